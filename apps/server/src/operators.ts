@@ -4,6 +4,8 @@
  *
  * - with the certificate of an operator, where the node can check certificates;
  * - otherwise from the node's own machine only, and not through a proxy, unless the node runs with `--insecure`.
+ *
+ * With `--etcd-clients-are-operators` the etcd port also accepts every trusted certificate, since it checks the role root itself.
  */
 
 import type { Socket } from "node:net";
@@ -42,9 +44,14 @@ export function denialOf(
   return "only from the node's own machine, or with --cert-file and --trusted-ca-file (or --insecure) on the node";
 }
 
+/** Whether a client has a certificate that a trusted authority has signed. */
+export function isTrusted(socket: Socket): socket is TLSSocket {
+  return socket instanceof TLSSocket && socket.authorized;
+}
+
 /** Whether a client has a trusted certificate for all of these names and IP addresses. */
 export function isCertified(socket: Socket, hosts: readonly string[]): boolean {
-  if (!(socket instanceof TLSSocket) || !socket.authorized || hosts.length === 0) return false;
+  if (!isTrusted(socket) || hosts.length === 0) return false;
   const certificate = socket.getPeerX509Certificate();
   return hosts.every((host) => isIssuedTo(certificate, host));
 }

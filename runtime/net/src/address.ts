@@ -23,6 +23,18 @@ export function parseAddress(text: string, defaultPort?: number): Address | unde
   return { host, port };
 }
 
+/** The address of an HTTP server, and whether it uses TLS. */
+export interface ListenUrl extends Address {
+  readonly isSecure: boolean;
+}
+
+/** Reads `http://host:port` or `https://host:port`. Returns undefined for any other text. */
+export function parseListenUrl(text: string): ListenUrl | undefined {
+  const [, scheme, rest = ""] = /^(https?):\/\/(.+?)\/?$/.exec(text) ?? [];
+  const address = parseAddress(rest);
+  return address && { ...address, isSecure: scheme === "https" };
+}
+
 export function formatAddress({ host, port }: Address): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

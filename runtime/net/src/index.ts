@@ -1,4 +1,11 @@
-export { type Address, formatAddress, isLoopback, parseAddress } from "./address.ts";
+export {
+  type Address,
+  formatAddress,
+  isLoopback,
+  type ListenUrl,
+  parseAddress,
+  parseListenUrl,
+} from "./address.ts";
 export { checkServerIdentity, isIssuedTo } from "./certificate-names.ts";
 export { openFilesLimit } from "./descriptors.ts";
 export {

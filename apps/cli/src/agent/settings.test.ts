@@ -5,7 +5,7 @@ import path from "node:path";
 import { type TestContext, test } from "node:test";
 
 import { ServerError } from "@quorate/server/settings";
-import { parseDuration } from "./duration.ts";
+import { parseDuration } from "../duration.ts";
 import { canonicalFlags } from "./flags.ts";
 import { agentPlan } from "./plan.ts";
 import { agentSettings } from "./settings.ts";

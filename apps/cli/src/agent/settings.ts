@@ -9,7 +9,7 @@ import path from "node:path";
 import * as v from "valibot";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 
-import { parseDuration } from "./duration.ts";
+import { parseDuration } from "../duration.ts";
 import { type AgentSetting, type AgentSettings, agentTable, type Kind } from "./table.ts";
 
 /** The settings of one source. */

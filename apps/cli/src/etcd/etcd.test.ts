@@ -16,9 +16,9 @@ test("the settings of a member keep their meaning", () => {
     --listen-peer-urls http://10.0.1.10:2380 --listen-client-urls=http://10.0.1.10:2379,http://localhost:2379
     --initial-cluster=infra0=http://10.0.1.10:2380,infra1=http://10.0.1.11:2380
     --initial-cluster-token t --max-txn-ops=1000 --auto-compaction-retention=1
-    --listen-metrics-urls=http://10.0.1.10:2381`;
+    --listen-metrics-urls=http://10.0.1.10:2381 --cors=* --experimental-watch-progress-notify-interval=5s`;
   const { flags, ignored } = translated(...text.split(/\s+/));
-  assert.deepEqual(ignored, ["listen-metrics-urls"]);
+  assert.deepEqual(ignored, ["cors"]);
   assert.deepEqual(flags, {
     name: "infra0",
     dataDir: "/nowhere/x",
@@ -30,6 +30,8 @@ test("the settings of a member keep their meaning", () => {
     insecure: true,
     heartbeatMs: "50",
     maxTxnOps: "1000",
+    etcdMetricsUrls: "http://10.0.1.10:2381",
+    watchProgressMs: "5000",
     autoCompactionRetention: "1h",
     cluster: "infra0=10.0.1.10:2380,infra1=10.0.1.11:2380",
     clusterToken: "t",
@@ -106,6 +108,22 @@ test("a member that has joined ignores the settings of founders, as in etcd", (t
   };
   assert.equal(start("b").flags["cluster"], undefined);
   assert.equal(start("a").flags["cluster"], "a=h2:2380");
+});
+
+test("the port for metrics answers health checks, and gives no access to keys", async (t) => {
+  const any = "http://127.0.0.1:0";
+  const urls = ["client", "peer", "metrics"].map((port) => `--listen-${port}-urls=${any}`);
+  const place = [`--data-dir=${temporaryDirectory(t)}`, `--initial-cluster=default=${any}`];
+  const member = new Running(t, ["etcd", ...place, ...urls]);
+  const line = await member.line((each) => each.startsWith("default serves"));
+  const [, clients, metrics] = /etcd (\S+:\d+), etcd-metrics (\S+:\d+)/.exec(line) ?? [];
+  for (const page of ["readyz", "livez", "health"]) {
+    await eventually(async () => (await fetch(`http://${metrics}/${page}`)).ok);
+  }
+  assert.match(await (await fetch(`http://${metrics}/metrics`)).text(), /etcd_server_has_leader/);
+  const range = { method: "POST", body: JSON.stringify({ key: "YQ==" }) };
+  assert.equal((await fetch(`http://${clients}/v3/kv/range`, range)).status, 200);
+  assert.equal((await fetch(`http://${metrics}/v3/kv/range`, range)).status, 404);
 });
 
 test("a member runs in the foreground until it is stopped", async (t) => {

@@ -26,7 +26,10 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
   if (ignored.length > 0) {
     terminal.complain(`quorate: these settings have no effect: ${ignored.join(", ")}`);
   }
-  return serve(flags, terminal, (addresses) => {
+  // Certificates that were made for etcd name no operator.
+  const etcdClientsAreOperators = process.env["QUORATE_OPERATORS"] === undefined;
+  const settings: typeof flags = { ...flags, etcdClientsAreOperators };
+  return serve(settings, terminal, (addresses) => {
     if (founded !== undefined) saveCluster(String(flags["dataDir"]), founded);
     // Launchers made for etcd wait for these words.
     const urls = `[http://${addresses["etcd"] ?? ""}]`;

@@ -34,6 +34,9 @@ const WITH_VALUE = new Set(
 /** Later releases of etcd drop the prefix of a setting that has proved itself. */
 const EXPERIMENTAL = /^experimental-/;
 
+/** Settings with an effect here that etcd 3.5 has with the prefix, and 3.6 without. */
+const PROMOTED = ["watch-progress-notify-interval"];
+
 /** The settings that were given, by the names of their flags. */
 export type EtcdOptions = ReadonlyMap<string, string>;
 
@@ -48,13 +51,21 @@ export function readEtcdOptions(
   const flags = readFlags(args);
   if (flags.has("help")) return flags;
   const file = flags.get("config-file") ?? environment["ETCD_CONFIG_FILE"] ?? "";
-  if (file !== "") return readFile(file);
-  const names = [...SWITCHES, ...WITH_VALUE];
+  if (file !== "") return byLatestNames(readFile(file));
+  const names = [...SWITCHES, ...WITH_VALUE, ...PROMOTED.map((name) => `experimental-${name}`)];
   const variables = names.flatMap((name) => {
     const value = environment[`ETCD_${name.replaceAll("-", "_").toUpperCase()}`];
     return value === undefined || value === "" ? [] : [[name, value] as const];
   });
-  return new Map([...variables, ...flags]);
+  return byLatestNames([...variables, ...flags]);
+}
+
+function byLatestNames(options: Iterable<readonly [string, string]>): EtcdOptions {
+  const entries = Array.from(options, ([name, value]) => {
+    const latest = name.replace(EXPERIMENTAL, "");
+    return [PROMOTED.includes(latest) ? latest : name, value] as const;
+  });
+  return new Map(entries);
 }
 
 function readFlags(args: readonly string[]): EtcdOptions {

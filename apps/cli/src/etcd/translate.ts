@@ -3,10 +3,11 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { type Address, formatAddress } from "@quorate/net";
+import { type Address, formatAddress, type ListenUrl, parseListenUrl } from "@quorate/net";
 import type { SavedCluster } from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
 
+import { parseDuration } from "../duration.ts";
 import { type EtcdOptions, usage } from "./settings.ts";
 
 export interface Translation {
@@ -16,10 +17,6 @@ export interface Translation {
   readonly ignored: readonly string[];
   /** What a founder stores at its first start. */
   readonly founded: SavedCluster | undefined;
-}
-
-interface Url extends Address {
-  readonly isSecure: boolean;
 }
 
 /**
@@ -42,6 +39,7 @@ const SAME: Readonly<Record<string, string>> = {
   heartbeatMs: "heartbeat-interval",
   maxTxnOps: "max-txn-ops",
   maxRequestBytes: "max-request-bytes",
+  etcdMetricsUrls: "listen-metrics-urls",
 };
 
 /** Settings of etcd's log and database files, or of its defaults: their effect is nothing that clients notice. */
@@ -57,7 +55,9 @@ const TRANSLATED = new Set([
   ...Object.values(SAME),
   ...`name data-dir listen-client-urls listen-peer-urls initial-advertise-peer-urls initial-cluster
   initial-cluster-state initial-cluster-token client-cert-auth quota-backend-bytes log-level debug
-  auth-token auto-compaction-mode auto-compaction-retention`.split(/\s+/),
+  auth-token auto-compaction-mode auto-compaction-retention watch-progress-notify-interval`.split(
+    /\s+/,
+  ),
 ]);
 
 /** Settings that ask for something else than a member with these data, with the reason and what to do. */
@@ -161,8 +161,8 @@ export function translate(options: EtcdOptions): Translation {
 
 function settingsOf(
   options: EtcdOptions,
-  clients: readonly Url[],
-  peer: Url,
+  clients: readonly ListenUrl[],
+  peer: ListenUrl,
 ): Readonly<Record<string, string | boolean>> {
   const settings: Record<string, string | boolean> = {};
   const isSecure = clients.some((url) => url.isSecure);
@@ -182,6 +182,15 @@ function settingsOf(
   if (retention !== undefined) {
     settings["autoCompactionRetention"] = isHours ? `${retention}h` : retention;
   }
+  const progress = options.get("watch-progress-notify-interval");
+  if (progress !== undefined) {
+    const ms = parseDuration(progress);
+    if (ms === undefined) {
+      throw usage(`--watch-progress-notify-interval: "${progress}" must be a duration such as 5s`);
+    }
+    // In etcd, 0 selects the default, and less than 100 ms counts as 100 ms.
+    if (ms > 0) settings["watchProgressMs"] = String(Math.max(100, Math.round(ms)));
+  }
   const level = options.get("debug") === "true" ? "debug" : options.get("log-level");
   if (level !== undefined) settings["logLevel"] = level === "panic" ? "fatal" : level;
   const token = options.get("auth-token");
@@ -190,13 +199,11 @@ function settingsOf(
 }
 
 /** Reads `http://HOST:PORT,…`, all with the same scheme. */
-function urlsIn(option: string, list: string): readonly Url[] {
-  const urls = list.split(",").map((text): Url => {
-    const [, scheme, host, port] = /^(https?):\/\/(.+):(\d{1,5})\/?$/.exec(text.trim()) ?? [];
-    if (host === undefined) throw usage(`--${option}: "${text}" must be http://HOST:PORT`);
-    const name = host.replace(/^\[(.*)\]$/, "$1");
-    const own = name === "localhost" ? "127.0.0.1" : name;
-    return { host: own, port: Number(port), isSecure: scheme === "https" };
+function urlsIn(option: string, list: string): readonly ListenUrl[] {
+  const urls = list.split(",").map((text): ListenUrl => {
+    const url = parseListenUrl(text.trim());
+    if (url === undefined) throw usage(`--${option}: "${text}" must be http://HOST:PORT`);
+    return url.host === "localhost" ? { ...url, host: "127.0.0.1" } : url;
   });
   if (urls.some(({ isSecure }) => isSecure !== urls[0]!.isSecure)) {
     throw usage(`--${option}: http and https at the same time are not supported`);

@@ -6,7 +6,7 @@
 
 import type { EngineName } from "@quorate/consensus";
 
-import { type Address, parseAddress } from "@quorate/net";
+import { type Address, type ListenUrl, parseAddress, parseListenUrl } from "@quorate/net";
 
 import type { PortRow } from "../ports.ts";
 import type { PrepareService } from "../service.ts";
@@ -16,6 +16,7 @@ import {
   parsedText,
   type SettingTable,
   text,
+  toggle,
   wholeNumber,
 } from "../settings/setting.ts";
 
@@ -57,6 +58,9 @@ export interface EtcdSettings {
   readonly quotaBytes: number;
   readonly authToken: string;
   readonly etcdAddresses: readonly Address[];
+  readonly etcdMetricsUrls: readonly ListenUrl[];
+  readonly etcdClientsAreOperators: boolean;
+  readonly watchProgressMs: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly autoCompactionRetention: string;
@@ -87,6 +91,25 @@ const etcd: ServiceRow<EtcdSettings> = {
         return addresses.every((each) => each !== undefined) ? addresses : undefined;
       }),
       fallback: [],
+    },
+    etcdMetricsUrls: {
+      argument: "<list>",
+      description: "further ports with only etcd's metrics and health checks: http://HOST:PORT,…",
+      ...parsedText("a comma-separated list of http://HOST:PORT or https://HOST:PORT", (list) => {
+        const urls = list.split(",").map((each) => parseListenUrl(each.trim()));
+        return urls.every((each) => each !== undefined) ? urls : undefined;
+      }),
+      fallback: [],
+    },
+    etcdClientsAreOperators: toggle(
+      "at the etcd port, every trusted certificate has the rights of an operator, as in etcd",
+    ),
+    watchProgressMs: {
+      argument: "<ms>",
+      description: "interval of progress notifications to idle etcd watchers that request them",
+      ...wholeNumber("a whole number of milliseconds", 100, 86_400_000),
+      fallback: 600_000,
+      shared: true,
     },
     authToken: {
       argument: "<options>",

@@ -10,13 +10,14 @@ import {
   type Retention,
   type TokenOptions,
 } from "@quorate/etcd";
-import { formatAddress } from "@quorate/net";
+import { type Address, formatAddress } from "@quorate/net";
 
 import { type Registry } from "prom-client";
 
 import { reasonOf, ServerError } from "../errors.ts";
 import { memberAt } from "../members/cluster-members.ts";
 import type { Member } from "../members/members.ts";
+import { isTrusted } from "../operators.ts";
 import type { PreparedService, ServiceHost } from "../service.ts";
 import type { EtcdSettings } from "./catalogue.ts";
 
@@ -30,8 +31,8 @@ export function prepareEtcd(
   settings: Partial<EtcdSettings>,
   registry: Registry = host.node.metrics.registry,
 ): EtcdService {
-  const { etcdAddresses = [], quotaBytes = 2 ** 31 } = settings;
-  const { node, clusterToken, denialOf, changeMembers, founders, tls, peersUseTls } = host;
+  const { quotaBytes = 2 ** 31, etcdClientsAreOperators = false } = settings;
+  const { node, clusterToken, changeMembers, founders, tls, peersUseTls } = host;
   const store = new EtcdStore();
   const group = node.replicate({ ...host.group, machine: store });
   const clientScheme = tls === undefined ? "http" : "https";
@@ -57,11 +58,16 @@ export function prepareEtcd(
       return member && urlsOf(member);
     },
     change: changeMembers,
-    denialOf,
+    denialOf: (client, header) => {
+      return etcdClientsAreOperators && isTrusted(client)
+        ? undefined
+        : host.denialOf(client, header);
+    },
     clusterToken,
     quotaBytes,
     requestBytes: settings.maxRequestBytes ?? 3 << 19,
     txnOperations: settings.maxTxnOps ?? MAX_TXN_OPS,
+    progressMs: settings.watchProgressMs,
     retention: retentionOf(settings.autoCompactionRetention ?? "0"),
     tokens: tokensOf(settings.authToken ?? "simple"),
     registry,
@@ -71,12 +77,7 @@ export function prepareEtcd(
   };
   const keyspace = new AtomicKeyspace(store, group, () => server.isFull, onError);
   return {
-    listen: async () => {
-      const [first = host.listenAt("etcd"), ...others] = etcdAddresses;
-      const etcd = await server.listen(first, tls);
-      for (const address of others) await server.listen(address, tls);
-      return { etcd };
-    },
+    listen: () => listen(server, host, settings),
     close: async (graceMs) => {
       await server.close(graceMs);
       keyspace.close();
@@ -90,6 +91,26 @@ export function prepareEtcd(
       return { revision: store.revision, keys, leases, liveBytes: live, watchers, pending };
     },
   };
+}
+
+/** @throws ListenError, ServerError */
+async function listen(
+  server: EtcdServer,
+  { listenAt, tls }: ServiceHost,
+  { etcdAddresses = [], etcdMetricsUrls = [] }: Partial<EtcdSettings>,
+): Promise<Readonly<Record<string, Address>>> {
+  const [first = listenAt("etcd"), ...others] = etcdAddresses;
+  const bound: Record<string, Address> = { etcd: await server.listen(first, tls) };
+  for (const address of others) await server.listen(address, tls);
+  for (const url of etcdMetricsUrls) {
+    if (url.isSecure && tls === undefined) {
+      const reason = `metrics at https://${formatAddress(url)} need TLS for clients: --cert-file and --key-file`;
+      throw new ServerError({ code: "settings", reason });
+    }
+    const address = await server.listenForMetrics(url, url.isSecure ? tls : undefined);
+    bound["etcd-metrics"] ??= address;
+  }
+  return bound;
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };

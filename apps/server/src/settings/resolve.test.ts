@@ -285,6 +285,9 @@ test("all services can be selected at once, and each has its own settings", () =
   );
   assert.deepEqual(settings.ofService.get("etcd"), {
     etcdAddresses: [],
+    etcdMetricsUrls: [],
+    etcdClientsAreOperators: false,
+    watchProgressMs: 600_000,
     quotaBytes: 2_000_000,
     authToken: "simple",
     maxTxnOps: 128,

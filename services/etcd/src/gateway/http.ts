@@ -1,11 +1,12 @@
 /**
- * HTTP/1.1 on the client port, as in etcd: health, version, metrics, and the JSON gateway.
+ * HTTP/1.1 as in etcd: health, version, metrics and the JSON gateway on the client port, and the same without the gateway
+ * on ports for metrics.
  */
 
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
 
 import { type Group, type Node } from "@quorate/host";
-import { HttpConnections, type Incoming } from "@quorate/net";
+import { type Address, HttpConnections, type Incoming, Port, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
 import { ALARM } from "../store/alarms.ts";
@@ -32,14 +33,17 @@ const TEXT = "text/plain; charset=utf-8";
 export class HttpService {
   private readonly options: HttpServiceOptions;
   private readonly connections: HttpConnections;
+  private readonly metricsConnections: HttpConnections;
+  private readonly metricsPorts: Port[] = [];
   private readonly live: HealthChecks;
   private readonly ready: HealthChecks;
 
   constructor(options: HttpServiceOptions) {
     this.options = options;
     const { node, group, store } = options;
-    const handler = this.onRequest.bind(this);
-    this.connections = new HttpConnections({ handler, warnings: node.warnings });
+    const { warnings } = node;
+    this.connections = new HttpConnections({ handler: this.onRequest.bind(this), warnings });
+    this.metricsConnections = new HttpConnections({ handler: this.servePage.bind(this), warnings });
     const corrupt = (): string =>
       store.alarms.has(ALARM.corrupt) ? "alarm activated: CORRUPT" : "";
     // A member that responds at all can also read its own state.
@@ -57,22 +61,35 @@ export class HttpService {
     this.connections.accept(incoming, first);
   }
 
-  close(): void {
+  /** @throws ListenError */
+  listenForMetrics(address: Address, tls: PortTls | undefined): Promise<Address> {
+    const onConnection = (incoming: Incoming): void => this.metricsConnections.accept(incoming);
+    const port = new Port({ onConnection, tls, warnings: this.options.node.warnings });
+    this.metricsPorts.push(port);
+    return port.listen(address);
+  }
+
+  async close(): Promise<void> {
     this.connections.close();
+    this.metricsConnections.close();
+    await Promise.all(this.metricsPorts.map((port) => port.close()));
   }
 
   private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [pathname = ""] = (request.url ?? "").split("?", 1);
+    const { gateway } = this.options;
+    const method = request.method === "POST" ? gateway.methodAt(pathname) : undefined;
+    if (method === undefined) return this.servePage(request, response);
+    return gateway.handle(method, request, response);
+  }
+
+  private async servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [pathname = "", query] = (request.url ?? "").split("?", 2);
     const answer: Answer = (status, type, body, headers = {}) => {
       response.writeHead(status, { "content-type": type, ...headers }).end(body);
     };
     // Health checks of load balancers, such as HAProxy's default one.
     if (request.method === "OPTIONS") return answer(200, "text/plain", "");
-    const { gateway } = this.options;
-    const method = gateway.methodAt(pathname);
-    if (method !== undefined && request.method === "POST") {
-      return gateway.handle(method, request, response);
-    }
     const [, place = "", check = ""] = pathname.split("/", 3);
     const respond = this.pageAt(place, check);
     if (respond === undefined) return answer(404, TEXT, "404 page not found\n");

@@ -81,7 +81,7 @@ export interface EtcdServerOptions {
   /** Size of keys, values and history at which writes are rejected. Default 2 GiB, as in etcd. */
   readonly quotaBytes?: number;
   /** Interval of progress notifications to idle watchers. Default 10 minutes. */
-  readonly progressMs?: number;
+  readonly progressMs?: number | undefined;
   /** Maximum number of watchers on one stream. Default 100,000. */
   readonly watchersPerStream?: number;
   /** Maximum number of operations in a transaction. Default 128, as in etcd. */
@@ -211,6 +211,11 @@ export class EtcdServer {
     return this.server.listen(address, tls);
   }
 
+  /** Opens a port for metrics and health checks, without access to keys. @throws ListenError */
+  listenForMetrics(address: Address, tls?: PortTls): Promise<Address> {
+    return this.http.listenForMetrics(address, tls);
+  }
+
   /** Rejects new calls, lets running ones finish for `graceMs`, then closes. */
   async close(graceMs: number): Promise<void> {
     this.health.set("", Health.notServing);
@@ -223,7 +228,7 @@ export class EtcdServer {
     const closed = this.server.close(graceMs);
     this.calls.close();
     await closed;
-    this.http.close();
+    await this.http.close();
     this.tokens.close();
     await this.passwords.close();
     this.metrics.close();
