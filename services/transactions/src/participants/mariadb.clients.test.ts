@@ -1,4 +1,4 @@
-/** Surprising behaviour of MariaDB, and the resulting outcome of the transaction. */
+/** Surprising behaviour of MariaDB, or of MySQL if `QUORATE_MYSQLD` is set, and the resulting outcome of the transaction. */
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
@@ -13,6 +13,9 @@ import { txIdOf } from "../tx-id.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 
 const server = new MariaDbServer();
+const { isMySql } = MariaDbServer;
+const onlyMariaDb = { skip: isMySql && "MySQL behaves differently" };
+const onlyMySql = { skip: !isMySql && "MariaDB behaves differently" };
 const alice = new Account(100);
 const limits = { lockMs: 1000, idleMs: 2000 };
 let manager: Manager;
@@ -88,27 +91,31 @@ async function connectAdmin(): Promise<void> {
   admin = await mysql.createConnection(adminUrl.replace("@", `:${password}@`));
 }
 
-test("a session that was reset answers OK to XA COMMIT and commits nothing until the server restarts", async () => {
-  const tx = newTx();
-  const branch = await prepared(tx);
-  // The reset that pools perform on a released connection. The client never releases one with a prepared branch.
-  const { held } = branch as unknown as {
-    readonly held: { readonly connection: { reset(onDone: () => void): void } };
-  };
-  await new Promise<void>((resolve) => held.connection.reset(resolve));
-  await commit(tx);
-  // The answer is OK, so only the marker row shows the loss.
-  await assert.rejects(branch.settle("committed"));
-  assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
-  const state = async () => (await manager.server.show(tx))?.branches[0]?.state;
-  await until("the loss is reported", async () => (await state()) === "contrary");
-  await admin.end();
-  await server.stop();
-  await server.start();
-  await connectAdmin();
-  await untilNothingIsInDoubt();
-  assert.equal(await countItems(), 1);
-});
+test(
+  "a session that was reset answers OK to XA COMMIT and commits nothing until the server restarts",
+  onlyMariaDb,
+  async () => {
+    const tx = newTx();
+    const branch = await prepared(tx);
+    // The reset that pools perform on a released connection. The client never releases one with a prepared branch.
+    const { held } = branch as unknown as {
+      readonly held: { readonly connection: { reset(onDone: () => void): void } };
+    };
+    await new Promise<void>((resolve) => held.connection.reset(resolve));
+    await commit(tx);
+    // The answer is OK, so only the marker row shows the loss.
+    await assert.rejects(branch.settle("committed"));
+    assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
+    const state = async () => (await manager.server.show(tx))?.branches[0]?.state;
+    await until("the loss is reported", async () => (await state()) === "contrary");
+    await admin.end();
+    await server.stop();
+    await server.start();
+    await connectAdmin();
+    await untilNothingIsInDoubt();
+    assert.equal(await countItems(), 1);
+  },
+);
 
 test("a connection with a prepared branch is closed, not reused, and recovery commits", async () => {
   const tx = newTx();
@@ -119,21 +126,25 @@ test("a connection with a prepared branch is closed, not reused, and recovery co
   assert.equal(await countItems(), 1);
 });
 
-test("XAER_NOTA does not prove that a branch has ended while the session that prepared it is open", async () => {
-  const tx = newTx();
-  const branch = await prepared(tx);
-  await assert.rejects(admin.query(`XA COMMIT '${tx}','stock'`), { code: "ER_XAER_NOTA" });
-  await participant.settle(tx, "committed");
-  assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
-  assert.equal(await countItems(), 0);
-  await commit(tx);
-  // The server closes sessions that are idle in a transaction, so a client that hangs releases its locks soon.
-  await untilNothingIsInDoubt();
-  assert.equal(await countItems(), 1);
-  branch.abandon();
-});
+test(
+  "XAER_NOTA does not prove that a branch has ended while the session that prepared it is open",
+  onlyMariaDb,
+  async () => {
+    const tx = newTx();
+    const branch = await prepared(tx);
+    await assert.rejects(admin.query(`XA COMMIT '${tx}','stock'`), { code: "ER_XAER_NOTA" });
+    await participant.settle(tx, "committed");
+    assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
+    assert.equal(await countItems(), 0);
+    await commit(tx);
+    // The server closes sessions that are idle in a transaction, so a client that hangs releases its locks soon.
+    await untilNothingIsInDoubt();
+    assert.equal(await countItems(), 1);
+    branch.abandon();
+  },
+);
 
-test("branches on a read-only server stay pending until it is writable", async () => {
+test("branches on a read-only server stay pending until it is writable", onlyMariaDb, async () => {
   const tx = newTx();
   (await prepared(tx)).abandon();
   await admin.query("SET GLOBAL read_only = 1");
@@ -149,9 +160,10 @@ test("branches on a read-only server stay pending until it is writable", async (
 
 test("storage engines other than InnoDB are refused, even if they accept XA", async () => {
   const { url, password } = server;
-  await admin.query("CREATE TABLE notes (id int) ENGINE=Aria");
+  const engine = isMySql ? "MyISAM" : "Aria";
+  await admin.query(`CREATE TABLE notes (id int) ENGINE=${engine}`);
   const refusal = await manager.register({ name: "other", type: "mariadb", url }, password);
-  assert.match(refusal, /the table notes is a table of Aria, and only InnoDB/);
+  assert.match(refusal, new RegExp(`the table notes is a table of ${engine}, and only InnoDB`));
   await admin.query("DROP TABLE notes");
 });
 
@@ -237,3 +249,82 @@ test("a deletion by a condition waits for prepared branches, and the removal of 
   await participant.forget([newTx()], 0);
   await branch.settle("aborted");
 });
+
+test("the server rolls back the branch of a client that hangs before it prepares", async () => {
+  const branch = await participant.begin(newTx(), limits);
+  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await admin.query("SET SESSION innodb_lock_wait_timeout = 30");
+  await admin.query("INSERT INTO items VALUES ('lamp', 2)");
+  await assert.rejects(branch.prepare());
+  branch.abandon();
+});
+
+test("a released connection does not keep the time limit of its branch", async () => {
+  const { url, password } = server;
+  const single = new MariaDbParticipant({ name: "stock", url, password, connections: 1 });
+  const connectionOfBranch = async (): Promise<unknown> => {
+    const branch = await single.begin(newTx(), { lockMs: 1000, idleMs: 2000 });
+    const [found] = await branch.query("SELECT connection_id()");
+    await branch.settle("aborted");
+    return found;
+  };
+  const first = await connectionOfBranch();
+  await pause(3000);
+  assert.deepEqual(await connectionOfBranch(), first);
+  await single.close();
+});
+
+test(
+  "recovery commits a prepared branch while the session that prepared it is open",
+  onlyMySql,
+  async () => {
+    const tx = newTx();
+    const branch = await prepared(tx);
+    await participant.settle(tx, "committed");
+    assert.equal(await countItems(), 1);
+    branch.abandon();
+  },
+);
+
+test("a read-only server commits a prepared branch", onlyMySql, async () => {
+  const tx = newTx();
+  (await prepared(tx)).abandon();
+  await admin.query("SET GLOBAL super_read_only = 1");
+  try {
+    await participant.settle(tx, "committed");
+    assert.equal(await countItems(), 1);
+  } finally {
+    await admin.query("SET GLOBAL read_only = 0");
+  }
+});
+
+test("a user without the privilege to list prepared branches is refused", onlyMySql, async () => {
+  const { url, password } = server;
+  await admin.query(`CREATE USER clerk IDENTIFIED BY '${password}'`);
+  await admin.query("GRANT ALL ON bank.* TO clerk");
+  const clerk = { name: "other", type: "mariadb", url: url.replace("bank@", "clerk@") } as const;
+  assert.match(
+    await manager.register(clerk, password),
+    /GRANT XA_RECOVER_ADMIN ON \*\.\* TO clerk/,
+  );
+});
+
+test(
+  "an address that works only while the server has cached the login is refused",
+  onlyMySql,
+  async () => {
+    const { password, authority: ca } = server;
+    const plain = server.url.split("?")[0]!;
+    const register = (url: string) =>
+      manager.register({ name: "other", type: "mariadb", url }, password);
+    await (await mysql.createConnection({ uri: plain, password })).end();
+    assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
+    await admin.query("FLUSH PRIVILEGES");
+    await assert.rejects(mysql.createConnection({ uri: plain, password }), {
+      code: "PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED",
+    });
+    assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
+    assert.match(await register(`${plain}?ssl={}`), /self-signed certificate/);
+    assert.equal(await register(`${plain}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`), "");
+  },
+);

@@ -1,9 +1,9 @@
 /**
- * MariaDB as a participant, through XA. Tables must be InnoDB tables.
+ * MariaDB or MySQL as a participant, through XA. Tables must be InnoDB tables.
  *
- * While the session that prepared a branch is open, other sessions cannot end the branch: they get the error that it
- * does not exist. So that error does not prove that the branch has ended; only the list of prepared branches and the
- * marker row do.
+ * While the session that prepared a branch is open in MariaDB, other sessions cannot end the branch: they get the error
+ * that it does not exist. So that error does not prove that the branch has ended; only the list of prepared branches and
+ * the marker row do.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -32,7 +32,7 @@ const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches
   (branch varchar(128) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
   state varchar(8) NOT NULL,
   at timestamp NOT NULL DEFAULT current_timestamp) ENGINE=InnoDB`;
-const OTHER_ENGINES = `SELECT table_name AS name, engine FROM information_schema.tables
+const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM information_schema.tables
   WHERE table_schema = database() AND table_type = 'BASE TABLE' AND engine <> 'InnoDB' LIMIT 1`;
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of marker rows that are removed together. */
@@ -45,7 +45,13 @@ const INTERRUPTED = new Set([
   "ER_QUERY_INTERRUPTED",
   // An error during the commit. A rollback is reported as ER_XA_RBROLLBACK.
   "ER_XAER_RMERR",
+  "ER_ERROR_DURING_COMMIT",
 ]);
+
+/** Options of the driver with which MySQL receives the password itself, as it requires after each restart. */
+const FULL_LOGIN = ["ssl", "serverPublicKey", "allowPublicKeyRetrieval", "socketPath"];
+const NO_FULL_LOGIN =
+  "after each restart MySQL accepts this user only with TLS or with the server's public key: add ?ssl={} to the address, or ?allowPublicKeyRetrieval=true in a trusted network";
 
 /** Remedies by the driver's error code. */
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -54,19 +60,30 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_BAD_DB_ERROR: "the database does not exist",
   ER_NO_SUCH_TABLE: "a table is missing: quorate_branches if the participant is not registered",
   ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; the branch is ended once it is not",
+  PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
 };
+
+/** A row of `XA RECOVER`. */
+interface PreparedRow extends RowDataPacket {
+  /** Both parts of the name. */
+  readonly data: Buffer;
+  /** The length of the first part. */
+  readonly gtrid_length: number;
+}
 
 export class MariaDbParticipant implements Participant {
   readonly type = "mariadb";
   private readonly name: string;
+  private readonly url: URL;
   private readonly pool: Pool;
   /** Whether the storage engines of the tables were checked. */
   private isChecked = false;
 
   constructor({ name, url, password, connections }: ParticipantOptions) {
     this.name = name;
+    this.url = new URL(withPassword(url, password));
     this.pool = createPool({
-      uri: withPassword(url, password),
+      uri: this.url.href,
       connectionLimit: connections,
       connectTimeout: CONNECT_MS,
       // Resets the session settings of the previous branch.
@@ -76,15 +93,14 @@ export class MariaDbParticipant implements Participant {
 
   async check(): Promise<void> {
     await this.checkEngines();
+    await this.checkLogin();
+    await this.preparedBranches();
     await this.rows(TABLE);
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
-    // Lists the branches of the whole server; the second part of a name is the participant.
-    const rows = await this.rows<{ data: Buffer; gtrid_length: number } & RowDataPacket>(
-      "XA RECOVER",
-    );
-    return rows.flatMap(({ data, gtrid_length: length }) => {
+    // The second part of a name is the participant.
+    return (await this.preparedBranches()).flatMap(({ data, gtrid_length: length }) => {
       const name = data.toString("latin1");
       const branch = branchId(name.slice(0, length), name.slice(length));
       return txOfBranch(branch, this.name, ledger) ?? [];
@@ -173,9 +189,9 @@ export class MariaDbParticipant implements Participant {
     const seconds = (ms: number): number => Math.max(1, Math.ceil(ms / 1000));
     try {
       connection = await this.pool.getConnection();
-      // MySQL has no idle_transaction_timeout, so there the prepared branch of a client that hangs stays locked.
+      // The server closes the session of a client that hangs, and rolls back its branch unless it is prepared.
       await connection.query(
-        `SET SESSION /*M! idle_transaction_timeout = ${seconds(idleMs)}, */ innodb_lock_wait_timeout = ${seconds(lockMs)}`,
+        `SET SESSION wait_timeout = ${seconds(idleMs)}, innodb_lock_wait_timeout = ${seconds(lockMs)}`,
       );
       await connection.query(`XA START ${xid(tx, this.name)}`);
     } catch (error) {
@@ -193,6 +209,31 @@ export class MariaDbParticipant implements Participant {
     if (other === undefined) return;
     const reason = `the table ${other.name} is a table of ${other.engine}, and only InnoDB keeps the locks and the rows of prepared transactions: convert it, or move it to another database`;
     throw new ParticipantError(this.name, reason);
+  }
+
+  /**
+   * MySQL accepts a hash of the password only while it has cached an earlier login. Without this check, a participant
+   * could work until its server crashes, and be unreachable for recovery then.
+   */
+  private async checkLogin(): Promise<void> {
+    const { password, searchParams } = this.url;
+    const isSet = (option: string): boolean => (searchParams.get(option) ?? "false") !== "false";
+    if (password === "" || FULL_LOGIN.some(isSet)) return;
+    const [user = {}] = await this.rows("SHOW CREATE USER CURRENT_USER()");
+    if (!Object.values(user).join().includes("caching_sha2_password")) return;
+    throw new ParticipantError(this.name, NO_FULL_LOGIN);
+  }
+
+  /** Those of the whole server. */
+  private async preparedBranches(): Promise<readonly PreparedRow[]> {
+    try {
+      return (await this.pool.query<PreparedRow[]>("XA RECOVER"))[0];
+    } catch (error) {
+      // MySQL reports the missing privilege as a fatal error in a branch.
+      if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
+      const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}`;
+      throw new ParticipantError(this.name, reason, error);
+    }
   }
 
   private async rows<Row extends RowDataPacket>(

@@ -33,6 +33,7 @@ process.on("exit", () => {
   for (const each of running) each.signal("SIGKILL");
 });
 
+const START_MS = 120_000;
 const EXIT_MS = 20_000;
 
 export class DatabaseProcess {
@@ -102,17 +103,19 @@ export class DatabaseProcess {
   }
 }
 
-/** Repeats an attempt until it succeeds. @throws Error with the log if the server has ended */
+/** Repeats an attempt until it succeeds. @throws Error with the log if the server has ended, or after two minutes */
 export async function untilServing(
   server: DatabaseProcess,
   attempt: () => Promise<void>,
 ): Promise<void> {
+  const deadline = performance.now() + START_MS;
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
-      if (!server.isAlive)
-        throw new Error(`the server has ended:\n${server.log}`, { cause: error });
+      if (!server.isAlive || performance.now() > deadline) {
+        throw new Error(`the server does not serve:\n${server.log}`, { cause: error });
+      }
       await pause(30);
     }
   }

@@ -1,4 +1,4 @@
-/** A MariaDB server from Debian's package. */
+/** A MariaDB server from Debian's package, or a MySQL server if `QUORATE_MYSQLD` is the path of its program. */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,15 +7,18 @@ import { DatabaseProcess, ownAddress, untilServing } from "./database-process.ts
 
 const PORT = 3306;
 const PASSWORD = "secret";
-const PROGRAM = "/usr/sbin/mariadbd";
+const MYSQL = process.env["QUORATE_MYSQLD"];
+const PROGRAM = MYSQL ?? "/usr/sbin/mariadbd";
 const START = `CREATE DATABASE IF NOT EXISTS bank;
 CREATE USER IF NOT EXISTS 'bank'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON bank.* TO 'bank'@'%';
 CREATE USER IF NOT EXISTS 'admin'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON *.* TO 'admin'@'%' WITH GRANT OPTION;
 `;
+const START_MYSQL = `${START}GRANT XA_RECOVER_ADMIN ON *.* TO 'bank'@'%';\n`;
 
 export class MariaDbServer {
+  static readonly isMySql: boolean = MYSQL !== undefined;
   readonly url: string;
   readonly adminUrl: string;
   readonly password: string = PASSWORD;
@@ -28,16 +31,24 @@ export class MariaDbServer {
 
   constructor(host: string = ownAddress()) {
     this.host = host;
-    this.url = `mysql://bank@${host}:${PORT}/bank`;
-    this.adminUrl = `mysql://admin@${host}:${PORT}/bank`;
+    const options = MariaDbServer.isMySql ? "?allowPublicKeyRetrieval=true" : "";
+    this.url = `mysql://bank@${host}:${PORT}/bank${options}`;
+    this.adminUrl = `mysql://admin@${host}:${PORT}/bank${options}`;
     const { directory } = this.process;
-    fs.writeFileSync(path.join(directory, "start.sql"), START, { mode: 0o644 });
-    const flags = ["--auth-root-authentication-method=normal", "--skip-test-db"];
-    this.process.run("mariadb-install-db", [
-      "--no-defaults",
-      `--datadir=${path.join(directory, "data")}`,
-      ...flags,
-    ]);
+    const start = MariaDbServer.isMySql ? START_MYSQL : START;
+    fs.writeFileSync(path.join(directory, "start.sql"), start, { mode: 0o644 });
+    const place = ["--no-defaults", `--datadir=${path.join(directory, "data")}`];
+    if (MariaDbServer.isMySql) {
+      this.process.run(PROGRAM, [...place, "--initialize-insecure"]);
+    } else {
+      const flags = ["--auth-root-authentication-method=normal", "--skip-test-db"];
+      this.process.run("mariadb-install-db", [...place, ...flags]);
+    }
+  }
+
+  /** The authority of the certificate that MySQL has made for itself, as PEM. */
+  get authority(): string {
+    return fs.readFileSync(path.join(this.process.directory, "data", "ca.pem"), "utf8");
   }
 
   /** Starts the server and waits until it serves. */
@@ -51,6 +62,8 @@ export class MariaDbServer {
       `--bind-address=${this.host}`,
       `--port=${PORT}`,
       "--skip-name-resolve",
+      // MySQL would open a second port on all addresses.
+      "--loose-mysqlx=OFF",
       ...settings,
     ]);
     const { createConnection } = await import("mysql2/promise");
