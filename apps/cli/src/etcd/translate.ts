@@ -203,7 +203,8 @@ function urlsIn(option: string, list: string): readonly ListenUrl[] {
   const urls = list.split(",").map((text): ListenUrl => {
     const url = parseListenUrl(text.trim());
     if (url === undefined) throw usage(`--${option}: "${text}" must be http://HOST:PORT`);
-    return url.host === "localhost" ? { ...url, host: "127.0.0.1" } : url;
+    const { host, port, isSecure } = url;
+    return { host: host === "localhost" ? "127.0.0.1" : host, port, isSecure };
   });
   if (urls.some(({ isSecure }) => isSecure !== urls[0]!.isSecure)) {
     throw usage(`--${option}: http and https at the same time are not supported`);
