@@ -108,3 +108,10 @@ test("text has the same UTF-8 encoding as in the host", () => {
     }),
   );
 });
+
+test("long text is decoded completely, with characters of all lengths", () => {
+  for (const start of ["", "a"]) {
+    const long = start + "𝄞".repeat(2000) + "aä€𝄞".repeat(50_000);
+    assert.equal(decode(text, encode(text, long)), long);
+  }
+});

@@ -358,12 +358,24 @@ export function utf8(value: string): Uint8Array {
   return Uint8Array.from(encoded);
 }
 
+/** UTF-16 code units that are converted to text at once; they are arguments of one call. */
+const UNITS = 1024;
+
 /** Reads `length` bytes of UTF-8. @throws MalformedInput also for overlong forms and surrogates. */
 export function readUtf8(reader: Reader, length: number): string {
   if (length > reader.left) throw new MalformedInput("length beyond the end of the input");
   const end = reader.offset + length;
   let value = "";
-  while (reader.offset < end) value += String.fromCodePoint(codePoint(reader, end));
+  while (reader.offset < end) {
+    // A string that grows by single characters becomes a chain of objects, which is slow and large.
+    const units: number[] = [];
+    while (reader.offset < end && units.length < UNITS) {
+      const point = codePoint(reader, end);
+      if (point < 0x1_0000) units.push(point);
+      else units.push(0xd7c0 + (point >> 10), 0xdc00 + (point & 0x3ff));
+    }
+    value += String.fromCharCode(...units);
+  }
   return value;
 }
 

@@ -18,9 +18,18 @@ test("the check values of RFC 3720 and the CRC catalogue are correct", () => {
 
 test("the checksum of a text in parts equals that of the whole text", () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat(64), (bytes, cut) => {
+    fc.property(fc.uint8Array({ maxLength: 300, size: "max" }), fc.nat(300), (bytes, cut) => {
       const at = Math.min(cut, bytes.length);
       assert.equal(crc32c(bytes, at, bytes.length, crc32c(bytes, 0, at)), crc32c(bytes));
     }),
   );
+});
+
+test("long input in the middle of a buffer has the same checksum as its bytes one by one", () => {
+  const bytes = Uint8Array.from({ length: 1000 }, (_, i) => i * i + 7 * i).subarray(3);
+  for (let end = 900; end < 910; end++) {
+    let expected = 0;
+    for (let at = 5; at < end; at++) expected = crc32c(bytes, at, at + 1, expected);
+    assert.equal(crc32c(bytes, 5, end), expected);
+  }
 });

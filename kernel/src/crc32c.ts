@@ -4,7 +4,9 @@
  */
 
 const SLICES = 8;
-const TABLE: Uint32Array = new Uint32Array(256 * SLICES);
+/** Fewer bytes are not worth a `DataView`. */
+const MIN_SLICED_BYTES = 64;
+const TABLE: Int32Array = new Int32Array(256 * SLICES);
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte;
   for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
@@ -30,18 +32,23 @@ export function crc32c(
 ): number {
   let crc = ~seed;
   let at = start;
-  for (const last = end - 7; at < last; at += 8) {
-    crc ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-    crc =
-      TABLE[0x700 + (crc & 0xff)]! ^
-      TABLE[0x600 + ((crc >>> 8) & 0xff)]! ^
-      TABLE[0x500 + ((crc >>> 16) & 0xff)]! ^
-      TABLE[0x400 + (crc >>> 24)]! ^
-      TABLE[0x300 + bytes[at + 4]!]! ^
-      TABLE[0x200 + bytes[at + 5]!]! ^
-      TABLE[0x100 + bytes[at + 6]!]! ^
-      TABLE[bytes[at + 7]!]!;
+  const table = TABLE;
+  if (end - start > MIN_SLICED_BYTES) {
+    const words = new DataView(bytes.buffer, bytes.byteOffset, end);
+    for (const last = end - 7; at < last; at += 8) {
+      const low = crc ^ words.getInt32(at, true);
+      const high = words.getInt32(at + 4, true);
+      crc =
+        table[0x700 | (low & 0xff)]! ^
+        table[0x600 | ((low >>> 8) & 0xff)]! ^
+        table[0x500 | ((low >>> 16) & 0xff)]! ^
+        table[0x400 | (low >>> 24)]! ^
+        table[0x300 | (high & 0xff)]! ^
+        table[0x200 | ((high >>> 8) & 0xff)]! ^
+        table[0x100 | ((high >>> 16) & 0xff)]! ^
+        table[high >>> 24]!;
+    }
   }
-  for (; at < end; at++) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[at]!) & 0xff]!;
+  for (; at < end; at++) crc = (crc >>> 8) ^ table[(crc ^ bytes[at]!) & 0xff]!;
   return ~crc >>> 0;
 }
