@@ -3,6 +3,8 @@
  * least the timeout and at most a third longer.
  */
 
+import { PendingMap } from "@quorate/kernel";
+
 import type { Clock } from "./clock.ts";
 
 export interface PendingCall {
@@ -13,8 +15,9 @@ export interface PendingCall {
 const GENERATIONS = 4;
 
 export class PendingCalls<Call extends PendingCall> {
-  /** From the youngest to the oldest. */
-  private readonly generations: Set<Call>[] = Array.from({ length: GENERATIONS }, () => new Set());
+  /** The calls, oldest first, each with the generation in which it began. */
+  private readonly calls = new PendingMap<Call, number>();
+  private generation = 0;
   private readonly stopAging: () => void;
 
   constructor(timeoutMs: number, clock: Clock) {
@@ -22,19 +25,16 @@ export class PendingCalls<Call extends PendingCall> {
   }
 
   get size(): number {
-    let size = 0;
-    for (const calls of this.generations) size += calls.size;
-    return size;
+    return this.calls.size;
   }
 
   add(call: Call): void {
-    this.generations[0]!.add(call);
+    this.calls.set(call, this.generation);
   }
 
   /** Removes a call that has ended. Returns false if it was removed before. */
   settle(call: Call): boolean {
-    for (const calls of this.generations) if (calls.delete(call)) return true;
-    return false;
+    return this.calls.delete(call);
   }
 
   /** Stops the timer and returns the calls that are still pending. */
@@ -43,16 +43,15 @@ export class PendingCalls<Call extends PendingCall> {
     return this.take();
   }
 
-  /** Removes all calls and returns them. */
-  take(): readonly Call[] {
-    const left = this.generations.flatMap((calls) => [...calls]);
-    for (const calls of this.generations) calls.clear();
-    return left;
+  /** Removes the calls that began in `last` or an earlier generation, and returns them. Default: all. */
+  take(last: number = this.generation): readonly Call[] {
+    const taken = this.calls.keys().filter((call) => this.calls.get(call)! <= last);
+    for (const call of taken) this.calls.delete(call);
+    return taken;
   }
 
   private age(): void {
-    const oldest = this.generations.pop()!;
-    this.generations.unshift(new Set());
-    for (const call of oldest) call.expire();
+    this.generation++;
+    for (const call of this.take(this.generation - GENERATIONS)) call.expire();
   }
 }

@@ -10,6 +10,7 @@ import {
   HeldEffects,
   MalformedInput,
   type NodeId,
+  PendingMap,
   type Position,
   type Process,
   type RequestId,
@@ -83,7 +84,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private readonly timers: Timers<V["Timer"]>;
   private readonly writer = new Writer();
   private readonly aside = new Writer();
-  private readonly asked = new Map<RequestId, (response: V["Response"]) => void>();
+  private readonly asked = new PendingMap<RequestId, (response: V["Response"]) => void>();
   private requests: RequestId = 0;
   private persisted: Position = 0;
   private durable: Position = 0;
@@ -98,6 +99,9 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private readonly waiting: { readonly id: RequestId; readonly request: V["Request"] }[] = [];
   private stopped = false;
   private readonly idle = (): void => this.onIdle();
+  private readonly flush = (): void => {
+    if (this.places.length > 0) this.options.log.flush();
+  };
 
   constructor(options: DriverOptions<V>) {
     this.options = options;
@@ -284,12 +288,13 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     if (!this.running) return;
     this.busy = true;
     this.now = performance.now();
+    // After the steps of all groups, so that their records share one write.
+    this.options.turn.atEnd(this.flush);
     try {
       this.options.process.onIdle?.(this);
     } catch (error) {
       this.fail(error);
     }
-    if (this.places.length > 0) this.options.log.flush();
     this.end();
   }
 

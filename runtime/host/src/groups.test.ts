@@ -153,3 +153,21 @@ test("a node that is stopped while it starts does not run, and releases its dire
   await started;
   await second.start();
 });
+
+test("records that several groups persist in one turn share one write", async (t) => {
+  const stop = () => node.stop({ graceMs: 1 });
+  const directory = await directoryFor(t, stop);
+  const node = nodeIn(directory, "n1", new Map([["n1", ANY_PORT]]));
+  const groups = [1, 2, 3].map((id) => host(node, id));
+  await node.start();
+  const executeInAll = () => Promise.all(groups.map((group) => group.execute(command("a"))));
+  const batches = async (): Promise<number> => {
+    const metrics = await node.metrics.registry.metrics();
+    return Number(/^quorate_log_syncs_total (\d+)$/m.exec(metrics)?.[1]);
+  };
+  await executeInAll();
+  const before = await batches();
+  for (let round = 0; round < 50; round++) await executeInAll();
+  // The log also writes when it is idle. With a write for the first group alone there would be 100.
+  assert.ok((await batches()) - before < 100);
+});

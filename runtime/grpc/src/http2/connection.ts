@@ -8,6 +8,7 @@
  */
 
 import type { Socket } from "node:net";
+import { PendingMap } from "@quorate/kernel";
 import type { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder } from "./hpack-decoder.ts";
 import { FrameReader, type FrameSink } from "./frame-reader.ts";
@@ -65,7 +66,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly limits: Http2Limits;
   private readonly reader: FrameReader;
   private readonly hpack: HpackDecoder;
-  private readonly streams = new Map<number, Http2Stream>();
+  private readonly streams = new PendingMap<number, Http2Stream>();
   /** The highest stream id that the client has opened. */
   private lastId = 0;
   /** The first frame must be SETTINGS. */
@@ -477,8 +478,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   private dropStreams(code: number): void {
-    const open = [...this.streams.values()];
-    for (const stream of open) {
+    for (const stream of this.streams.values()) {
       stream.close();
       stream.onReset(code);
     }
