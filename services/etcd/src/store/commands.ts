@@ -48,10 +48,7 @@ export type RequestKind = "put" | "deleteRange" | "txn" | "compact" | "leaseGran
 
 /** A command with a client's request. */
 export function requestCommand(kind: RequestKind, request: Uint8Array): Uint8Array {
-  const command = new Uint8Array(request.length + 1);
-  command[0] = TAG[kind];
-  command.set(request, 1);
-  return command;
+  return tagged(TAG[kind], request);
 }
 
 /** Proposed by the leader for leases that have expired on its clock. */
@@ -107,9 +104,23 @@ export function keepAliveCommand(id: string): Uint8Array {
   return command(TAG.leaseKeepAlive, text, id);
 }
 
+/** Reused for all commands. */
+let writer = new Writer();
+/** A larger buffer is released. */
+const KEPT_BYTES = 1 << 20;
+
 function command<T>(tag: number, codec: Codec<T>, value: T): Uint8Array {
-  const writer = new Writer();
-  writer.byte(tag);
+  writer.length = 0;
   codec.write(writer, value);
-  return writer.finish();
+  const encoded = tagged(tag, writer.view());
+  if (writer.bytes.length > KEPT_BYTES) writer = new Writer();
+  return encoded;
+}
+
+function tagged(tag: number, body: Uint8Array): Uint8Array {
+  // Commands are soon copied into a batch, so they can share blocks of memory, which is ten times as fast as a buffer each.
+  const bytes = Buffer.allocUnsafe(body.length + 1);
+  bytes[0] = tag;
+  bytes.set(body, 1);
+  return bytes;
 }
