@@ -108,6 +108,27 @@ test("decisions are kept while branches are pending, and for a day afterwards", 
   assert.equal(home.do({ type: "abort", tx: tx("1") }).type, "forgotten");
 });
 
+test("old decisions are dropped again after all were, but not one that has become heuristic", () => {
+  const home = new TestLedger();
+  const finish = (random: string): string => {
+    const name = tx(random, home.timeMs - NOW + 10_000);
+    home.commit(name);
+    home.report(name, "done", "a", "b");
+    return name;
+  };
+  const statesAfterTwoDays = (...txs: readonly string[]): readonly string[] => {
+    home.timeMs += 2 * DAY;
+    home.do({ type: "unregister", name: "nothing" });
+    return txs.map((each) => home.ledger.state(each));
+  };
+  assert.deepEqual(statesAfterTwoDays(finish("1")), ["forgotten"]);
+  const [heuristic, later] = [finish("2"), finish("3")];
+  home.report(heuristic, "contrary", "a");
+  assert.deepEqual(statesAfterTwoDays(heuristic, later), ["committed", "forgotten"]);
+  home.do({ type: "acknowledge", tx: heuristic });
+  assert.deepEqual(statesAfterTwoDays(heuristic), ["forgotten"]);
+});
+
 test("a heuristic outcome stays until an administrator acknowledges it", () => {
   const home = new TestLedger();
   home.commit(tx("1"));

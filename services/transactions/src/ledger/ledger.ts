@@ -63,6 +63,9 @@ export class Ledger implements StateMachine<LedgerResult> {
   readonly unfinished: Map<TxId, Decision> = new Map();
   /** In the order in which they were finished. */
   private readonly finished: Map<TxId, Decision> = new Map();
+  /** The first of {@link finished}, and an iterator behind it. A new iterator would pass all deleted entries each time. */
+  private oldest: Decision | undefined;
+  private younger: Iterator<Decision, undefined> | undefined;
   /** Committed transactions by idempotency key. */
   private readonly keys: Map<string, TxId> = new Map();
   /** The latest deadline of a decision that was dropped. */
@@ -114,6 +117,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     // `receive` created it.
     const { header, decisions }: LedgerImage = (state as ImageSink<LedgerReader>).rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
+    this.oldest = undefined;
     this.name = header.name;
     this.forgottenMs = header.forgottenMs;
     this.timeMs = header.timeMs;
@@ -244,17 +248,27 @@ export class Ledger implements StateMachine<LedgerResult> {
 
   /** Drops finished decisions. Their deadlines have passed, so that they cannot be decided again. */
   private sweep(): void {
-    let looked = 0;
-    for (const decision of this.finished.values()) {
-      if (looked++ === SWEPT) return;
+    for (let looked = 0; looked < SWEPT; looked++) {
+      const decision = this.oldestFinished();
+      if (decision === undefined) return;
       const { tx, key, timeMs } = decision;
-      const deadlineMs = parseTxId(tx)?.deadlineMs ?? 0;
       const isOld = timeMs + REMEMBERED_MS < this.timeMs;
-      if (deadlineMs >= this.timeMs || (!isOld && this.finished.size <= REMEMBERED)) return;
+      if (!isOld && this.finished.size <= REMEMBERED) return;
+      const deadlineMs = parseTxId(tx)?.deadlineMs ?? 0;
+      if (deadlineMs >= this.timeMs) return;
       this.finished.delete(tx);
       if (this.keys.get(key) === tx) this.keys.delete(key);
       this.forgottenMs = Math.max(this.forgottenMs, deadlineMs);
     }
+  }
+
+  private oldestFinished(): Decision | undefined {
+    const { oldest, finished } = this;
+    if (oldest !== undefined && finished.get(oldest.tx) === oldest) return oldest;
+    // An iterator that has ended does not see later entries.
+    if (oldest === undefined) this.younger = finished.values();
+    this.oldest = this.younger?.next().value;
+    return this.oldest;
   }
 }
 
