@@ -3,7 +3,8 @@
  *
  * - PostgreSQL and MariaDB, one row in each: transactions that the ledger or PostgreSQL decides, beside the same prepares
  *   and commits without a decision.
- * - Two key spaces, one key in each: transactions, beside two etcd clusters that take the two writes separately.
+ * - Two key spaces, one key in each: transactions of the client for Node, which share requests, and transactions with a
+ *   connection and a request each, beside two etcd clusters that take the two writes separately.
  *
  *     npm run bench -w bench -- transactions
  */
@@ -70,10 +71,15 @@ async function post(endpoint: string, path: string, body: object): Promise<unkno
   return response.json();
 }
 
+/** The HTTP ports of the nodes. */
+function endpointsOf({ ports }: Cluster): readonly string[] {
+  return ports.map((port) => `127.0.0.1:${port - 2}`);
+}
+
 async function databases(cluster: Cluster, clients: number): Promise<readonly Row[]> {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
   const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
-  const endpoints = cluster.ports.map((port) => `127.0.0.1:${port - 2}`);
+  const endpoints = endpointsOf(cluster);
   const transactions = new Transactions({ endpoints });
   try {
     await Promise.all([postgres.start(), mariadb.start()]);
@@ -135,9 +141,18 @@ async function keyspaces(
   clients: number,
 ): Promise<readonly Row[]> {
   const { port, ledger } = await leaderOf(cluster);
-  const value = Buffer.alloc(256, "x").toString("base64");
+  const bytes = Buffer.alloc(256, "x");
+  const value = bytes.toString("base64");
+  const transactions = new Transactions({ endpoints: endpointsOf(cluster) });
+  let written = 0;
+  const putBoth = async (tx: Transaction): Promise<void> => {
+    const key = `key-${written++ % 1000}`;
+    await tx.keyspace("left").put(key, bytes);
+    await tx.keyspace("right").put(key, bytes);
+  };
   const loads: Record<string, (ms: number) => Promise<number>> = {
-    "transactions over two key spaces": (durationMs) => {
+    "transactions over two key spaces": (ms) => repeat(clients, ms, () => transactions.run(putBoth)),
+    "the same with a request for each": (durationMs) => {
       const deadline = (Date.now() + 60_000).toString(36);
       const run = randomBytes(6).toString("hex");
       const body = (index: number): string => {
@@ -162,7 +177,9 @@ async function keyspaces(
       return Math.min(...(await Promise.all(rates)));
     };
   }
-  return rows(clients, await compare(loads));
+  const best = await compare(loads);
+  await transactions.close();
+  return rows(clients, best);
 }
 
 const cluster = await startQuorate(undefined, FLAGS);

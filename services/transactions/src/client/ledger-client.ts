@@ -121,15 +121,18 @@ export class LedgerClient {
   }
 
   /**
-   * Commits transactions without work in key spaces by one request to one node. An outcome is undefined if it is
-   * unknown; the list is empty if there was no answer.
+   * Commits several transactions by one request to one node. An outcome is undefined if it is unknown;
+   * the list is empty if there was no answer.
    */
   async commitAll(
     requests: readonly CommitRequest[],
     deadlineMs: number,
   ): Promise<readonly (DecidedAnswer | undefined)[]> {
     const endMs = Math.min(deadlineMs, performance.now() + SHARED_MS);
-    const transactions = requests.map(({ tx, key, participants }) => ({ tx, key, participants }));
+    // Nodes of earlier builds reject the field `keyspaces` here.
+    const transactions = requests.map(({ tx, key, participants, keyspaces }) => {
+      return { tx, key, participants, keyspaces: hasKeys(keyspaces) ? keyspaces : undefined };
+    });
     const endpoint = this.endpoints[this.preferred]!;
     try {
       const path = "/transactions/commit-all";
@@ -221,6 +224,10 @@ export class LedgerClient {
     if (this.endpoints[this.preferred] !== endpoint) return;
     this.preferred = (this.preferred + 1) % this.endpoints.length;
   }
+}
+
+export function hasKeys(keyspaces: CommitRequest["keyspaces"]): boolean {
+  return Object.keys(keyspaces).length > 0;
 }
 
 /** A refusal that every node would repeat. */

@@ -2,11 +2,21 @@
  * Group commit: while a request to the ledger is in progress, further commits of this client are collected and sent
  * together in the next request. They share one consensus round and its forced writes, which cost the nodes much more
  * than a transaction does. So a request also waits a moment for the transactions that are being prepared.
+ *
+ * Key spaces prepare during the request, which would delay other transactions. So transactions with key spaces have
+ * requests of their own: one for those of each turn of the event loop, without waiting for an earlier one.
  */
 
 import { setImmediate as turn } from "node:timers/promises";
 
-import type { CommitRequest, DecidedAnswer, LedgerClient } from "./ledger-client.ts";
+import {
+  type CommitRequest,
+  type DecidedAnswer,
+  hasKeys,
+  type LedgerClient,
+} from "./ledger-client.ts";
+
+type Commits = Pick<LedgerClient, "commit" | "commitAll">;
 
 interface Waiting {
   readonly request: CommitRequest;
@@ -16,18 +26,22 @@ interface Waiting {
 
 /** Maximum number of transactions in one request. */
 const MAX_TRANSACTIONS = 100;
+/** Transactions with more JSON than this are sent alone, so that a shared request stays within the limit of the nodes. */
+const SHARED_BYTES = 8 << 10;
 /** The longest wait for transactions that are being prepared. */
 const GATHER_MS = 5;
 
 export class SharedRequests {
-  private readonly ledger: LedgerClient;
+  private readonly ledger: Commits;
   private readonly waiting: Waiting[] = [];
+  /** Those of this turn with key spaces. */
+  private readonly withKeys: Waiting[] = [];
   private isSending = false;
   /** Number of transactions that are being prepared. */
   private preparing = 0;
   private onPrepared: (() => void) | undefined;
 
-  constructor(ledger: LedgerClient) {
+  constructor(ledger: Commits) {
     this.ledger = ledger;
   }
 
@@ -43,11 +57,17 @@ export class SharedRequests {
 
   /** As {@link LedgerClient.commit}. */
   commit(request: CommitRequest, deadlineMs: number): Promise<DecidedAnswer> {
-    // Key spaces prepare during the request, which would delay the other transactions in it.
-    if (Object.keys(request.keyspaces).length > 0) return this.ledger.commit(request, deadlineMs);
+    const isWithKeys = hasKeys(request.keyspaces);
+    if (isWithKeys && !isSmall(request)) return this.ledger.commit(request, deadlineMs);
     return new Promise((resolve) => {
-      this.waiting.push({ request, deadlineMs, resolve });
-      if (!this.isSending) void this.send();
+      const waiting = { request, deadlineMs, resolve };
+      if (isWithKeys) {
+        if (this.withKeys.length === 0) setImmediate(() => this.sendWithKeys());
+        this.withKeys.push(waiting);
+      } else {
+        this.waiting.push(waiting);
+        if (!this.isSending) void this.send();
+      }
     });
   }
 
@@ -55,16 +75,28 @@ export class SharedRequests {
     this.isSending = true;
     while (this.waiting.length > 0) {
       if (this.preparing > 0) await this.gather();
-      const batch = this.waiting.splice(0, MAX_TRANSACTIONS);
-      const latestMs = Math.max(...batch.map(({ deadlineMs }) => deadlineMs));
-      const requests = batch.map(({ request }) => request);
-      const answers = await this.ledger.commitAll(requests, latestMs);
-      for (const [index, { request, deadlineMs, resolve }] of batch.entries()) {
-        // Without an answer, each transaction is sent again on its own, if necessary to other nodes.
-        resolve(answers[index] ?? this.ledger.commit(request, deadlineMs));
-      }
+      await this.commitAll(this.waiting.splice(0, MAX_TRANSACTIONS));
     }
     this.isSending = false;
+  }
+
+  private sendWithKeys(): void {
+    if (this.withKeys.length === 1) {
+      // A request of its own has a longer timeout.
+      const { request, deadlineMs, resolve } = this.withKeys.pop()!;
+      resolve(this.ledger.commit(request, deadlineMs));
+    }
+    while (this.withKeys.length > 0) void this.commitAll(this.withKeys.splice(0, MAX_TRANSACTIONS));
+  }
+
+  private async commitAll(batch: readonly Waiting[]): Promise<void> {
+    const latestMs = Math.max(...batch.map(({ deadlineMs }) => deadlineMs));
+    const requests = batch.map(({ request }) => request);
+    const answers = await this.ledger.commitAll(requests, latestMs);
+    for (const [index, { request, deadlineMs, resolve }] of batch.entries()) {
+      // Without an answer, each transaction is sent again on its own, if necessary to other nodes.
+      resolve(answers[index] ?? this.ledger.commit(request, deadlineMs));
+    }
   }
 
   private async gather(): Promise<void> {
@@ -79,4 +111,14 @@ export class SharedRequests {
     // The last transaction requests its commit in this turn.
     await turn();
   }
+}
+
+/** By an estimate of its size as JSON, in which a character of a key may take six bytes. */
+function isSmall({ keyspaces }: CommitRequest): boolean {
+  let bytes = 0;
+  for (const { reads, writes } of Object.values(keyspaces)) {
+    for (const { key } of reads) bytes += 64 + 6 * key.length;
+    for (const { key, value = "" } of writes) bytes += 64 + 6 * key.length + value.length;
+  }
+  return bytes <= SHARED_BYTES;
 }

@@ -7,7 +7,7 @@ import * as v from "valibot";
 
 import type { KeyWork } from "../participants/keyspace.ts";
 import { messageOf } from "../participants/participant.ts";
-import type { Coordinator } from "./coordinator.ts";
+import type { CommitRequest, Coordinator } from "./coordinator.ts";
 
 const BODY_BYTES = 3 << 19;
 
@@ -45,10 +45,20 @@ const workSchema = v.strictObject({
   ),
 });
 
-const transaction = { tx: text, key: v.optional(text, ""), participants: v.array(text) };
-const commitSchema = v.strictObject({ ...transaction, keyspaces: v.record(text, workSchema) });
+const commitSchema = v.pipe(
+  v.strictObject({
+    tx: text,
+    key: v.optional(text, ""),
+    participants: v.array(text),
+    keyspaces: v.optional(v.record(text, workSchema), {}),
+  }),
+  v.transform(({ tx, key: once, participants, keyspaces }): CommitRequest => {
+    const work = Object.entries(keyspaces) as [string, KeyWork][];
+    return { tx, key: once, participants, keyspaces: new Map(work) };
+  }),
+);
 const commitAllSchema = v.strictObject({
-  transactions: v.pipe(v.array(v.strictObject(transaction)), v.maxLength(1000)),
+  transactions: v.pipe(v.array(commitSchema), v.maxLength(1000)),
 });
 
 /**
@@ -74,19 +84,12 @@ export function clientRoutes(
       },
     ],
     // Idempotent across all nodes.
-    [
-      "/transactions/commit",
-      post(commitSchema, async ({ tx, key: once, participants, keyspaces: work }) => {
-        const spaces = new Map(Object.entries(work) as [string, KeyWork][]);
-        return coordinator.commit({ tx, key: once, participants, keyspaces: spaces });
-      }),
-    ],
-    // Only for transactions without key spaces. They share one round of the ledger.
+    ["/transactions/commit", post(commitSchema, (request) => coordinator.commit(request))],
+    // The transactions share their rounds of consensus, and each has its own outcome.
     [
       "/transactions/commit-all",
       post(commitAllSchema, ({ transactions }) => {
-        const keyspaces = new Map<string, KeyWork>();
-        return Promise.all(transactions.map((each) => coordinator.commit({ ...each, keyspaces })));
+        return Promise.all(transactions.map((request) => coordinator.commit(request)));
       }),
     ],
     ["/transactions/abort", post(v.strictObject({ tx: text }), ({ tx }) => coordinator.abort(tx))],
