@@ -60,7 +60,8 @@ export function moveToDisk<Disk>(
   fs.renameSync(directory, aside);
   fs.mkdirSync(directory);
   const disk = mount();
-  if (disk !== undefined) fs.cpSync(aside, directory, { recursive: true });
+  const filter = (file: string): boolean => !fs.statSync(file).isSocket();
+  if (disk !== undefined) fs.cpSync(aside, directory, { recursive: true, filter });
   return disk;
 }
 

@@ -41,6 +41,23 @@ test("a new directory is created with its parents, is private to its owner, and 
   assert.deepEqual(fs.readdirSync(path).toSorted(), ["FORMAT", "identity.json"]);
 });
 
+test(
+  "a process in another container finds the holder of the lock, also in a long path",
+  { skip: process.platform !== "linux" },
+  async (context) => {
+    const path = join(temporary(context), "long".repeat(40));
+    // Neither process sees the other one.
+    const open = (pid: number) =>
+      DataDirectory.open({ path, ...OWNER, processes: processes(pid, new Set()) });
+    const first = await open(1);
+    assert.match((await fault(() => open(2))).message, /in use by process 1: .* another container/);
+    assert.equal(await DataDirectory.userOf(path), 1);
+    await first.close();
+    await (await open(2)).close();
+    assert.deepEqual(fs.readdirSync(path).toSorted(), ["FORMAT", "identity.json"]);
+  },
+);
+
 test("the directory of another cluster or node is rejected with both names, and its lock released", async (context) => {
   const path = temporary(context);
   await (await DataDirectory.open({ path, ...OWNER })).close();

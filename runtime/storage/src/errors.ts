@@ -94,7 +94,7 @@ const FROM_PEERS = "remove this node from the cluster and add another; nothing w
 function describe(fault: StorageFault): string {
   switch (fault.code) {
     case "locked":
-      return `${fault.path} is in use by process ${fault.pid}: stop that process or choose another directory`;
+      return `${fault.path} is in use by process ${fault.pid}: stop that process, which may run in another container, or choose another directory`;
     case "identityMismatch":
       return (
         `${fault.path} belongs to node "${fault.found.nodeId}" of cluster "${fault.found.clusterId}", not to node ` +

@@ -7,8 +7,8 @@
  * If a process has ended, or another process has its pid now, the start time in the name shows it,
  * and any process may remove the flag. An empty file cannot be half-written.
  *
- * The lock works on one machine and in one pid namespace: not on a network file
- * system, and not for two containers that share a volume.
+ * A process in another container has no pid here, so each process also listens on a socket beside its flag. The lock
+ * works on one machine: not on a network file system.
  */
 
 import fs from "node:fs";
@@ -16,6 +16,7 @@ import { join } from "node:path";
 
 import { type Files } from "./disk.ts";
 import { errnoOf, StorageError } from "./errors.ts";
+import { isListenedTo, listenIn } from "./lock-socket.ts";
 
 /** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
@@ -32,12 +33,15 @@ export interface Processes {
   alive(identity: ProcessIdentity): boolean;
 }
 
+/** The name of a socket is that of its flag with this ending. */
+const SOCKET = ".socket";
+
 /** Locks held by this process, for systems without start times. */
 const held = new Set<string>();
 
 /** Whether a name in a data directory is that of a lock. */
 export function isLockName(name: string): boolean {
-  return parseName(name) !== undefined;
+  return parseName(name.endsWith(SOCKET) ? name.slice(0, -SOCKET.length) : name) !== undefined;
 }
 
 /** The process that holds the lock of a directory; undefined if it is free. */
@@ -46,31 +50,51 @@ export async function lockHolder(
   directory: string,
   processes: Processes,
 ): Promise<ProcessIdentity | undefined> {
-  const names = await files.list(directory);
-  return names.map(parseName).find((owner) => owner !== undefined && processes.alive(owner));
+  for (const name of await files.list(directory)) {
+    const owner = parseName(name);
+    if (owner !== undefined && (await isRunning(owner, directory, processes))) return owner;
+  }
+  return undefined;
+}
+
+async function isRunning(
+  owner: ProcessIdentity,
+  directory: string,
+  processes: Processes,
+): Promise<boolean> {
+  return processes.alive(owner) || (await isListenedTo(directory, nameOf(owner) + SOCKET));
 }
 
 /** A lock that is held until it is released. */
 export class DirectoryLock {
   private readonly files: Files;
   private readonly path: string;
+  private readonly closeSocket: () => void;
 
   /** Takes the lock. @throws StorageError `locked` if a living process holds it. */
   static async take(files: Files, directory: string, processes: Processes): Promise<DirectoryLock> {
     const self = processes.self();
     const name = nameOf(self);
     const path = join(directory, name);
-    await raise(files, path, self);
+    // Before the flag, which other containers would take for stale without it.
+    const closeSocket = await listenIn(directory, name + SOCKET);
+    try {
+      await raise(files, path, self);
+    } catch (error) {
+      closeSocket();
+      throw error;
+    }
     held.add(path);
-    const lock = new DirectoryLock(files, path);
+    const lock = new DirectoryLock(files, path, closeSocket);
     try {
       for (const other of await files.list(directory)) {
         const owner = parseName(other);
         if (owner === undefined || other === name) continue;
         const otherPath = join(directory, other);
-        if (processes.alive(owner)) {
+        if (await isRunning(owner, directory, processes)) {
           throw new StorageError({ code: "locked", path: directory, pid: owner.pid });
         }
+        await removeStale(files, otherPath + SOCKET);
         await removeStale(files, otherPath);
       }
     } catch (error) {
@@ -80,15 +104,20 @@ export class DirectoryLock {
     return lock;
   }
 
-  private constructor(files: Files, path: string) {
+  private constructor(files: Files, path: string, closeSocket: () => void) {
     this.files = files;
     this.path = path;
+    this.closeSocket = closeSocket;
   }
 
   /** Releases the lock. */
   async release(): Promise<void> {
     held.delete(this.path);
-    await this.files.unlink(this.path);
+    try {
+      await this.files.unlink(this.path);
+    } finally {
+      this.closeSocket();
+    }
   }
 }
 
