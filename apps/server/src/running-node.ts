@@ -122,7 +122,7 @@ export class RunningNode {
       groups: () => this.node.groups,
       isHealthy: () => this.reporter.reason === "",
       configured: cluster,
-      announced: (member) => this.node.ports.get(member),
+      announced: (member) => this.node.announcements.ports.get(member),
       request: this.request,
     });
     this.reporter = new Reporter(this.node, settings, this.members, this.rows, this.services);
@@ -330,7 +330,8 @@ export class RunningNode {
       const isDerived = port === undefined || port === portIn(portBase, row);
       return isDerived ? [] : [[row.name, port]];
     });
-    this.node.announce(Object.fromEntries(ports));
+    const clientUrls = [...this.services.values()].flatMap((service) => service.clientUrls ?? []);
+    this.node.announce(Object.fromEntries(ports), clientUrls);
   }
 
   private watchGroups(): void {

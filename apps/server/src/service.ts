@@ -61,6 +61,8 @@ export interface PreparedService {
    * service never listened.
    */
   readonly close: (graceMs: number) => Promise<void>;
+  /** For etcd's list of members: where clients reach this node, if not at its address for peers. */
+  readonly clientUrls?: readonly string[];
   /** Metrics of the service for the node's status. */
   readonly figures: () => Readonly<Record<string, number>>;
   readonly size?: () => StateSize;

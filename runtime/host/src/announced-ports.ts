@@ -1,7 +1,7 @@
 /**
  * The ports that nodes announce to each other: those that neither the configuration nor the log contains, such as
  * free ports chosen by the system. A node sends its own ports on each new connection to a peer, and again when they
- * change.
+ * change. So it does with its URLs for clients, if they do not follow from its address and ports.
  */
 
 import { type Codec, list, type NodeId, type Reader, struct, text, uint } from "@quorate/kernel";
@@ -16,13 +16,32 @@ interface Entry {
   readonly port: number;
 }
 
+interface Announcement {
+  readonly ports: readonly Entry[];
+  readonly clientUrls: readonly string[];
+}
+
 /** Groups have ids from 1. */
 const CHANNEL = 0;
-const codec: Codec<readonly Entry[]> = list(struct<Entry>({ name: text, port: uint }));
+const portsCodec: Codec<readonly Entry[]> = list(struct<Entry>({ name: text, port: uint }));
+/** Follows the ports. Earlier builds neither send nor read it. */
+const urlsCodec: Codec<readonly string[]> = list(text);
+const announcementCodec: Codec<Announcement> = {
+  write(writer, { ports, clientUrls }) {
+    portsCodec.write(writer, ports);
+    urlsCodec.write(writer, clientUrls);
+  },
+  read(reader) {
+    const ports = portsCodec.read(reader);
+    return { ports, clientUrls: reader.left > 0 ? urlsCodec.read(reader) : [] };
+  },
+};
 
 export class AnnouncedPorts implements Receiver {
-  readonly known: Map<NodeId, Ports> = new Map();
-  private own: readonly Entry[] = [];
+  readonly ports: Map<NodeId, Ports> = new Map();
+  /** Empty for a member without URLs of its own. */
+  readonly clientUrls: Map<NodeId, readonly string[]> = new Map();
+  private own: Announcement | undefined;
   private transport: Transport | undefined;
 
   /** Called before the transport connects. */
@@ -31,22 +50,26 @@ export class AnnouncedPorts implements Receiver {
     transport.register(CHANNEL, this);
   }
 
-  announce(ports: Ports): void {
-    this.own = Object.entries(ports).map(([name, port]) => ({ name, port }));
+  announce(self: NodeId, ports: Ports, clientUrls: readonly string[]): void {
+    this.ports.set(self, ports);
+    this.clientUrls.set(self, clientUrls);
+    this.own = { ports: Object.entries(ports).map(([name, port]) => ({ name, port })), clientUrls };
     for (const peer of this.transport?.links.keys() ?? []) this.sendTo(peer);
   }
 
   sendTo(peer: NodeId): void {
-    if (this.own.length > 0) this.transport?.send(peer, CHANNEL, codec, this.own);
+    if (this.own !== undefined) this.transport?.send(peer, CHANNEL, announcementCodec, this.own);
   }
 
   accept(from: NodeId, reader: Reader): void {
-    const entries = codec.read(reader).map(({ name, port }) => [name, port] as const);
-    this.learn(from, Object.fromEntries(entries));
+    const { ports, clientUrls } = announcementCodec.read(reader);
+    this.clientUrls.set(from, clientUrls);
+    if (ports.length === 0) return;
+    this.learn(from, Object.fromEntries(ports.map(({ name, port }) => [name, port])));
   }
 
   learn(member: NodeId, ports: Ports): void {
-    this.known.set(member, ports);
+    this.ports.set(member, ports);
     this.transport?.links.get(member)?.retryNow();
   }
 }

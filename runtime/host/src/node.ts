@@ -136,7 +136,12 @@ export class Node {
     this.name = options.name;
     const groups = (): Node["groups"] => this.groups;
     const { members: configured } = options;
-    this.addresses = new PeerAddresses({ self: this.name, groups, configured, ports: this.ports });
+    this.addresses = new PeerAddresses({
+      self: this.name,
+      groups,
+      configured,
+      ports: this.announced.ports,
+    });
     this.health = new HealthWatch(options.slowMs ?? SLOW_MS, () => performance.now());
     this.founders = (options.founders ?? [...options.members.keys()]).toSorted();
     this.clusterId = clusterIdOf(this.founders, options.clusterToken ?? "quorate");
@@ -187,15 +192,14 @@ export class Node {
     this.transport?.renewTls(certificates);
   }
 
-  /** Ports that members have announced, this node included. */
-  get ports(): ReadonlyMap<NodeId, Ports> {
-    return this.announced.known;
+  /** Ports and URLs for clients that members have announced, this node included. */
+  get announcements(): Pick<AnnouncedPorts, "ports" | "clientUrls"> {
+    return this.announced;
   }
 
-  /** Sends this node's ports to the other members, now and on each later connection. */
-  announce(ports: Ports): void {
-    this.announced.known.set(this.name, ports);
-    this.announced.announce(ports);
+  /** Sends this node's ports and URLs to the other members, now and on each later connection. */
+  announce(ports: Ports, clientUrls: readonly string[] = []): void {
+    this.announced.announce(this.name, ports, clientUrls);
   }
 
   /** Sets a member's ports as if that member had announced them. */

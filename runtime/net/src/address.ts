@@ -24,15 +24,19 @@ export function parseAddress(text: string, defaultPort?: number): Address | unde
 }
 
 /** The address of an HTTP server, and whether it uses TLS. */
-export interface ListenUrl extends Address {
+export interface ServerUrl extends Address {
   readonly isSecure: boolean;
 }
 
 /** Reads `http://host:port` or `https://host:port`. Returns undefined for any other text. */
-export function parseListenUrl(text: string): ListenUrl | undefined {
+export function parseUrl(text: string): ServerUrl | undefined {
   const [, scheme, rest = ""] = /^(https?):\/\/(.+?)\/?$/.exec(text) ?? [];
   const address = parseAddress(rest);
   return address && { ...address, isSecure: scheme === "https" };
+}
+
+export function formatUrl(url: ServerUrl): string {
+  return `${url.isSecure ? "https" : "http"}://${formatAddress(url)}`;
 }
 
 export function formatAddress({ host, port }: Address): string {

@@ -1,10 +1,11 @@
 export {
   type Address,
   formatAddress,
+  formatUrl,
   isLoopback,
-  type ListenUrl,
+  type ServerUrl,
   parseAddress,
-  parseListenUrl,
+  parseUrl,
 } from "./address.ts";
 export { checkServerIdentity, isIssuedTo } from "./certificate-names.ts";
 export { openFilesLimit } from "./descriptors.ts";

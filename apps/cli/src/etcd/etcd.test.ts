@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 
 import { saveCluster } from "@quorate/server";
 
@@ -124,6 +126,46 @@ test("the port for metrics answers health checks, and gives no access to keys", 
   const range = { method: "POST", body: JSON.stringify({ key: "YQ==" }) };
   assert.equal((await fetch(`http://${clients}/v3/kv/range`, range)).status, 200);
   assert.equal((await fetch(`http://${metrics}/v3/kv/range`, range)).status, 404);
+});
+
+test("each member lists the URLs for clients that the others advertise", async (t) => {
+  // An address of its own, at which the ports can be fixed.
+  const host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
+  const cluster = `--initial-cluster=a=http://${host}:2380,b=http://${host}:2480`;
+  const start = (name: string, port: number, advertised: string): Running => {
+    const urls = [
+      `--listen-client-urls=http://${host}:${port}`,
+      `--listen-peer-urls=http://${host}:${port + 1}`,
+    ];
+    const own = [
+      `--name=${name}`,
+      `--data-dir=${temporaryDirectory(t)}`,
+      `--advertise-client-urls=${advertised}`,
+    ];
+    return new Running(t, ["etcd", cluster, ...urls, ...own]);
+  };
+  const members = [
+    start("a", 2379, "http://0.0.0.0:2379"),
+    start("b", 2479, "http://b.example:80,http://10.0.0.2:2379"),
+  ];
+  await Promise.all(members.map((member) => member.line((each) => each.includes(" serves "))));
+  const expected = {
+    a: [`http://${host}:2379`],
+    b: ["http://b.example:80", "http://10.0.0.2:2379"],
+  };
+  for (const port of [2379, 2479]) {
+    await eventually(async () => {
+      const response = await fetch(`http://${host}:${port}/v3/cluster/member/list`, {
+        method: "POST",
+        body: "{}",
+      });
+      const list = (await response.json()) as { members: { name: string; clientURLs: string[] }[] };
+      return isDeepStrictEqual(
+        Object.fromEntries(list.members.map((each) => [each.name, each.clientURLs])),
+        expected,
+      );
+    });
+  }
 });
 
 test("a member runs in the foreground until it is stopped", async (t) => {

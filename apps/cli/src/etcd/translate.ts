@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { type Address, formatAddress, type ListenUrl, parseListenUrl } from "@quorate/net";
+import { type Address, formatAddress, type ServerUrl, parseUrl } from "@quorate/net";
 import type { SavedCluster } from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
 
@@ -44,7 +44,7 @@ const SAME: Readonly<Record<string, string>> = {
 
 /** Settings of etcd's log and database files, or of its defaults: their effect is nothing that clients notice. */
 const WITHOUT_MEANING = new Set(
-  `advertise-client-urls snapshot-count max-snapshots max-wals wal-dir backend-batch-interval
+  `snapshot-count max-snapshots max-wals wal-dir backend-batch-interval
   backend-batch-limit backend-bbolt-freelist-type bcrypt-cost logger log-outputs log-format metrics
   pre-vote strict-reconfig-check initial-election-tick-advance enable-grpc-gateway cipher-suites
   v2-deprecation peer-client-cert-auth compaction-batch-limit compaction-sleep-interval feature-gates
@@ -53,7 +53,7 @@ const WITHOUT_MEANING = new Set(
 
 const TRANSLATED = new Set([
   ...Object.values(SAME),
-  ...`name data-dir listen-client-urls listen-peer-urls initial-advertise-peer-urls initial-cluster
+  ...`name data-dir advertise-client-urls listen-client-urls listen-peer-urls initial-advertise-peer-urls initial-cluster
   initial-cluster-state initial-cluster-token client-cert-auth quota-backend-bytes log-level debug
   auth-token auto-compaction-mode auto-compaction-retention watch-progress-notify-interval`.split(
     /\s+/,
@@ -161,8 +161,8 @@ export function translate(options: EtcdOptions): Translation {
 
 function settingsOf(
   options: EtcdOptions,
-  clients: readonly ListenUrl[],
-  peer: ListenUrl,
+  clients: readonly ServerUrl[],
+  peer: ServerUrl,
 ): Readonly<Record<string, string | boolean>> {
   const settings: Record<string, string | boolean> = {};
   const isSecure = clients.some((url) => url.isSecure);
@@ -173,6 +173,10 @@ function settingsOf(
     if (value !== undefined && isUsed) settings[name] = value;
   }
   if (isSecure && options.get("client-cert-auth") === "true") settings["clientCertAuth"] = true;
+  const advertised = options.get("advertise-client-urls") ?? "";
+  // No client could use such a URL. The member's address for peers is a better guess.
+  const isUseless = /\/\/(0\.0\.0\.0|\[::\]):|:0\b|^$|^unix/.test(advertised);
+  if (!isUseless) settings["etcdAdvertiseUrls"] = advertised;
   const quota = Number(options.get("quota-backend-bytes") ?? 0);
   if (quota > 0) settings["quotaBytes"] = String(quota);
   const retention = options.get("auto-compaction-retention");
@@ -199,9 +203,9 @@ function settingsOf(
 }
 
 /** Reads `http://HOST:PORT,…`, all with the same scheme. */
-function urlsIn(option: string, list: string): readonly ListenUrl[] {
-  const urls = list.split(",").map((text): ListenUrl => {
-    const url = parseListenUrl(text.trim());
+function urlsIn(option: string, list: string): readonly ServerUrl[] {
+  const urls = list.split(",").map((text): ServerUrl => {
+    const url = parseUrl(text.trim());
     if (url === undefined) throw usage(`--${option}: "${text}" must be http://HOST:PORT`);
     const { host, port, isSecure } = url;
     return { host: host === "localhost" ? "127.0.0.1" : host, port, isSecure };

@@ -6,7 +6,7 @@
 
 import type { EngineName } from "@quorate/consensus";
 
-import { type Address, type ListenUrl, parseAddress, parseListenUrl } from "@quorate/net";
+import { type Address, type ServerUrl, parseAddress, parseUrl } from "@quorate/net";
 
 import type { PortRow } from "../ports.ts";
 import type { PrepareService } from "../service.ts";
@@ -54,11 +54,20 @@ const origins = parsedText<"*" | readonly string[]>(
   },
 );
 
+const urls = parsedText(
+  "a comma-separated list of http://HOST:PORT or https://HOST:PORT",
+  (list) => {
+    const all = list.split(",").map((each) => parseUrl(each.trim()));
+    return all.every((each) => each !== undefined) ? all : undefined;
+  },
+);
+
 export interface EtcdSettings {
   readonly quotaBytes: number;
   readonly authToken: string;
   readonly etcdAddresses: readonly Address[];
-  readonly etcdMetricsUrls: readonly ListenUrl[];
+  readonly etcdAdvertiseUrls: readonly ServerUrl[];
+  readonly etcdMetricsUrls: readonly ServerUrl[];
   readonly etcdClientsAreOperators: boolean;
   readonly watchProgressMs: number;
   readonly maxTxnOps: number;
@@ -92,13 +101,17 @@ const etcd: ServiceRow<EtcdSettings> = {
       }),
       fallback: [],
     },
+    etcdAdvertiseUrls: {
+      argument: "<list>",
+      description:
+        "this node's URLs in etcd's list of members, if clients use another host or port",
+      ...urls,
+      fallback: [],
+    },
     etcdMetricsUrls: {
       argument: "<list>",
       description: "further ports with only etcd's metrics and health checks: http://HOST:PORT,…",
-      ...parsedText("a comma-separated list of http://HOST:PORT or https://HOST:PORT", (list) => {
-        const urls = list.split(",").map((each) => parseListenUrl(each.trim()));
-        return urls.every((each) => each !== undefined) ? urls : undefined;
-      }),
+      ...urls,
       fallback: [],
     },
     etcdClientsAreOperators: toggle(

@@ -10,7 +10,7 @@ import {
   type Retention,
   type TokenOptions,
 } from "@quorate/etcd";
-import { type Address, formatAddress } from "@quorate/net";
+import { type Address, formatAddress, formatUrl } from "@quorate/net";
 
 import { type Registry } from "prom-client";
 
@@ -32,15 +32,10 @@ export function prepareEtcd(
   registry: Registry = host.node.metrics.registry,
 ): EtcdService {
   const { quotaBytes = 2 ** 31, etcdClientsAreOperators = false } = settings;
-  const { node, clusterToken, changeMembers, founders, tls, peersUseTls } = host;
+  const { node, clusterToken, changeMembers, founders, peersUseTls } = host;
   const store = new EtcdStore();
   const group = node.replicate({ ...host.group, machine: store });
-  const clientScheme = tls === undefined ? "http" : "https";
   const peerScheme = peersUseTls ? "https" : "http";
-  const urlsOf = (member: Member): MemberUrls => ({
-    clientUrls: [`${clientScheme}://${host.addressOf(member, "etcd")}`],
-    peerUrls: [`${peerScheme}://${host.addressOf(member, "peer")}`],
-  });
   const server = new EtcdServer({
     node,
     group,
@@ -55,7 +50,7 @@ export function prepareEtcd(
     ),
     urlsOf: (name, address) => {
       const member = memberAt(name, address) ?? founders.find((each) => each.name === name);
-      return member && urlsOf(member);
+      return member && urlsOf(member, host);
     },
     change: changeMembers,
     denialOf: (client, header) => {
@@ -83,6 +78,7 @@ export function prepareEtcd(
       keyspace.close();
     },
     keyspace,
+    clientUrls: (settings.etcdAdvertiseUrls ?? []).map(formatUrl),
     size: () => ({ bytes: store.sizes().total, maxBytes: quotaBytes }),
     locks: () => store.locks(),
     figures: () => {
@@ -90,6 +86,21 @@ export function prepareEtcd(
       const { watchers, pending } = server.load;
       return { revision: store.revision, keys, leases, liveBytes: live, watchers, pending };
     },
+  };
+}
+
+function urlsOf(
+  member: Member,
+  { node, group, tls, peersUseTls, addressOf }: ServiceHost,
+): MemberUrls {
+  const url = (port: string, isSecure: boolean): string => {
+    return `${isSecure ? "https" : "http"}://${addressOf(member, port)}`;
+  };
+  // Members announce URLs for the etcd service, not for other key spaces.
+  const announced = (group.name === "etcd" && node.announcements.clientUrls.get(member.name)) || [];
+  return {
+    clientUrls: announced.length > 0 ? announced : [url("etcd", tls !== undefined)],
+    peerUrls: [url("peer", peersUseTls)],
   };
 }
 
@@ -104,7 +115,7 @@ async function listen(
   for (const address of others) await server.listen(address, tls);
   for (const url of etcdMetricsUrls) {
     if (url.isSecure && tls === undefined) {
-      const reason = `metrics at https://${formatAddress(url)} need TLS for clients: --cert-file and --key-file`;
+      const reason = `metrics at ${formatUrl(url)} need TLS for clients: --cert-file and --key-file`;
       throw new ServerError({ code: "settings", reason });
     }
     const address = await server.listenForMetrics(url, url.isSecure ? tls : undefined);

@@ -285,6 +285,7 @@ test("all services can be selected at once, and each has its own settings", () =
   );
   assert.deepEqual(settings.ofService.get("etcd"), {
     etcdAddresses: [],
+    etcdAdvertiseUrls: [],
     etcdMetricsUrls: [],
     etcdClientsAreOperators: false,
     watchProgressMs: 600_000,
