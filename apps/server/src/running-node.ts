@@ -122,7 +122,7 @@ export class RunningNode {
       groups: () => this.node.groups,
       isHealthy: () => this.reporter.reason === "",
       configured: cluster,
-      announced: (member) => this.node.announcements.ports.get(member),
+      announced: (member) => this.node.announced.ports.get(member),
       request: this.request,
     });
     this.reporter = new Reporter(this.node, settings, this.members, this.rows, this.services);

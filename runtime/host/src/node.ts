@@ -84,8 +84,9 @@ export class Node {
   readonly logger: Logger;
   /** Warnings about clients and peers, from all ports of the node. */
   readonly warnings: PeerWarnings;
+  /** Ports and URLs for clients that members have announced, this node included. */
+  readonly announced: AnnouncedPorts = new AnnouncedPorts();
 
-  private readonly announced = new AnnouncedPorts();
   private readonly addresses: PeerAddresses;
   private readonly founders: readonly NodeId[];
   private readonly options: NodeOptions;
@@ -190,11 +191,6 @@ export class Node {
   /** Replaces the certificates for connections between nodes. TLS cannot be switched on or off. */
   renewTls(certificates: PeerTls): void {
     this.transport?.renewTls(certificates);
-  }
-
-  /** Ports and URLs for clients that members have announced, this node included. */
-  get announcements(): Pick<AnnouncedPorts, "ports" | "clientUrls"> {
-    return this.announced;
   }
 
   /** Sends this node's ports and URLs to the other members, now and on each later connection. */
