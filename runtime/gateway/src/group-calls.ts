@@ -79,7 +79,7 @@ class Call<Result> implements PendingCall {
 
   end(outcome: Outcome<Result>): void {
     const { reply } = this;
-    // V8 may keep deleted entries of a map in memory until the next collection of all garbage.
+    // V8 keeps deleted members of a set in memory until the next collection of all garbage.
     this.reply = ignore;
     try {
       reply(outcome);

@@ -3,8 +3,6 @@
  * least the timeout and at most a third longer.
  */
 
-import { PendingMap } from "@quorate/kernel";
-
 import type { Clock } from "./clock.ts";
 
 export interface PendingCall {
@@ -15,9 +13,8 @@ export interface PendingCall {
 const GENERATIONS = 4;
 
 export class PendingCalls<Call extends PendingCall> {
-  /** The calls, oldest first, each with the generation in which it began. */
-  private readonly calls = new PendingMap<Call, number>();
-  private generation = 0;
+  /** From the youngest to the oldest. */
+  private readonly generations: Set<Call>[] = Array.from({ length: GENERATIONS }, () => new Set());
   private readonly stopAging: () => void;
 
   constructor(timeoutMs: number, clock: Clock) {
@@ -25,16 +22,19 @@ export class PendingCalls<Call extends PendingCall> {
   }
 
   get size(): number {
-    return this.calls.size;
+    let size = 0;
+    for (const calls of this.generations) size += calls.size;
+    return size;
   }
 
   add(call: Call): void {
-    this.calls.set(call, this.generation);
+    this.generations[0]!.add(call);
   }
 
   /** Removes a call that has ended. Returns false if it was removed before. */
   settle(call: Call): boolean {
-    return this.calls.delete(call);
+    for (const calls of this.generations) if (calls.delete(call)) return true;
+    return false;
   }
 
   /** Stops the timer and returns the calls that are still pending. */
@@ -43,15 +43,16 @@ export class PendingCalls<Call extends PendingCall> {
     return this.take();
   }
 
-  /** Removes the calls that began in `last` or an earlier generation, and returns them. Default: all. */
-  take(last: number = this.generation): readonly Call[] {
-    const taken = this.calls.keys().filter((call) => this.calls.get(call)! <= last);
-    for (const call of taken) this.calls.delete(call);
-    return taken;
+  /** Removes all calls and returns them. */
+  take(): readonly Call[] {
+    const left = this.generations.flatMap((calls) => [...calls]);
+    for (const calls of this.generations) calls.clear();
+    return left;
   }
 
   private age(): void {
-    this.generation++;
-    for (const call of this.take(this.generation - GENERATIONS)) call.expire();
+    const oldest = this.generations.pop()!;
+    this.generations.unshift(new Set());
+    for (const call of oldest) call.expire();
   }
 }
