@@ -5,7 +5,8 @@
  * - with the certificate of an operator, where the node can check certificates;
  * - otherwise from the node's own machine only, and not through a proxy, unless the node runs with `--insecure`.
  *
- * With `--etcd-clients-are-operators` the etcd port also accepts every trusted certificate, since it checks the role root itself.
+ * With `--etcd-clients-are-operators` the etcd port also accepts every trusted certificate. If etcd
+ * has users, that port requires the role root, too.
  */
 
 import type { Socket } from "node:net";

@@ -1,7 +1,7 @@
 /**
  * The ports that nodes announce to each other: those that neither the configuration nor the log contains, such as
  * free ports chosen by the system. A node sends its own ports on each new connection to a peer, and again when they
- * change. So it does with its URLs for clients, if they do not follow from its address and ports.
+ * change. The same message has its URLs for clients, if they do not follow from its address and ports.
  */
 
 import { type Codec, list, type NodeId, type Reader, struct, text, uint } from "@quorate/kernel";

@@ -53,11 +53,10 @@ const WITHOUT_MEANING = new Set(
 
 const TRANSLATED = new Set([
   ...Object.values(SAME),
-  ...`name data-dir advertise-client-urls listen-client-urls listen-peer-urls initial-advertise-peer-urls initial-cluster
-  initial-cluster-state initial-cluster-token client-cert-auth quota-backend-bytes log-level debug
-  auth-token auto-compaction-mode auto-compaction-retention watch-progress-notify-interval`.split(
-    /\s+/,
-  ),
+  ...`name data-dir advertise-client-urls listen-client-urls listen-peer-urls
+  initial-advertise-peer-urls initial-cluster initial-cluster-state initial-cluster-token
+  client-cert-auth quota-backend-bytes log-level debug auth-token auto-compaction-mode
+  auto-compaction-retention watch-progress-notify-interval`.split(/\s+/),
 ]);
 
 /** Settings that ask for something else than a member with these data, with the reason and what to do. */
@@ -174,9 +173,8 @@ function settingsOf(
   }
   if (isSecure && options.get("client-cert-auth") === "true") settings["clientCertAuth"] = true;
   const advertised = options.get("advertise-client-urls") ?? "";
-  // No client could use such a URL. The member's address for peers is a better guess.
-  const isUseless = /\/\/(0\.0\.0\.0|\[::\]):|:0\b|^$|^unix/.test(advertised);
-  if (!isUseless) settings["etcdAdvertiseUrls"] = advertised;
+  // Otherwise the list of members has the member's host for peers.
+  if (advertised.split(",").every(isReachable)) settings["etcdAdvertiseUrls"] = advertised;
   const quota = Number(options.get("quota-backend-bytes") ?? 0);
   if (quota > 0) settings["quotaBytes"] = String(quota);
   const retention = options.get("auto-compaction-retention");
@@ -200,6 +198,12 @@ function settingsOf(
   const token = options.get("auth-token");
   if (token !== undefined) settings["authToken"] = token;
   return settings;
+}
+
+/** Whether a client can connect to a URL. Scripts often advertise the address to listen on, such as 0.0.0.0. */
+function isReachable(text: string): boolean {
+  const url = parseUrl(text.trim());
+  return url !== undefined && url.port > 0 && !["0.0.0.0", "::"].includes(url.host);
 }
 
 /** Reads `http://HOST:PORT,…`, all with the same scheme. */

@@ -97,7 +97,7 @@ function urlsOf(
     return `${isSecure ? "https" : "http"}://${addressOf(member, port)}`;
   };
   // Members announce URLs for the etcd service, not for other key spaces.
-  const announced = (group.name === "etcd" && node.announced.clientUrls.get(member.name)) || [];
+  const announced = group.name === "etcd" ? (node.announced.clientUrls.get(member.name) ?? []) : [];
   return {
     clientUrls: announced.length > 0 ? announced : [url("etcd", tls !== undefined)],
     peerUrls: [url("peer", peersUseTls)],
