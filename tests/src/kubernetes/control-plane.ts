@@ -40,7 +40,8 @@ export class ControlPlane {
       `--etcd-cafile=${certificate("etcd/ca.crt")}`,
       `--etcd-certfile=${certificate("apiserver-etcd-client.crt")}`,
       `--etcd-keyfile=${certificate("apiserver-etcd-client.key")}`,
-      "--etcd-compaction-interval=2s",
+      // Longer than a reconnection after the last progress notification, so that no watch falls behind the compaction.
+      "--etcd-compaction-interval=20s",
       `--bind-address=${this.host}`,
       `--advertise-address=${this.host}`,
       "--endpoint-reconciler-type=none",

@@ -67,11 +67,11 @@ void describe("Kubernetes", { skip }, () => {
     watchesThroughKills(plane, members));
 
   test("the API server compacts, and answers consistent lists from its cache", async () => {
-    const old = await eventually("history is compacted", async () => {
-      const { status, stderr } = await first.etcdctl.try(["get", "a", "--rev=2"]);
-      return status !== 0 && stderr;
-    });
-    assert.match(old, /required revision has been compacted/);
+    const isCompacted = async (): Promise<boolean> => {
+      const { stderr } = await first.etcdctl.try(["get", "a", "--rev=2"]);
+      return stderr.includes("required revision has been compacted");
+    };
+    await eventually("history is compacted", isCompacted, LONG_MS);
     // This needs a version and progress notifications that Kubernetes trusts.
     const metrics = await plane.kubectl(["get", "--raw", "/metrics"]);
     assert.match(metrics, /watch_cache_consistent_read_total\{fallback="false",.*success="true"/);
