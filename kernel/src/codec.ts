@@ -371,6 +371,7 @@ export function readUtf8(reader: Reader, length: number): string {
     const units: number[] = [];
     while (reader.offset < end && units.length < UNITS) {
       const point = codePoint(reader, end);
+      // Larger code points are a pair of surrogates.
       if (point < 0x1_0000) units.push(point);
       else units.push(0xd7c0 + (point >> 10), 0xdc00 + (point & 0x3ff));
     }

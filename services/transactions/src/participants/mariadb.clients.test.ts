@@ -325,6 +325,9 @@ test(
     });
     assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
     assert.match(await register(`${plain}?ssl={}`), /self-signed certificate/);
+    // The driver compares the certificate with the host only on request, and this one names another.
+    const strict = encodeURIComponent(JSON.stringify({ ca, verifyIdentity: true }));
+    assert.match(await register(`${plain}?ssl=${strict}`), /does not match certificate/);
     assert.equal(await register(`${plain}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`), "");
   },
 );

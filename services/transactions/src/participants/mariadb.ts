@@ -32,6 +32,7 @@ const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches
   (branch varchar(128) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
   state varchar(8) NOT NULL,
   at timestamp NOT NULL DEFAULT current_timestamp) ENGINE=InnoDB`;
+/** Without an alias, MySQL returns the name of a column of this table in capitals. */
 const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM information_schema.tables
   WHERE table_schema = database() AND table_type = 'BASE TABLE' AND engine <> 'InnoDB' LIMIT 1`;
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
@@ -51,7 +52,7 @@ const INTERRUPTED = new Set([
 /** Options of the driver with which MySQL receives the password itself, as it requires after each restart. */
 const FULL_LOGIN = ["ssl", "serverPublicKey", "allowPublicKeyRetrieval", "socketPath"];
 const NO_FULL_LOGIN =
-  "after each restart MySQL accepts this user only with TLS or with the server's public key: add ?ssl={} to the address, or ?allowPublicKeyRetrieval=true in a trusted network";
+  'after each restart MySQL accepts this user only with TLS or with the public key of the server: add ?ssl={"verifyIdentity":true} to the address, or ?allowPublicKeyRetrieval=true in a trusted network';
 
 /** Remedies by the driver's error code. */
 const REMEDIES: Readonly<Record<string, string>> = {
