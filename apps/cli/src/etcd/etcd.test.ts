@@ -2,24 +2,32 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { saveCluster } from "@quorate/server";
 
 import { ask, eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
 import { readEtcdOptions } from "./settings.ts";
-import { translate } from "./translate.ts";
+import { translate, type Translation } from "./translate.ts";
 
-const translated = (...args: readonly string[]) => translate(readEtcdOptions(args, {}));
+async function translated(...args: readonly string[]): Promise<Translation> {
+  return translate(await readEtcdOptions(args, {}));
+}
 
-test("the settings of a member keep their meaning", () => {
+function configFile(t: TestContext, text: string): string {
+  const file = path.join(temporaryDirectory(t), "etcd.yml");
+  fs.writeFileSync(file, text);
+  return `--config-file=${file}`;
+}
+
+test("the settings of a member keep their meaning", async () => {
   const text = `-name infra0 --data-dir=/nowhere/x --snapshot-count 5 --heartbeat-interval=50
     --listen-peer-urls http://10.0.1.10:2380 --listen-client-urls=http://10.0.1.10:2379,http://localhost:2379
     --initial-cluster=infra0=http://10.0.1.10:2380,infra1=http://10.0.1.11:2380
     --initial-cluster-token t --max-txn-ops=1000 --auto-compaction-retention=1
     --listen-metrics-urls=http://10.0.1.10:2381 --cors=* --experimental-watch-progress-notify-interval=5s`;
-  const { flags, ignored } = translated(...text.split(/\s+/));
+  const { flags, ignored } = await translated(...text.split(/\s+/));
   assert.deepEqual(ignored, ["cors"]);
   assert.deepEqual(flags, {
     name: "infra0",
@@ -34,54 +42,102 @@ test("the settings of a member keep their meaning", () => {
     maxTxnOps: "1000",
     etcdMetricsUrls: "http://10.0.1.10:2381",
     watchProgressMs: "5000",
-    autoCompactionRetention: "1h",
+    autoCompactionRetention: "3600s",
     cluster: "infra0=10.0.1.10:2380,infra1=10.0.1.11:2380",
     clusterToken: "t",
   });
 });
 
-test("flags override variables, and a configuration file replaces both", (t) => {
+test("flags override variables, and a configuration file replaces both", async (t) => {
   const environment = { ETCD_NAME: "a", ETCD_DATA_DIR: "d" };
-  const options = readEtcdOptions(["--name", "b"], environment);
+  const options = await readEtcdOptions(["--name", "b"], environment);
   assert.deepEqual([options.get("name"), options.get("data-dir")], ["b", "d"]);
-  const file = path.join(temporaryDirectory(t), "etcd.yml");
-  const section = "client-transport-security:\n  cert-file: c.pem\n  client-cert-auth: true\n";
-  fs.writeFileSync(
-    file,
-    `name: c\n# cors: x\ncors: '*' # all\nlog-outputs: [stderr, a]\n${section}`,
-  );
-  const inFile = readEtcdOptions(["--name", "b", "--config-file", file], environment);
-  assert.deepEqual(
-    [...inFile],
-    [
-      ["name", "c"],
-      ["cors", "*"],
-      ["log-outputs", "stderr,a"],
-      ["cert-file", "c.pem"],
-      ["client-cert-auth", "true"],
-    ],
-  );
+  const text = `name: c
+# cors: x
+cors: '*' # all
+wal-dir:
+log-outputs:
+  - stderr
+  - a
+cipher-suites: [
+  A,
+  B
+]
+experimental-watch-progress-notify-interval: 5000000000
+client-transport-security:
+  cert-file: c.pem
+  client-cert-auth: yes
+peer-transport-security: {key-file: p.pem}
+`;
+  const inFile = await readEtcdOptions(["--name", "b", configFile(t, text)], environment);
+  assert.deepEqual(Object.fromEntries(inFile), {
+    name: "c",
+    cors: "*",
+    "log-outputs": "stderr,a",
+    "cipher-suites": "A,B",
+    "watch-progress-notify-interval": "5000000000ns",
+    "cert-file": "c.pem",
+    "client-cert-auth": "true",
+    "peer-key-file": "p.pem",
+  });
 });
 
-test("a file with other forms of YAML is rejected", (t) => {
-  const file = path.join(temporaryDirectory(t), "etcd.yml");
-  for (const text of ["name: |\n  x", "name: {a: b}", "- name", 'name: "a']) {
-    fs.writeFileSync(file, text);
-    assert.throws(() => readEtcdOptions([`--config-file=${file}`], {}), /line 1: only lines with/);
+test("a file that is not a mapping in YAML is rejected, without a quotation of it", async (t) => {
+  await assert.rejects(translated(configFile(t, "- name")), /must contain settings as NAME: VALUE/);
+  await assert.rejects(translated(configFile(t, 'name: "a')), /at line 1, column \d+$/);
+});
+
+test("a switch has the spellings of Go, and never takes the next argument", async () => {
+  const args = ["--experimental-compact-hash-check-enabled", "--data-dir=d", "--debug=1"];
+  const options = await readEtcdOptions(args, { ETCD_FORCE_NEW_CLUSTER: "False" });
+  assert.deepEqual(Object.fromEntries(options), {
+    "force-new-cluster": "false",
+    "compact-hash-check-enabled": "true",
+    "data-dir": "d",
+    debug: "true",
+  });
+  await assert.rejects(translated("--client-cert-auth=yes"), /invalid boolean value "yes"/);
+});
+
+test("an authority for clients makes their certificates mandatory, as in etcd", async () => {
+  const { flags } = await translated(
+    "--listen-client-urls=https://127.0.0.1:2379",
+    "--trusted-ca-file=ca.pem",
+    "--client-cert-auth=false",
+  );
+  assert.equal(flags["clientCertAuth"], true);
+});
+
+test("the retention is a duration of Go, a number of hours, or a number of revisions", async () => {
+  for (const [mode, given, expected] of [
+    ["periodic", "1h30m0s", "5400s"],
+    ["periodic", "2", "7200s"],
+    ["periodic", "0", "0s"],
+    ["revision", "1000", "1000"],
+  ]) {
+    const args = [`--auto-compaction-mode=${mode}`, `--auto-compaction-retention=${given}`];
+    assert.equal((await translated(...args)).flags["autoCompactionRetention"], expected);
   }
 });
 
-test("what would change the meaning is refused, with the alternative", (t) => {
-  assert.throws(
-    () => translated("--nmae", "x"),
+test("what would change the meaning is refused, with the alternative", async (t) => {
+  await assert.rejects(
+    translated("--nmae", "x"),
     /^CliError: flag provided but not defined: -nmae$/,
   );
-  assert.throws(() => translated("--force-new-cluster"), /quorate recover/);
-  assert.throws(() => translated("--peer-cert-allowed-cn", "x"), /is not supported/);
+  await assert.rejects(translated("--force-new-cluster"), /quorate recover/);
+  for (const setting of [
+    "--peer-cert-allowed-cn=x",
+    "--proxy=on",
+    configFile(t, "peer-transport-security:\n  allowed-cn: [x]"),
+    configFile(t, "discovery-config:\n  endpoints: [x]"),
+  ]) {
+    await assert.rejects(translated(setting), /is not supported/);
+  }
   const dataDir = temporaryDirectory(t);
   fs.mkdirSync(path.join(dataDir, "member"));
-  assert.throws(
-    () => translated("--data-dir", dataDir),
+  await assert.rejects(
+    translated("--data-dir", dataDir),
     /has data of etcd: .* snapshot save .* --name default --cluster default=127\.0\.0\.1:2380$/,
   );
 });
@@ -98,7 +154,7 @@ test("the help lists the flags of etcd", async () => {
   }
 });
 
-test("a member that has joined ignores the settings of founders, as in etcd", (t) => {
+test("a member that has joined ignores the settings of founders, as in etcd", async (t) => {
   const dataDir = temporaryDirectory(t);
   const founder = { name: "a", host: "h1", port: 2380 };
   const members = [founder, { name: "b", host: "h2", port: 2380 }];
@@ -108,8 +164,8 @@ test("a member that has joined ignores the settings of founders, as in etcd", (t
     const cluster = `--initial-cluster=${name}=http://h2:2380`;
     return translated("--name", name, "--data-dir", dataDir, cluster);
   };
-  assert.equal(start("b").flags["cluster"], undefined);
-  assert.equal(start("a").flags["cluster"], "a=h2:2380");
+  assert.equal((await start("b")).flags["cluster"], undefined);
+  assert.equal((await start("a")).flags["cluster"], "a=h2:2380");
 });
 
 test("the port for metrics answers health checks, and gives no access to keys", async (t) => {

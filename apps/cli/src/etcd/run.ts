@@ -17,7 +17,7 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     terminal.write(`etcd Version: 3.5.24\nQuorate Version: ${version()}\n`);
     return EXIT.fine;
   }
-  const options = readEtcdOptions(args, process.env);
+  const options = await readEtcdOptions(args, process.env);
   if (options.has("help")) {
     terminal.write(help());
     return EXIT.fine;

@@ -46,9 +46,11 @@ const SAME: Readonly<Record<string, string>> = {
 const WITHOUT_MEANING = new Set(
   `snapshot-count max-snapshots max-wals wal-dir backend-batch-interval
   backend-batch-limit backend-bbolt-freelist-type bcrypt-cost logger log-outputs log-format metrics
-  pre-vote strict-reconfig-check initial-election-tick-advance enable-grpc-gateway cipher-suites
+  pre-vote strict-reconfig-check initial-election-tick-advance enable-grpc-gateway log-output
   v2-deprecation peer-client-cert-auth compaction-batch-limit compaction-sleep-interval feature-gates
-  discovery-fallback warning-apply-duration warning-unary-request-duration`.split(/\s+/),
+  discovery-fallback warning-apply-duration warning-unary-request-duration snapshot-catchup-entries
+  bootstrap-defrag-threshold-megabytes self-signed-cert-validity proxy-dial-timeout proxy-failure-wait
+  proxy-read-timeout proxy-refresh-interval proxy-write-timeout`.split(/\s+/),
 );
 
 const TRANSLATED = new Set([
@@ -63,8 +65,11 @@ const TRANSLATED = new Set([
 const IMPOSSIBLE: Readonly<Record<string, string>> = {
   discovery: "list the members in --initial-cluster",
   "discovery-srv": "list the members in --initial-cluster",
+  "discovery-endpoints": "list the members in --initial-cluster",
+  proxy: "give clients the addresses of the members",
   "auto-tls": "give --cert-file and --key-file",
   "peer-auto-tls": "give --peer-cert-file, --peer-key-file and --peer-trusted-ca-file",
+  "client-cert-allowed-cn": "give users roles, with the common names of their certificates",
   "client-cert-allowed-hostname": "give users roles, with the common names of their certificates",
   "peer-cert-allowed-cn": "the certificate of each node has to name the node",
   "peer-cert-allowed-hostname": "the certificate of each node has to name the node",
@@ -97,8 +102,7 @@ Examples:
 export function translate(options: EtcdOptions): Translation {
   const given = (name: string, usual: string): string => options.get(name) ?? usual;
   for (const [name, instead] of Object.entries(IMPOSSIBLE)) {
-    if (!["", "false"].includes(given(name, "")))
-      throw usage(`--${name} is not supported: ${instead}`);
+    if (isOn(given(name, ""))) throw usage(`--${name} is not supported: ${instead}`);
   }
   const name = given("name", "default");
   const dataDir = given("data-dir", `${name}.etcd`);
@@ -149,13 +153,13 @@ export function translate(options: EtcdOptions): Translation {
     }
   }
   const ignored = [...options.keys()].filter((option) => {
-    return (
-      !TRANSLATED.has(option) &&
-      !WITHOUT_MEANING.has(option) &&
-      !["false", "off"].includes(options.get(option)!)
-    );
+    return !TRANSLATED.has(option) && !WITHOUT_MEANING.has(option) && isOn(options.get(option)!);
   });
   return { flags, ignored, founded };
+}
+
+function isOn(value: string): boolean {
+  return !["", "false", "off"].includes(value);
 }
 
 function settingsOf(
@@ -171,25 +175,24 @@ function settingsOf(
     const isUsed = !name.endsWith("File") || (name.startsWith("peer") ? peer.isSecure : isSecure);
     if (value !== undefined && isUsed) settings[name] = value;
   }
-  if (isSecure && options.get("client-cert-auth") === "true") settings["clientCertAuth"] = true;
+  // etcd requires certificates of clients as soon as it has an authority for them, even with --client-cert-auth=false.
+  const hasAuthority = (options.get("trusted-ca-file") ?? "") !== "";
+  if (isSecure && (hasAuthority || options.get("client-cert-auth") === "true")) {
+    settings["clientCertAuth"] = true;
+  }
   const advertised = options.get("advertise-client-urls") ?? "";
   // Otherwise the list of members has the member's host for peers.
   if (advertised.split(",").every(isReachable)) settings["etcdAdvertiseUrls"] = advertised;
   const quota = Number(options.get("quota-backend-bytes") ?? 0);
   if (quota > 0) settings["quotaBytes"] = String(quota);
   const retention = options.get("auto-compaction-retention");
-  const isPeriodic = options.get("auto-compaction-mode") !== "revision";
-  // A number alone stands for hours in etcd, unless it counts revisions.
-  const isHours = isPeriodic && /^[1-9]\d*$/.test(retention ?? "");
   if (retention !== undefined) {
-    settings["autoCompactionRetention"] = isHours ? `${retention}h` : retention;
+    const isPeriodic = options.get("auto-compaction-mode") !== "revision";
+    settings["autoCompactionRetention"] = isPeriodic ? periodOf(retention) : retention;
   }
   const progress = options.get("watch-progress-notify-interval");
   if (progress !== undefined) {
-    const ms = parseDuration(progress);
-    if (ms === undefined) {
-      throw usage(`--watch-progress-notify-interval: "${progress}" must be a duration such as 5s`);
-    }
+    const ms = msIn("watch-progress-notify-interval", progress);
     // In etcd, 0 selects the default, and less than 100 ms counts as 100 ms.
     if (ms > 0) settings["watchProgressMs"] = String(Math.max(100, Math.round(ms)));
   }
@@ -198,6 +201,18 @@ function settingsOf(
   const token = options.get("auth-token");
   if (token !== undefined) settings["authToken"] = token;
   return settings;
+}
+
+/** A retention in whole seconds. A number alone stands for hours. */
+function periodOf(retention: string): string {
+  const ms = msIn("auto-compaction-retention", retention.replace(/^\d*$/, "0$&h"));
+  return `${Math.ceil(ms / 1000)}s`;
+}
+
+function msIn(option: string, text: string): number {
+  const ms = parseDuration(text);
+  if (ms === undefined) throw usage(`--${option}: "${text}" must be a duration such as 1m30s`);
+  return ms;
 }
 
 /** Whether a client can connect to a URL. Scripts often advertise the address to listen on, such as 0.0.0.0. */

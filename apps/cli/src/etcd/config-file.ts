@@ -1,0 +1,65 @@
+/** etcd's configuration file, in YAML or JSON. */
+
+import fs from "node:fs";
+
+import { parse } from "yaml";
+
+import { CliError } from "../errors.ts";
+
+/** The prefixes that the settings of each section have as flags. */
+const SECTIONS: Readonly<Record<string, string>> = {
+  "client-transport-security": "",
+  "peer-transport-security": "peer-",
+  "discovery-config": "discovery-",
+  "socket-options": "socket-",
+};
+
+/** Settings in sections that have other names as flags. */
+const FLAGS: Readonly<Record<string, string>> = {
+  "allowed-cn": "client-cert-allowed-cn",
+  "allowed-hostname": "client-cert-allowed-hostname",
+  "peer-allowed-cn": "peer-cert-allowed-cn",
+  "peer-allowed-hostname": "peer-cert-allowed-hostname",
+};
+
+/**
+ * Returns the settings that are not empty, with the names and values that they have as flags.
+ * @throws CliError if the file is not a mapping in YAML.
+ */
+export function readConfigFile(file: string): readonly (readonly [string, string])[] {
+  const settings = Object.entries(mappingIn(file)).flatMap(([name, value]) => {
+    const prefix = SECTIONS[name];
+    if (prefix === undefined || !isMapping(value)) return [[name, value] as const];
+    return Object.entries(value).map(([inner, given]) => [prefix + inner, given] as const);
+  });
+  return settings
+    .map(([name, value]) => [FLAGS[name] ?? name, textOf(name, value)] as const)
+    .filter(([, text]) => text !== "");
+}
+
+function mappingIn(file: string): Readonly<Record<string, unknown>> {
+  const text = fs.readFileSync(file, "utf8");
+  let content: unknown;
+  try {
+    // As in etcd, `yes` is true, and the last of two equal keys counts.
+    content = parse(text, { version: "1.1", uniqueKeys: false }) ?? {};
+  } catch (error) {
+    // Further lines of the message quote the file, which may contain secrets.
+    const [reason] = (error as Error).message.split(":\n");
+    throw new CliError({ code: "usage", reason: `${file}: ${reason}` });
+  }
+  if (isMapping(content)) return content;
+  throw new CliError({ code: "usage", reason: `${file} must contain settings as NAME: VALUE` });
+}
+
+function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function textOf(name: string, value: unknown): string {
+  if (value === null) return "";
+  if (typeof value === "string") return value;
+  if (Array.isArray(value)) return value.join(",");
+  const isDuration = typeof value === "number" && name.endsWith("watch-progress-notify-interval");
+  return isDuration ? `${value}ns` : JSON.stringify(value);
+}
