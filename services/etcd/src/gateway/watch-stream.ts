@@ -9,6 +9,7 @@ import { type ServerCall, Status } from "@quorate/grpc";
 import { Writer } from "@quorate/kernel";
 
 import { type Event } from "../store/changes.ts";
+import { FAILURES } from "../store/errors.ts";
 import { type EtcdStore } from "../store/store.ts";
 import { binaryOf, NO_END } from "../wire/binary.ts";
 import {
@@ -158,6 +159,7 @@ export class WatchStream implements StreamHandler {
 
   private create(request: WatchCreateRequest): void {
     const { store, hub, watchersPerStream } = this.options;
+    if (request.startRevision < 0) return this.refuse(FAILURES.compacted.message);
     const end = binaryOf(request.rangeEnd);
     const denial = this.denialOf({ key: keyOf(request), rangeEnd: end });
     if (denial !== undefined) return this.refuse(denial);
@@ -167,7 +169,8 @@ export class WatchStream implements StreamHandler {
     }
     if (this.watchers.size >= watchersPerStream) return this.refuse(TOO_MANY);
     const id = request.watchId === 0 ? this.freeId() : request.watchId;
-    const watcher = new StreamWatcher(this, id, request, startOf(request, store));
+    const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
+    const watcher = new StreamWatcher(this, id, request, next);
     this.watchers.set(id, watcher);
     this.send({ watchId: id, created: true });
     hub.add(watcher);
@@ -295,15 +298,6 @@ export class WatchStream implements StreamHandler {
 /** An empty key stands for the lowest one. */
 function keyOf({ key }: WatchCreateRequest): string {
   return key.length === 0 ? "\0" : binaryOf(key);
-}
-
-/**
- * The first revision to deliver. Like etcd, treats a negative one as 0 if nothing was compacted.
- */
-function startOf({ startRevision }: WatchCreateRequest, store: EtcdStore): number {
-  const isNext =
-    startRevision <= 0 && (startRevision === 0 || startRevision >= store.compactRevision);
-  return isNext ? store.revision + 1 : startRevision;
 }
 
 /** The end of a fragment of about `limit` bytes, with at least one event. */

@@ -80,6 +80,13 @@ test("ids count from 0, skip those that clients chose, and are unique", async ()
   ]);
 });
 
+test("a negative revision is rejected, as since etcd 3.5.24", async () => {
+  const watch = watching();
+  watch.create("negative", { startRevision: -1 });
+  const reason = "etcdserver: mvcc: required revision has been compacted";
+  assert.deepEqual(outcome(await watch.response()), [-1, true, true, reason]);
+});
+
 test("an empty range is rejected, and an empty key stands for the lowest one", async () => {
   const watch = watching();
   for (const [key, rangeEnd] of [
