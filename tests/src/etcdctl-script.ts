@@ -175,7 +175,8 @@ export const SCRIPT: readonly Step[] = [
   step("get a --rev 5"),
   step("get a --rev 12"),
   step("compaction 20 --physical"),
-  step("endpoint hashkv --rev 12"),
+  // Not 12: etcd 3.5 keeps the hashes of its latest compactions.
+  step("endpoint hashkv --rev 11"),
   step("endpoint hashkv --rev 99"),
   step("endpoint health"),
   step("alarm list"),

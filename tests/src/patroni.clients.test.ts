@@ -99,9 +99,10 @@ test(
     withCluster({}, async (cluster) => {
       const replicas = [new Replica(cluster, 1), new Replica(cluster, 2)];
       try {
+        // Later releases of Patroni list a connected replica as "streaming".
         const running = (list: readonly Member[]): boolean =>
           primaryOf(list) !== undefined &&
-          list.filter(({ State }) => State === "running").length === 2;
+          list.filter(({ State }) => ["running", "streaming"].includes(State)).length === 2;
         const first = primaryOf(await members(replicas[0]!, "both servers run", running));
         const leader = await cluster.leader();
         await cluster.process(leader).killed();
