@@ -45,7 +45,9 @@ export function writeParts(out: JuteWriter, { code, parts = [] }: Outcome): void
   for (const part of parts) {
     if (code !== Code.ok) writeError(out, part.code);
     else {
-      writePartHeader(out, part.op!, Code.ok);
+      // All results with a path and a Stat have one type. Java's client drops its connection at any other.
+      const isCreate2 = part.op === Op.createContainer || part.op === Op.createTtl;
+      writePartHeader(out, isCreate2 ? Op.create2 : part.op!, Code.ok);
       writeOutcome(out, part);
     }
   }

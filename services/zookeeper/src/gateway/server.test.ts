@@ -11,6 +11,7 @@ import type { JuteWriter } from "../jute/writer.ts";
 import { READ_ACL } from "../tree/acl.ts";
 import { EventType } from "../tree/data-tree.ts";
 import { Code } from "../tree/errors.ts";
+import { Op, readMultiHeader } from "../tree/operations.ts";
 import { create, multi, remove, setData } from "../tree/requests.fixture.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { RawClient, type Reply, serve } from "./server.fixture.ts";
@@ -291,5 +292,17 @@ test("a local session is upgraded by its first ephemeral node, if the settings a
     await resumed.closed;
     assert.equal(store.tree.find("/e"), undefined);
     assert.deepEqual([store.sessions.size, server.view.localSessions], [0, 0]);
+  }
+});
+
+test("a multi reports a container and a node with a time to live as results of create2", async (t) => {
+  const { port } = await serve(t);
+  const client = await RawClient.connect(t, port);
+  for (const part of [
+    { ...create("/container", { flags: 4 }), op: Op.createContainer },
+    create("/brief", { flags: 5, ttlMs: 60_000 }),
+  ]) {
+    const { body } = await client.request(Op.multi, multi(part).record);
+    assert.equal(readMultiHeader(body), Op.create2);
   }
 });
