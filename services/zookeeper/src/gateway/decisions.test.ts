@@ -10,7 +10,7 @@ import net from "node:net";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 
-import { read, sync } from "../client/requests.ts";
+import { read, sync, watchTree } from "../client/requests.ts";
 import { lineOf, parseServer } from "../configured-servers.ts";
 import type { JuteWriter } from "../jute/writer.ts";
 import { Permission } from "../tree/acl.ts";
@@ -143,6 +143,24 @@ decision("a one-shot watch fires where the client has a persistent watch, too", 
     assert.deepEqual([event.xid, event.body.int()], [-1, EventType.dataChanged]);
     assert.equal((await client.reply()).code, Code.ok);
   }
+});
+
+decision("a client adds a persistent and a recursive watch on the same path", async (t) => {
+  const { port } = await serve(t);
+  const writer = await RawClient.connect(t, port);
+  for (const path of ["/a", "/b"]) await ask(writer, create(path));
+  const client = await RawClient.connect(t, port);
+  await client.request(Read.addWatch, persistent("/a"));
+  for (const path of ["/a", "/b"]) await ask(client, watchTree(path));
+  await client.request(Read.addWatch, persistent("/b"));
+  for (const path of ["/a/x", "/b/x"]) await ask(writer, create(path));
+  client.begin(Read.sync, sync("/").record);
+  const types: number[] = [];
+  for (let next = await client.reply(); next.xid === -1; next = await client.reply()) {
+    types.push(next.body.int());
+  }
+  const { created, childrenChanged } = EventType;
+  assert.deepEqual(types, [created, childrenChanged, created, childrenChanged]);
 });
 
 decision("an enforced byte quota is exceeded, and data shrinks but stays above it", () => {

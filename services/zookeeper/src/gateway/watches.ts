@@ -66,9 +66,6 @@ export class Watches {
   };
 
   add(kind: WatchKind, path: string, watcher: Watcher): void {
-    // A path has one persistent watch per connection: the later one replaces the earlier one.
-    if (kind === "persistent") this.lists.recursive.remove(path, watcher);
-    if (kind === "recursive") this.lists.persistent.remove(path, watcher);
     this.lists[kind].add(path, watcher);
   }
 
