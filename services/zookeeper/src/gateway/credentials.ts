@@ -6,9 +6,13 @@ import { TLSSocket } from "node:tls";
 
 import { type Identity, SUPER } from "../tree/acl.ts";
 
-/** The identity for `user:password` in access control lists: the password becomes a digest. */
+/**
+ * The identity for `user:password` in access control lists: the password becomes a digest. As in ZooKeeper, credentials
+ * without a colon are a user without a password.
+ * @param credentials - UTF-8, with one character per byte.
+ */
 function digestIdentity(credentials: string): Identity {
-  const [user = ""] = credentials.split(":");
+  const [user = ""] = Buffer.from(credentials, "latin1").toString().split(":");
   const digest = createHash("sha1").update(credentials, "latin1").digest("base64");
   return { scheme: "digest", id: `${user}:${digest}` };
 }
@@ -24,7 +28,7 @@ export function authenticate(
 ): readonly Identity[] | undefined {
   // Every connection has its address as an identity already.
   if (scheme === "ip") return [];
-  if (scheme !== "digest" || !credentials.includes(":")) return undefined;
+  if (scheme !== "digest") return undefined;
   const identity = digestIdentity(credentials);
   return identity.id === superDigest ? [identity, { scheme: SUPER, id: "" }] : [identity];
 }
