@@ -28,8 +28,9 @@ export class Settings {
     return this.entries.get(key) ?? otherwise;
   }
 
+  /** As in Java, the case of the value does not matter. */
   isTrue(key: string): boolean {
-    return this.text(key) === "true";
+    return this.text(key).toLowerCase() === "true";
   }
 
   /** @throws ZooConfigError */

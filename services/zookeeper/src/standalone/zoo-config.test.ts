@@ -166,3 +166,26 @@ test("Kerberos in a JAAS file is rejected", () => {
   const text = "Server { com.sun.security.auth.module.Krb5LoginModule required; };";
   assert.throws(() => parseJaasUsers(text), /Kerberos is not supported/);
 });
+
+test("ssl.clientAuth is read in any case, and an unknown value is rejected", (t) => {
+  const lines = `dataDir=DIR
+secureClientPort=2281
+ssl.keyStore.location=DIR/zoo.cfg
+ssl.trustStore.location=DIR/zoo.cfg
+# -----BEGIN CERTIFICATE-----
+`;
+  const checksOf = (value: string): readonly unknown[] => {
+    const { tls } = readZooConfig(configure(t, `${lines}ssl.clientAuth=${value}`)).secure!;
+    return [tls.requestCert, tls.rejectUnauthorized];
+  };
+  for (const value of ["need", "NEED", ""]) assert.deepEqual(checksOf(value), [true, true]);
+  assert.deepEqual(checksOf("Want"), [true, false]);
+  assert.deepEqual(checksOf("NONE"), [false, false]);
+  assert.throws(() => checksOf("required"), /use need, want or none/);
+});
+
+test("true is read in any case", (t) => {
+  const config = readZooConfig(configure(t, `${ENSEMBLE}sessionRequireClientSASLAuth=True`));
+  assert.deepEqual([...config.requiredSchemes], ["sasl"]);
+  assert.throws(() => readZooConfig(configure(t, `${ENSEMBLE}sslQuorum=TRUE`)), /neither TLS/);
+});

@@ -197,7 +197,7 @@ function readIdentities(
 /** Rejects settings that would silently have no effect, although the ensemble depends on them. */
 function checkSupport(file: string, entries: ReadonlyMap<string, string>): void {
   for (const key of ["sslQuorum", "quorum.auth.enableSasl"]) {
-    if (entries.get(key) !== "true") continue;
+    if (entries.get(key)?.toLowerCase() !== "true") continue;
     throw new ZooConfigError(
       `${file}: ${key}=true: the connections between these servers have neither TLS nor a login; remove the key and protect their ports by a private network, or use "quorate serve" with certificates`,
     );
@@ -236,7 +236,7 @@ function readSecurePort(settings: Settings, clientHost: string): SecurePort | un
   );
   const ca = readTrustStore(settings.text("ssl.trustStore.location"));
   settings.text("ssl.trustStore.password");
-  const clientAuth = settings.text("ssl.clientAuth", "need");
+  const clientAuth = readClientAuth(settings);
   const host = settings.text("secureClientPortAddress", clientHost);
   if (port === 0) return undefined;
   if (key === undefined) throw new ZooConfigError("secureClientPort needs ssl.keyStore.location");
@@ -248,6 +248,13 @@ function readSecurePort(settings: Settings, clientHost: string): SecurePort | un
   }
   const trust = { ca, requestCert, rejectUnauthorized: clientAuth === "need" };
   return { address: { host, port }, tls: { ...key, ...trust } };
+}
+
+function readClientAuth(settings: Settings): "need" | "want" | "none" {
+  const text = settings.text("ssl.clientAuth") || "need";
+  const mode = text.toLowerCase();
+  if (mode === "need" || mode === "want" || mode === "none") return mode;
+  throw new ZooConfigError(`ssl.clientAuth=${text}: use need, want or none`);
 }
 
 /**
