@@ -189,3 +189,10 @@ test("true is read in any case", (t) => {
   assert.deepEqual([...config.requiredSchemes], ["sasl"]);
   assert.throws(() => readZooConfig(configure(t, `${ENSEMBLE}sslQuorum=TRUE`)), /neither TLS/);
 });
+
+test("-1 selects the default limits of session timeouts", (t) => {
+  const config = readZooConfig(
+    configure(t, `${ENSEMBLE}minSessionTimeout=-1\nmaxSessionTimeout=-1`),
+  );
+  assert.deepEqual([config.minSessionMs, config.maxSessionMs], [4000, 40_000]);
+});

@@ -123,8 +123,8 @@ export function readZooConfig(
     dataDir,
     dataLogDir: settings.text("dataLogDir", dataDir),
     tickMs,
-    minSessionMs: settings.number("minSessionTimeout", 2 * tickMs),
-    maxSessionMs: settings.number("maxSessionTimeout", 20 * tickMs),
+    minSessionMs: readTimeout(settings, "minSessionTimeout", 2 * tickMs),
+    maxSessionMs: readTimeout(settings, "maxSessionTimeout", 20 * tickMs),
     maxClientConnections: settings.number("maxClientCnxns", 60),
     maxConnections: settings.number("maxCnxns", 0),
     maxOutstanding: settings.number("globalOutstandingLimit", 1000),
@@ -205,6 +205,12 @@ function checkSupport(file: string, entries: ReadonlyMap<string, string>): void 
   if (Number(entries.get("jute.maxbuffer") ?? 0) > MAX_PACKET_BYTES) {
     throw new ZooConfigError(`${file}: jute.maxbuffer must be at most ${MAX_PACKET_BYTES}`);
   }
+}
+
+/** As in ZooKeeper, -1 selects the default. */
+function readTimeout(settings: Settings, key: string, defaultMs: number): number {
+  const ms = settings.number(key, -1);
+  return ms === -1 ? defaultMs : ms;
 }
 
 function readEngine(name: string): EngineName {
