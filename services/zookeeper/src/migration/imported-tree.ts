@@ -6,7 +6,8 @@
 
 import type { Acl } from "../tree/acl.ts";
 import type { FullRecord, Lifetime } from "../tree/data-tree.ts";
-import { parentOf, ROOT } from "../tree/paths.ts";
+import { nameOf, parentOf, ROOT } from "../tree/paths.ts";
+import { COUNTS, formatUsage, limitedBy, QUOTA_ROOT, type Usage } from "../tree/quotas.ts";
 
 export interface ImportedNode {
   data: string | undefined;
@@ -58,12 +59,40 @@ export class ImportedTree {
 
   /** The nodes, parents first. Ephemeral nodes are omitted, since their sessions ended with the ensemble. */
   *records(): IterableIterator<FullRecord> {
+    const usages = this.measureQuotas();
     for (const [path, node] of this.nodes) {
       if (node.lifetime?.type === "ephemeral") continue;
-      const { data, acl, lifetime, czxid, mzxid, pzxid, ctime, mtime } = node;
+      const usage = isCounts(path) ? usages.get(limitedBy(path)) : undefined;
+      const data = usage === undefined ? node.data : formatUsage(usage);
+      const { acl, lifetime, czxid, mzxid, pzxid, ctime, mtime } = node;
       const longs = [czxid, mzxid, pzxid, ctime, mtime];
       const ints = [node.version, node.aversion, node.created];
       yield { path, data, acl, lifetime, longs, ints };
     }
   }
+
+  /**
+   * The usage of each quota, by the path that it limits. The numbers in the files are outdated: the log has no
+   * transactions for them, and they include ephemeral nodes.
+   */
+  private measureQuotas(): ReadonlyMap<string, Usage> {
+    const usages = new Map<string, Usage>();
+    for (const path of this.nodes.keys()) {
+      if (isCounts(path)) usages.set(limitedBy(path), { count: 0, bytes: 0 });
+    }
+    if (usages.size === 0) return usages;
+    for (const [path, { data, lifetime }] of this.nodes) {
+      if (lifetime?.type === "ephemeral") continue;
+      for (let at: string | undefined = path; at !== undefined; at = parentOf(at)) {
+        const used = usages.get(at);
+        if (used === undefined) continue;
+        usages.set(at, { count: used.count + 1, bytes: used.bytes + (data?.length ?? 0) });
+      }
+    }
+    return usages;
+  }
+}
+
+function isCounts(path: string): boolean {
+  return path.startsWith(`${QUOTA_ROOT}/`) && nameOf(path) === COUNTS;
 }

@@ -225,3 +225,17 @@ test("an incomplete snapshot is skipped, and compressed ones are read", async (t
   rmSync(path.join(folder, "snapshot.100000005.gz"));
   await assert.rejects(readDataDirectory(dataDir), MalformedInput);
 });
+
+test("the usage of an imported quota includes the nodes of the log, and no ephemeral ones", async (t) => {
+  const { server, store } = await serve(t);
+  const client = new TestClient(store);
+  const stats = "/zookeeper/quota/q/zookeeper_stats";
+  for (const path of ["/q", "/zookeeper/quota/q", "/zookeeper/quota/q/zookeeper_limits", stats]) {
+    client.do(create(path));
+  }
+  for (const path of ["/q/e1", "/q/e2"]) client.do(create(path, { data: "x", flags: 1 }));
+  const tree = await readSnapshotFile(await buffer(server.snapshot()));
+  applyTransactionLog(logFile(9 * 2 ** 32, 1, writeCreate("/q/later", "12345")), tree, 1);
+  await server.restore(tree.records());
+  assert.equal(client.data(stats), "count=2,bytes=5");
+});

@@ -9,9 +9,10 @@ import { childOf, nameOf, parentOf, ROOT } from "./paths.ts";
 
 export const QUOTA_ROOT = "/zookeeper/quota";
 const LIMITS = "zookeeper_limits";
-const COUNTS = "zookeeper_stats";
+/** The name of the node with the usage of a quota. */
+export const COUNTS = "zookeeper_stats";
 
-interface Usage {
+export interface Usage {
   readonly count: number;
   readonly bytes: number;
 }
@@ -93,9 +94,9 @@ export class Quotas {
     return { count: counts.get("count") ?? 0, bytes: counts.get("bytes") ?? 0 };
   }
 
-  private write(limited: string, { count, bytes }: Usage): void {
+  private write(limited: string, usage: Usage): void {
     const row = this.tree.find(childOf(QUOTA_ROOT + limited, COUNTS));
-    if (row !== undefined) this.tree.replaceData(row, `count=${count},bytes=${bytes}`);
+    if (row !== undefined) this.tree.replaceData(row, formatUsage(usage));
   }
 
   /** Parses texts like `count=10,bytes=-1=;byteHardLimit=-1;countHardLimit=-1`. */
@@ -112,6 +113,11 @@ export class Quotas {
 }
 
 /** The path that a node below `/zookeeper/quota` limits. */
-function limitedBy(path: string): string {
+export function limitedBy(path: string): string {
   return parentOf(path)!.slice(QUOTA_ROOT.length);
+}
+
+/** The data of a node {@link COUNTS}. */
+export function formatUsage({ count, bytes }: Usage): string {
+  return `count=${count},bytes=${bytes}`;
 }
