@@ -102,7 +102,8 @@ export async function exportDirectory(
   flags: AdminFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const response = await request(flags, "snapshot", {});
+  // The name of the file has the zxid. Without it at the end, ZooKeeper reads the file with any `digest.enabled`.
+  const response = await request(flags, "snapshot?last_zxid=false", {});
   const snapshot = new Uint8Array(await response.arrayBuffer());
   const zxid = (response.headers.get("last_zxid") ?? "0").replace(/^0x/, "");
   const file = path.join(directory, "version-2", `snapshot.${zxid}`);

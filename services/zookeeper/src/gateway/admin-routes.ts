@@ -26,10 +26,7 @@ export function adminRoutes(
   const commands = adminCommands.flatMap(({ names, answer }) => {
     const route: Route = {
       method: "GET",
-      answer: ({ url = "" }) => {
-        const [, query = ""] = url.split("?", 2);
-        return json(200, answer(server.view, new URLSearchParams(query)));
-      },
+      answer: (request) => json(200, answer(server.view, parametersOf(request))),
     };
     return names.map((name): [string, Route] => [`${root}/${name}`, route]);
   });
@@ -47,6 +44,11 @@ export function adminRoutes(
   ]);
 }
 
+function parametersOf({ url = "" }: IncomingMessage): URLSearchParams {
+  const [, query = ""] = url.split("?", 2);
+  return new URLSearchParams(query);
+}
+
 /** As in ZooKeeper, the status is not that of an error. */
 function unknown(url: string): HttpResponse {
   const command = url.split("?", 1)[0]!.split("/").at(-1)!;
@@ -56,7 +58,7 @@ function unknown(url: string): HttpResponse {
 function snapshot(server: ZooKeeperServer, request: IncomingMessage): HttpResponse {
   if (!isAdministrator(server, request)) return REFUSED;
   const zxid = `0x${server.view.store.zxid.toString(16)}`;
-  const body = server.snapshot();
+  const body = server.snapshot(parametersOf(request).get("last_zxid") !== "false");
   return { status: 200, type: "application/octet-stream", body, headers: { last_zxid: zxid } };
 }
 

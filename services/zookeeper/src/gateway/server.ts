@@ -157,9 +157,9 @@ export class ZooKeeperServer {
     return bound;
   }
 
-  /** The tree in the format of ZooKeeper's snapshot files. */
-  snapshot(): AsyncIterable<Uint8Array> {
-    return exportTree(this.tree.store);
+  /** The tree in the format of ZooKeeper's snapshot files, by default with the last zxid at the end. */
+  snapshot(hasZxid: boolean = true): AsyncIterable<Uint8Array> {
+    return exportTree(this.tree.store, hasZxid);
   }
 
   /** Replaces the tree and ends all sessions. Resolves to the new zxid. */

@@ -9,6 +9,7 @@ import { gzipSync } from "node:zlib";
 import { MalformedInput } from "@quorate/kernel";
 
 import { RawClient, serve } from "../gateway/server.fixture.ts";
+import { JuteReader } from "../jute/reader.ts";
 import { JuteWriter } from "../jute/writer.ts";
 import { OPEN_ACL } from "../tree/acl.ts";
 import { Code } from "../tree/errors.ts";
@@ -238,4 +239,24 @@ test("the usage of an imported quota includes the nodes of the log, and no ephem
   applyTransactionLog(logFile(9 * 2 ** 32, 1, writeCreate("/q/later", "12345")), tree, 1);
   await server.restore(tree.records());
   assert.equal(client.data(stats), "count=2,bytes=5");
+});
+
+test("a snapshot ends with the last zxid as in ZooKeeper 3.9, unless it is requested without", async (t) => {
+  const { server, store } = await serve(t);
+  new TestClient(store).close();
+  const [whole, short] = [await buffer(server.snapshot()), await buffer(server.snapshot(false))];
+  assert.deepEqual(whole.subarray(0, short.length), short);
+  const end = new JuteReader(whole, short.length);
+  const assertSeal = (): void => {
+    const checksum = adler32(whole.subarray(0, end.offset));
+    assert.deepEqual([end.long(), end.text()], [checksum, "/"]);
+  };
+  assert.deepEqual([end.long(), end.int(), end.long()], [0, 2, 0]);
+  assertSeal();
+  assert.equal(end.long(), store.zxid);
+  assertSeal();
+  assert.equal(end.left, 0);
+  assert.equal((await readSnapshotFile(whole)).zxid, store.zxid);
+  whole[whole.length - 14]! ^= 1;
+  await assert.rejects(readSnapshotFile(whole), /its checksum differs/);
 });

@@ -2,7 +2,8 @@
  * ZooKeeper's snapshot files (`version-2/snapshot.ZXID`), reading and writing.
  *
  * A file has a header, the sessions, the access control lists by number, and the nodes, parents
- * before their children; then a checksum. Later additions of newer releases are skipped.
+ * before their children; then a checksum. Since 3.6 a digest of the tree follows, and since 3.9 the last zxid.
+ * A server can be configured without either. Each of them ends with a checksum, too.
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -28,6 +29,11 @@ const TTL = 0xff00_0000 | 0;
 const TWO_32 = 0x1_0000_0000;
 /** Approximate bytes that are read or written in one turn of the event loop, so that heartbeats are not delayed. */
 const PIECE_BYTES = 1 << 20;
+/** A checksum of all bytes before it, and the text `/`. */
+const SEAL_BYTES = 13;
+const DIGEST_BYTES = 20 + SEAL_BYTES;
+const ZXID_BYTES = 8 + SEAL_BYTES;
+const DIGEST_VERSION = 2;
 
 /**
  * Reads a snapshot file, in several turns of the event loop.
@@ -64,17 +70,33 @@ export async function readSnapshotFile(bytes: Uint8Array): Promise<ImportedTree>
     await nextTurn();
   }
   checksum = adler32(bytes.subarray(checked, input.offset), checksum);
+  checked = input.offset;
+  checkSeal(input, checksum);
+  if (input.left === DIGEST_BYTES + ZXID_BYTES) input.offset += DIGEST_BYTES;
+  if (input.left === ZXID_BYTES) {
+    tree.zxid = Math.max(tree.zxid, input.long());
+    checkSeal(input, adler32(bytes.subarray(checked, input.offset), checksum));
+  }
+  return tree;
+}
+
+function checkSeal(input: JuteReader, checksum: number): void {
   if (input.long() !== checksum) {
     throw new MalformedInput("the snapshot is damaged: its checksum differs");
   }
-  return tree;
+  input.skip();
 }
 
 /**
  * Writes a snapshot file in pieces. `records` has parents first and includes the root, but no
  * ephemeral nodes, since their sessions cannot move.
+ * @param lastZxid - For the command `restore` of an AdminServer, which has no file name with the zxid. ZooKeeper 3.9 with
+ *   `digest.enabled=false` can only read a file without it.
  */
-export function* writeSnapshotFile(records: readonly FullRecord[]): IterableIterator<Uint8Array> {
+export function* writeSnapshotFile(
+  records: readonly FullRecord[],
+  lastZxid?: number,
+): IterableIterator<Uint8Array> {
   const out = new JuteWriter();
   let checksum = ADLER_START;
   const take = (): Uint8Array => {
@@ -82,6 +104,12 @@ export function* writeSnapshotFile(records: readonly FullRecord[]): IterableIter
     checksum = adler32(piece, checksum);
     return piece;
   };
+  function* seal(): IterableIterator<Uint8Array> {
+    yield take();
+    out.long(checksum);
+    out.text(ROOT);
+    yield take();
+  }
   out.int(MAGIC);
   out.int(VERSION);
   out.long(-1);
@@ -110,10 +138,15 @@ export function* writeSnapshotFile(records: readonly FullRecord[]): IterableIter
     if (out.length >= PIECE_BYTES) yield take();
   }
   out.text(ROOT);
-  yield take();
-  out.long(checksum);
-  out.text(ROOT);
-  yield take();
+  yield* seal();
+  if (lastZxid === undefined) return;
+  // ZooKeeper does not compare a digest with the zxid 0.
+  out.long(0);
+  out.int(DIGEST_VERSION);
+  out.long(0);
+  yield* seal();
+  out.long(lastZxid);
+  yield* seal();
 }
 
 export function readAcl(input: JuteReader): Acl {

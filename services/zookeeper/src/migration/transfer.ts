@@ -26,12 +26,16 @@ const NOT_ACCEPTED =
 /**
  * The tree at the time of this call in the format of ZooKeeper's snapshot files, without ephemeral nodes. The caller
  * must begin to read it.
+ * @param hasZxid - Whether the file ends with the last zxid.
  */
-export function exportTree({ tree }: ZooKeeperStore): AsyncIterable<Uint8Array> {
-  return piecesOf(new TreeCut(tree));
+export function exportTree(
+  { tree, zxid }: ZooKeeperStore,
+  hasZxid: boolean,
+): AsyncIterable<Uint8Array> {
+  return piecesOf(new TreeCut(tree), hasZxid ? zxid : undefined);
 }
 
-async function* piecesOf(cut: TreeCut): AsyncIterable<Uint8Array> {
+async function* piecesOf(cut: TreeCut, lastZxid: number | undefined): AsyncIterable<Uint8Array> {
   // By the depth of their paths, so that each node comes after its parent.
   const levels: FullRecord[][] = [];
   try {
@@ -46,7 +50,7 @@ async function* piecesOf(cut: TreeCut): AsyncIterable<Uint8Array> {
   } finally {
     cut.close();
   }
-  for (const piece of writeSnapshotFile(levels.flat())) {
+  for (const piece of writeSnapshotFile(levels.flat(), lastZxid)) {
     yield piece;
     await nextTurn();
   }
