@@ -91,7 +91,7 @@ export async function importDirectory(
   const tree = await readDataDirectory(directory, flags.logDir);
   const records = [...tree.records()];
   terminal.write(`${records.length} nodes up to zxid 0x${tree.zxid.toString(16)} ...\n`);
-  const body = Buffer.concat([...writeSnapshotFile(records)]);
+  const body = Buffer.concat([...writeSnapshotFile(records, tree.zxid)]);
   await request(flags, "restore", { method: "POST", body });
   terminal.write("imported; clients must open new sessions\n");
   return EXIT.fine;

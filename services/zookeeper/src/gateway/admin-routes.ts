@@ -67,7 +67,8 @@ async function restore(server: ZooKeeperServer, request: IncomingMessage): Promi
   const command = "restore";
   try {
     const tree = await readSnapshotFile(await buffer(request));
-    return json(200, { command, last_zxid: await server.restore(tree.records()), error: null });
+    const zxid = await server.restore(tree.records(), tree.zxid);
+    return json(200, { command, last_zxid: zxid, error: null });
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     return json(400, { command, error: error.message });

@@ -162,10 +162,10 @@ export class ZooKeeperServer {
     return exportTree(this.tree.store, hasZxid);
   }
 
-  /** Replaces the tree and ends all sessions. Resolves to the new zxid. */
-  restore(records: Iterable<FullRecord>): Promise<number> {
+  /** Replaces the tree and ends all sessions. Resolves to the new zxid, which is greater than `lastZxid`. */
+  restore(records: Iterable<FullRecord>, lastZxid: number = 0): Promise<number> {
     // An import continues if its client has given up. The parts of two would be mixed.
-    const restored = this.restoring.then(() => importTree(this.tree, records));
+    const restored = this.restoring.then(() => importTree(this.tree, records, lastZxid));
     this.restoring = restored.catch(() => {});
     return restored;
   }

@@ -260,3 +260,14 @@ test("a snapshot ends with the last zxid as in ZooKeeper 3.9, unless it is reque
   whole[whole.length - 14]! ^= 1;
   await assert.rejects(readSnapshotFile(whole), /its checksum differs/);
 });
+
+test("a client that has seen the last zxid of the old ensemble gets an expired session, and is not refused", async (t) => {
+  const [from, to] = [await serve(t), await serve(t)];
+  // Sessions take zxids that no node has.
+  for (let i = 0; i < 10; i++) new TestClient(from.store).close();
+  const { session, password } = await RawClient.connect(t, from.port);
+  const tree = await readSnapshotFile(await buffer(from.server.snapshot()));
+  await to.server.restore(tree.records(), tree.zxid);
+  const lastZxid = from.store.zxid;
+  assert.equal((await RawClient.connect(t, to.port, { session, password, lastZxid })).session, 0);
+});

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { encode } from "@quorate/kernel";
 
 import type { ReplicatedTree } from "../gateway/replica.ts";
+import { OPEN_ACL } from "../tree/acl.ts";
 import { encodeServerCommand } from "../tree/commands.ts";
 import type { FullRecord } from "../tree/data-tree.ts";
 import { Code } from "../tree/errors.ts";
@@ -59,14 +60,20 @@ async function* piecesOf(cut: TreeCut, lastZxid: number | undefined): AsyncItera
 /**
  * Replaces the whole tree. Clients see the old tree until the last record is committed; then their
  * sessions end. Resolves to the new zxid.
+ * @param lastZxid - That of the old ensemble. The new zxid is greater, since a server refuses clients with a later one.
  * @throws Error if a command fails; the old tree is kept then.
  */
 export async function importTree(
   tree: ReplicatedTree,
   records: Iterable<FullRecord>,
+  lastZxid: number,
 ): Promise<number> {
   let part: "first" | "next" = "first";
-  let batch: FullRecord[] = [];
+  // The store continues after the greatest zxid of all records. The root of the tree replaces this one.
+  const longs = [lastZxid, 0, 0, 0, 0];
+  let batch: FullRecord[] = [
+    { path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] },
+  ];
   let bytes = 0;
   const send = (as: "first" | "next" | "last"): Promise<number> => {
     const command = encodeServerCommand({ type: "load", part: as, records: batch });
