@@ -5,7 +5,9 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
 
+import { Authority } from "./authority.ts";
 import { installed, run } from "./programs.ts";
 import { QUORATE } from "./zookeeper-ensemble.ts";
 
@@ -15,9 +17,10 @@ export const KAZOO_TESTS = "/usr/lib/python3/dist-packages/kazoo/tests";
 export const KAZOO_HANDLERS: readonly string[] = ["eventlet", "gevent"].map(
   (handler) => `${KAZOO_TESTS}/test_${handler}_handler.py`,
 );
+const PLUGINS = fileURLToPath(new URL("../python", import.meta.url));
 const DEADLINE_MS = 290_000;
 
-/** The reason why the suite cannot run here, or false. */
+/** The reason why the suite cannot run here, or false. That of kazoo 2.11 fails without python3-openssl and python3-pyjks. */
 export const missingKazoo: string | false = installed(
   PYTHON,
   "-c",
@@ -42,7 +45,10 @@ exec "${process.execPath}" "${QUORATE}" zookeeper "\${args[@]}"
 `;
   writeFileSync(java, script);
   chmodSync(java, 0o755);
+  writeCertificates(directory);
   const environment = {
+    PYTHONPATH: PLUGINS,
+    PYTHONDONTWRITEBYTECODE: "1",
     PATH: `${directory}:${process.env["PATH"]}`,
     ZOOKEEPER_VERSION: "3.8.0",
     ZOOKEEPER_CLASSPATH: "none",
@@ -50,7 +56,8 @@ exec "${process.execPath}" "${QUORATE}" zookeeper "\${args[@]}"
     ZOOKEEPER_PORT_OFFSET: "21000",
   };
   const settings = Object.entries(environment).map((pair) => pair.join("="));
-  const pytest = [PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", ...selection];
+  const plugins = ["-p", "no:cacheprovider", "-p", "kazoo_certificates"];
+  const pytest = [PYTHON, "-m", "pytest", "-q", ...plugins, ...selection];
   const { status, stdout } = await run(
     "env",
     ["-C", directory, ...settings, ...pytest],
@@ -59,4 +66,14 @@ exec "${process.execPath}" "${QUORATE}" zookeeper "\${args[@]}"
   );
   t.diagnostic(stdout.trimEnd().split("\n").at(-1)!);
   assert.equal(status, 0, stdout.slice(-4000));
+}
+
+/** The files that `kazoo_certificates.py` reads. */
+function writeCertificates(directory: string): void {
+  const authority = new Authority("authority");
+  writeFileSync(path.join(directory, "authority.pem"), authority.pem);
+  for (const name of ["server", "client"]) {
+    const { key, cert } = authority.issue({ names: ["localhost", "127.0.0.1"] });
+    writeFileSync(path.join(directory, `${name}.pem`), `${key}\n${cert}\n`);
+  }
 }
