@@ -41,4 +41,4 @@ export type {
   Vocabulary,
 } from "./process.ts";
 export { Random } from "./random.ts";
-export { copy, fingerprint, freeze } from "./structure.ts";
+export { copy, fingerprint, freeze, shortFingerprint } from "./structure.ts";

@@ -3,7 +3,7 @@
  * integers. Values are compared, not only hashed, so different values never have the same number.
  */
 
-import { fingerprint } from "@quorate/kernel";
+import { shortFingerprint } from "@quorate/kernel";
 
 /** All distinct values so far. */
 export class Interner<T> {
@@ -21,7 +21,7 @@ export class Interner<T> {
 
   /** Returns the number of a value, which is new if no earlier value is equal. */
   intern(value: T): number {
-    const key = fingerprint(value);
+    const key = shortFingerprint(value);
     const known = this.numbers.get(key);
     if (known === undefined) {
       this.numbers.set(key, this.items.length);
