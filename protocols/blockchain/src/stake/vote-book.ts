@@ -32,12 +32,12 @@ export class VoteBook {
   }
 
   by(voter: Address): readonly Vote[] {
-    return [...this.rounds.values()].flat().filter((vote) => vote.voter === voter);
+    return this.where((vote) => vote.voter === voter);
   }
 
   /** The votes of this round and of later ones. */
   since(round: number): readonly Vote[] {
-    return [...this.rounds.values()].flat().filter((vote) => vote.round >= round);
+    return this.where((vote) => vote.round >= round);
   }
 
   /** Whether no more votes of a validator are kept for the rounds after this one. */
@@ -48,9 +48,8 @@ export class VoteBook {
   /** The blocks that have precommits, with their rounds. */
   precommitted(): readonly Pick<Vote, "hash" | "round">[] {
     const blocks = new Map<string, Pick<Vote, "hash" | "round">>();
-    for (const { kind, hash, round } of [...this.rounds.values()].flat()) {
-      if (kind === "precommit" && hash !== "") blocks.set(`${round} ${hash}`, { hash, round });
-    }
+    const precommits = this.where(({ kind, hash }) => kind === "precommit" && hash !== "");
+    for (const { hash, round } of precommits) blocks.set(`${round} ${hash}`, { hash, round });
     return [...blocks.values()];
   }
 
@@ -62,6 +61,15 @@ export class VoteBook {
       if (hasCorrect(validators, ({ address }) => ahead.has(address))) return round;
     }
     return 0;
+  }
+
+  /** Runs for each message, over all rounds. `flat` would take several times as long. */
+  private where(matches: (vote: Vote) => boolean): readonly Vote[] {
+    const found: Vote[] = [];
+    for (const votes of this.rounds.values()) {
+      for (const vote of votes) if (matches(vote)) found.push(vote);
+    }
+    return found;
   }
 
   private in(round: number): readonly Vote[] {
