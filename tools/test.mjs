@@ -21,14 +21,25 @@ import { walk, workspaces } from "./workspaces.mjs";
 
 const FEW_SEEDS = "2";
 /**
- * Packages of which several test files run in one process, which saves its start: loading the modules takes half a second.
+ * Packages of which several test files run in one process, which then loads and optimises their modules only once.
  * Hooks of all these files run first, so those that start clusters are in smaller groups.
  */
 const GROUPS = [
-  { packages: /^(kernel|lab|protocols|specs|apps[\\/]web)[\\/]/, files: 12 },
-  { packages: /^(runtime|services)[\\/]/, files: 8 },
-  { packages: /^(apps[\\/](cli|server)|client|tests|bench)[\\/]/, files: 4 },
+  { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|tests|bench)/, files: 4 },
+  {
+    packages: /^(kernel|lab|protocols|specs|apps\/(web|cli\/dist\/lab))\//,
+    files: 20,
+    isCold: true,
+  },
+  { packages: /^(runtime|services)\//, files: 16, isCold: true },
 ];
+/**
+ * For groups with `isCold`, where V8 takes a fifth of the time to optimise code that runs only briefly. The others start
+ * nodes in threads, and V8 would reject the code cache of these under another flag.
+ */
+const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
+setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");
+`;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
@@ -69,19 +80,23 @@ process.exit(status ?? 1);
 
 /** The same files, some of them behind programs in `folder` that import several each. */
 function grouped(all, folder) {
-  const programs = GROUPS.flatMap(({ packages, files }, group) => {
-    const shared = all.filter((file) => packages.test(file));
+  const programs = GROUPS.flatMap(({ packages, files, isCold }, group) => {
+    const shared = all.filter((file) => isIn(packages, file));
     return Array.from({ length: Math.ceil(shared.length / files) }, (_, i) => {
       const imports = shared
         .slice(i * files, (i + 1) * files)
         .map((file) => `import ${JSON.stringify(pathToFileURL(path.resolve(file)).href)};\n`);
       const program = path.join(folder, `${group}-${i}.mjs`);
-      writeFileSync(program, imports.join(""));
+      writeFileSync(program, imports.join("") + (isCold ? LESS_INLINING : ""));
       return program;
     });
   });
-  const isGrouped = (file) => GROUPS.some(({ packages }) => packages.test(file));
+  const isGrouped = (file) => GROUPS.some(({ packages }) => isIn(packages, file));
   return [...programs, ...all.filter((file) => !isGrouped(file))];
+}
+
+function isIn(packages, file) {
+  return packages.test(file.replaceAll(path.sep, "/"));
 }
 
 function divide(args) {

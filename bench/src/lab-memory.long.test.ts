@@ -18,11 +18,8 @@ const WORKLOADS: readonly Workload[] = [
   subject("paxos", { nodes: 5, keepEntries: 64 }),
   subject("zab", { nodes: 5, keepEntries: 64 }),
 ];
-/** With few seeds (`QUORATE_SEEDS`), one engine stands for all. */
-const WITH_FEW_SEEDS = 2;
 
-const few = Number(process.env["QUORATE_SEEDS"] ?? 60) < 60;
-for (const workload of few ? WORKLOADS.slice(0, WITH_FEW_SEEDS) : WORKLOADS) {
+for (const workload of WORKLOADS) {
   const name = workload.type === "subject" ? workload.subject : "gossip";
   test(`a run of ${name} that is ${TIMES} times as long needs no more memory`, () => {
     const [short, long] = memoryOf({ workload, events: [EVENTS, TIMES * EVENTS] });
