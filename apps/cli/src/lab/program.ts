@@ -190,7 +190,7 @@ function addReplay(root: Command, terminal: Terminal, ended: Ended): void {
       examples(
         "quorate replay raft@1,nodes=5,seed=7,scenario=swarm",
         "quorate replay 'http://127.0.0.1:7000/lab/#raft@1,seed=7,scenario=manual,until=900'",
-        "quorate replay --shrink raft@1,bug=campaigns-before-durable,seed=85,scenario=stalled-candidate",
+        "quorate replay --shrink raft@1,bug=acknowledges-before-durable,seed=1,scenario=crash-unsynced",
         "",
         "Status 0: all invariants hold. 1: one was violated. 2: invalid usage.",
       ),
