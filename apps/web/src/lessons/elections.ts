@@ -53,11 +53,11 @@ const splitVote: Lesson = {
   name: "split-vote",
   title: "A split vote",
   source: "Raft, §5.2",
-  run: "raft@1,nodes=4,seed=4,scenario=manual",
+  run: "raft@1,nodes=4,seed=482,scenario=manual",
   steps: [
     {
-      atMs: 150,
-      text: "Four nodes. Two of them have become candidates of term 1 within 3 ms. Both have voted for themselves, and their requests are on the way.",
+      atMs: 168,
+      text: "Four nodes. Two of them have become candidates of term 1 within 9 ms. Both have voted for themselves, and their requests are on the way.",
       question: "Each of the other two nodes gets two requests. Which one does it accept?",
       answers: ["The one that arrives first", "Both", "The one of the node with the lower number"],
       right: 0,
@@ -65,7 +65,7 @@ const splitVote: Lesson = {
         "A node votes for the first candidate of a term that asks and has an up-to-date log, and for no other.",
     },
     {
-      atMs: 215,
+      atMs: 235,
       text: "Each candidate has two of four votes. Three are needed.",
       question: "How does the cluster get out of this?",
       answers: [
@@ -78,7 +78,7 @@ const splitVote: Lesson = {
         "The timeouts are random again, so it is unlikely that the vote is split a second time.",
     },
   ],
-  endMs: 1_110,
+  endMs: 810,
   conclusion:
     "A split vote costs one election timeout, and nothing else. Clusters have an odd number of nodes because a fourth node makes ties possible, but does not allow a second failure.",
 };

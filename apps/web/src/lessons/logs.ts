@@ -173,10 +173,10 @@ const figure8: Lesson = {
   name: "figure-8",
   title: "Figure 8: entries of earlier terms",
   source: "Raft, §5.4.2 and figure 8",
-  run: "raft@1,nodes=5,appendBytes=1,inflightMessages=1,leaseReads=0,bug=commits-earlier-terms,seed=1868,scenario=manual,do=261.partition.both.n1.n2~271.ask.n1.2~321.crash.n1~782.jump.n5.1000~823.partition.out.n5~874.crash.n5~874.heal~1315.start.n1~1319.jump.n1.1000~1595.crash.n1~1595.crash.n3~2056.start.n5~2056.start.n3~2060.jump.n5.1000",
+  run: "raft@1,nodes=5,appendBytes=1,inflightMessages=1,leaseReads=0,bug=commits-earlier-terms,seed=43,scenario=manual,do=221.partition.both.n1.n2~231.ask.n1.2~281.crash.n1~742.jump.n5.1000~790.partition.out.n5~845.crash.n5~845.heal~1286.start.n1~1290.jump.n1.1000~1607.crash.n1~1607.crash.n3~2068.start.n5~2068.start.n3~2072.jump.n5.1000",
   steps: [
     {
-      atMs: 320,
+      atMs: 280,
       text: "n1 leads term 1, and reaches only n2. Its new entry k2=2 at position 2 is on these two nodes. Then n1 crashes.",
       question: "Is the entry committed?",
       answers: ["No, it is on two of five nodes", "Yes, the leader has it"],
@@ -184,7 +184,7 @@ const figure8: Lesson = {
       because: "A new leader may keep it or replace it.",
     },
     {
-      atMs: 873,
+      atMs: 844,
       text: "n5 was elected in term 2 by n3 and n4, which do not have the entry either. It has appended an entry of its own at position 2, but sent it to no other node. Now it crashes, and n1 returns.",
       question:
         "n1 is elected again, in term 3, and sends the old entry k2=2 to the others. Now it is on a majority. Is it safe to call it committed?",
@@ -197,7 +197,7 @@ const figure8: Lesson = {
         "This cluster has a bug and commits the entry, because it only counts the nodes that have it. The real Raft counts only entries of the leader's own term.",
     },
     {
-      atMs: 1_594,
+      atMs: 1_606,
       text: "With the bug, n1 has committed k2=2. Before its own entry of term 3 is on a majority, n1 and n3 crash. Then n5 and n3 return.",
       question: "Do n3 and n4 vote for n5?",
       answers: [
@@ -208,7 +208,7 @@ const figure8: Lesson = {
       because: "The later term wins. So n5 leads, and will replace position 2 on all nodes.",
     },
   ],
-  endMs: 2_340,
+  endMs: 2_270,
   conclusion:
     "A committed entry is lost. Therefore a leader commits entries of earlier terms only together with one of its own term. This is why each new leader begins with a no-op.",
 };

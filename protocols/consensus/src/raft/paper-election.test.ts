@@ -154,6 +154,20 @@ test("raft-R6: a granted pre-vote carries the term of the request, a refused one
   assert.equal(harness.lastTo("b", "vote").term, 3);
 });
 
+test("raft-R6: of two nodes with overlapping pre-votes, the one with the lower name campaigns", () => {
+  for (const [other, term] of [
+    ["b", 1],
+    ["A", 0],
+  ] as const) {
+    const harness = new Harness([], { voters: ["a", other, "c"] });
+    harness.fire("election");
+    harness.receive(other, ask(1, 0, 0, { pre: true }));
+    assert.equal(harness.lastTo(other, "vote").granted, true);
+    harness.vote(other, { term: 1, pre: true, round: 1 });
+    assert.equal(harness.raft.term, term);
+  }
+});
+
 test("raft-R6: a candidate adopts the later term of a refusal", () => {
   const harness = new Harness([1]);
   harness.fire("election");
