@@ -1,5 +1,7 @@
 /** The consensus protocols that can replicate a group, by name. */
 
+import type { NodeId } from "@quorate/kernel";
+
 import type { Engine, LogSettings } from "./engine.ts";
 import type { InitialMembers } from "./membership/changes.ts";
 import { paxosEngine } from "./paxos/multi/engine.ts";
@@ -25,6 +27,7 @@ export function virtualLog(
   engine: EngineName,
   initial: InitialMembers,
   settings: LogSettings,
+  firstCandidate?: NodeId,
 ): VirtualLog {
   const made = Object.entries(engines).map(([name, row]) => {
     return [
@@ -32,7 +35,7 @@ export function virtualLog(
       { ...row, create: (given: InitialMembers) => row.create(given, settings) },
     ] as const;
   });
-  return new VirtualLog({ engines: Object.fromEntries(made), engine, initial });
+  return new VirtualLog({ engines: Object.fromEntries(made), engine, initial, firstCandidate });
 }
 
 /** {@link Engine.placeholderOf} for a record of a virtual log. */

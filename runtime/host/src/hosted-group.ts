@@ -83,7 +83,9 @@ export function hostGroup<Result>(
 ): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
   const { id, name, machine, engine = "raft", founders = node.founders } = options;
   const initial = { voters: founders.includes(node.self) ? founders : [] };
-  const log = virtualLog(engine, initial, options.log ?? {});
+  // Another one for each group, so that the groups have different leaders.
+  const firstCandidate = founders[(id - 1) % founders.length];
+  const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
   const replica = new Replica(log, machine, { ...REPLICA_DEFAULTS, ...options.replica });
   const logger = node.logger.child({ group: name });
   const onError = (error: unknown): void => {

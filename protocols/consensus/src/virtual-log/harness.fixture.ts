@@ -96,7 +96,10 @@ export function virtualLogs(
 ): Engine<VirtualLogVocabulary> {
   return {
     name: `a virtual log that begins on ${engine}`,
-    create: (_id, initial) => new Log({ engines: leaseReads ? leasing : makers, engine, initial }),
+    create: (_id, initial) => {
+      const [firstCandidate] = initial.voters;
+      return new Log({ engines: leaseReads ? leasing : makers, engine, initial, firstCandidate });
+    },
     checker: () => new VirtualLogInvariants(),
     recoveryMs: 10_000,
     livesOn: engine === "paxos" ? "star" : "clique",

@@ -41,6 +41,11 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
     return new Embedded<VirtualLogVocabulary, LogVocabulary>(ctx, this);
   }
 
+  /** @param campaigns - Whether this node campaigns without a timeout. */
+  run(ctx: Ctx, campaigns: boolean): void {
+    this.log.onStart(campaigns ? new ImmediateTimers(ctx, this) : this.context(ctx));
+  }
+
   request(ctx: Ctx, id: RequestId, request: LogRequest): void {
     const { type } = request;
     if (type === "read" || type === "transfer" || type === "reconfigure" || type === "seal") {
@@ -103,10 +108,8 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
   }
 }
 
-/**
- * A context with timers that fire at once, so that the leader of the previous generation campaigns without a timeout.
- */
-export class ImmediateTimers extends Embedded<VirtualLogVocabulary, LogVocabulary> {
+/** A context with timers that fire at once. */
+class ImmediateTimers extends Embedded<VirtualLogVocabulary, LogVocabulary> {
   override setTimer(timer: string): void {
     super.setTimer(timer, 0);
   }

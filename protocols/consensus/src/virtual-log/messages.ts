@@ -20,6 +20,8 @@ export interface VirtualLogConfig {
   readonly engine: string;
   /** A node that joins has no voters here. */
   readonly initial: InitialMembers;
+  /** Campaigns at once when it starts without data, which saves a new group a timeout. The same on each founder. */
+  readonly firstCandidate?: NodeId | undefined;
 }
 
 export type VirtualLogMessage =

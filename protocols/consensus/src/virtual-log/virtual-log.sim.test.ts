@@ -33,6 +33,15 @@ for (const first of ENGINE_NAMES) {
   });
 }
 
+// Zab's election needs no timeout anyway, and waits for better candidates.
+for (const engine of ["raft", "paxos"]) {
+  test(`the first candidate of a new log on ${engine} leads before another node campaigns`, () => {
+    const cluster = new MovingCluster(engine, { seed: 1, nodes: THREE, conditions: NO_FAULTS });
+    cluster.run(50);
+    expect(cluster.leader === "a", `the leader is ${cluster.leader}`);
+  });
+}
+
 /**
  * Maximum pause in milliseconds. Messages take up to 5 ms here, and disks up to 2 ms. Zab waits for better candidates
  * before it elects one, and then needs discovery and synchronisation.

@@ -21,15 +21,7 @@ import type {
 } from "../log/ordered-log.ts";
 import type { ChangeProblem } from "../membership/changes.ts";
 import { members } from "../membership/quorum.ts";
-import {
-  type Ctx,
-  FIRST,
-  ImmediateTimers,
-  Loglet,
-  recordOf,
-  timerParts,
-  withoutGeneration,
-} from "./loglet.ts";
+import { type Ctx, FIRST, Loglet, recordOf, timerParts, withoutGeneration } from "./loglet.ts";
 import type { VirtualLogConfig, VirtualLogMessage, VirtualLogRecord } from "./messages.ts";
 import type { VirtualLogVocabulary } from "./messages.ts";
 import { readMove } from "./move.ts";
@@ -210,7 +202,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
       this.delivered += entries.length;
       ctx.outputEagerly({ type: "committed", index, entries });
     }
-    for (const loglet of this.loglets) loglet.log.onStart(loglet.context(ctx));
+    const campaigns = !this.isRecovered && ctx.self === this.config.firstCandidate;
+    for (const loglet of this.loglets) loglet.run(ctx, campaigns);
     if (this.loglets.length > 1) ctx.setTimer(RETIRE, RETIRE_MS);
     this.passOutputs(ctx);
   }
@@ -350,7 +343,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /** Starts the log of the current generation, without an election timeout if this node led the previous one. */
   private begin(ctx: Ctx, loglet: Loglet, wasLeader: boolean): void {
     const { log } = loglet;
-    log.onStart(wasLeader ? new ImmediateTimers(ctx, loglet) : loglet.context(ctx));
+    loglet.run(ctx, wasLeader);
     // All leases of the previous generation have expired before the seal is known to be committed (virtual-log-G9).
     log.markNew?.();
     if (this.isSlow) loglet.request(ctx, 0, { type: "health", slow: true }); // The request has no response.
