@@ -68,7 +68,9 @@ const flags = ["--enable-source-maps", "--test", `--test-timeout=${timeoutMs}`, 
 // Much of the time is spent waiting.
 const atOnce = availableParallelism() + (inGroups ? 2 : 1);
 flags.push(`--test-concurrency=${clients ? 1 : atOnce}`);
-const env = long ? process.env : { QUORATE_SEEDS: FEW_SEEDS, ...process.env };
+const env = { ...(!long && { QUORATE_SEEDS: FEW_SEEDS }), ...process.env };
+// Each start of Node parses these certificates. Only tests with real clients use the network.
+if (!clients) delete env.NODE_EXTRA_CA_CERTS;
 const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
 const { status } = spawnSync(
   process.execPath,
