@@ -84,6 +84,7 @@ export function leaderSettings(
     uncommittedBytes: settings["uncommittedBytes"]!,
     leaseReads: settings["leaseReads"] === 1,
     clockDriftPermille: DRIFT_PERMILLE,
+    breaksTies: true,
   };
 }
 

@@ -19,7 +19,8 @@ const RAFT: LogEngine<RaftVocabulary, Raft, RaftConfig> = {
   format: raftFormat(),
   settings(initial, appendBytes) {
     const config = raftDefaults(initial);
-    return { ...config, appendBytes: appendBytes ?? config.appendBytes };
+    // An abandoned pre-vote is like one with lost answers, so the model has these runs, too.
+    return { ...config, appendBytes: appendBytes ?? config.appendBytes, breaksTies: false };
   },
   make: (config) => new Raft(config),
   leaders: ["append", "heartbeat"],

@@ -39,6 +39,12 @@ export interface LeaderSettings {
 
   /** The maximum difference between the speeds of two clocks, in parts per thousand. */
   readonly clockDriftPermille: number;
+
+  /**
+   * In Raft, names decide between overlapping pre-votes (raft-R6). Without this, nodes are symmetric, which the model
+   * checker uses.
+   */
+  readonly breaksTies: boolean;
 }
 
 /** For a local network, one machine or one region. */
@@ -53,6 +59,7 @@ export function leaderDefaults(initial: InitialMembers): LeaderSettings {
     uncommittedBytes: 64 << 20,
     leaseReads: false,
     clockDriftPermille: 100,
+    breaksTies: true,
   };
 }
 
