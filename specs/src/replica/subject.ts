@@ -110,7 +110,8 @@ function open(
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const leases = settings["leaseReads"] === 1;
   const initial = { voters: nodes, outgoing: [], learners: [] };
-  const raft: RaftConfig = { ...raftDefaults(initial), leaseReads: leases };
+  // The runs that the tests keep from earlier faults were found without `breaksTies`.
+  const raft: RaftConfig = { ...raftDefaults(initial), leaseReads: leases, breaksTies: false };
   const config: ReplicaConfig = {
     ...REPLICA_DEFAULTS,
     checkpointBytes: settings["checkpointBytes"]!,
