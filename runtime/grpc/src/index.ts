@@ -29,7 +29,7 @@ export {
   uint64,
   type ValueOf,
 } from "./protobuf/fields.ts";
-export { fromJson, toJson, type JsonNames } from "./protobuf/json.ts";
+export { fromJson, parseJson, toJson, type JsonNames } from "./protobuf/json.ts";
 export { type Fields, message, type MessageCodec, type MessageOf } from "./protobuf/message.ts";
 export { Writer } from "./protobuf/writer.ts";
 export { Health, HealthService, type HealthStatus } from "./server/health.ts";

@@ -19,6 +19,7 @@ export interface JsonNames {
 type Json = Readonly<Record<string, unknown>>;
 
 const MAX_DEPTH = 100;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 export function toJson<T extends object>(codec: MessageCodec<T>, value: T, names: JsonNames): Json {
   return write(codec as unknown as MessageCodec<object>, value, names);
@@ -71,6 +72,21 @@ function one(
     default:
       return value;
   }
+}
+
+/**
+ * Like `JSON.parse`, but integers that a number cannot hold become strings. Clients in Python and Go write 64-bit ids
+ * as numbers.
+ * @throws SyntaxError
+ */
+export function parseJson(text: string): unknown {
+  // First, since the search for tokens takes linear time only in valid JSON.
+  const json: unknown = JSON.parse(text);
+  if (!/\d{16}/.test(text)) return json;
+  const exact = text.replaceAll(STRING_OR_NUMBER, (token) => {
+    return /^-?\d{16,}$/.test(token) ? `"${token}"` : token;
+  });
+  return JSON.parse(exact);
 }
 
 /** @throws ProtobufError if a value has the wrong type. */

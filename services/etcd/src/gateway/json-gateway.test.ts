@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { after, before, test } from "node:test";
 
 import { TestCluster } from "./harness.fixture.ts";
+
+interface Snapshot {
+  readonly result: { readonly blob: string };
+}
 
 let cluster: TestCluster;
 let url = "";
@@ -50,6 +55,27 @@ test("keys are written, compared and read in JSON", async () => {
   assert.match(header.cluster_id, /^\d+$/);
   const kept = await post("lease/keepalive", { ID });
   assert.deepEqual((kept.body as { result: { TTL: string } }).result.TTL, "60");
+});
+
+test("an id keeps all its digits as a number, and digits within a text stay there", async () => {
+  const id = "9007199254740993";
+  const { body } = await post("lease/grant", `{"note": "a\\" ${id}", "TTL": 6e1, "ID": ${id}}`);
+  const { ID, TTL } = body as { ID: string; TTL: string };
+  assert.deepEqual([ID, TTL], [id, "60"]);
+  assert.equal((await post("lease/revoke", `{"ID":${id}}`)).status, 200);
+});
+
+test("a snapshot is sent in lines, the last one with the checksum", async () => {
+  await post("kv/put", { key: base64("large"), value: base64("x".repeat(1_400_000)) });
+  const response = await fetch(`${url}/maintenance/snapshot`, { method: "POST" });
+  const blobs = (await response.text())
+    .trim()
+    .split("\n")
+    .map((line) => Buffer.from((JSON.parse(line) as Snapshot).result.blob, "base64"));
+  const checksum = blobs.pop();
+  const database = Buffer.concat(blobs);
+  assert.ok(database.length > 1_400_000);
+  assert.deepEqual(createHash("sha256").update(database).digest(), checksum);
 });
 
 test("a watch sends one JSON object per line until the client disconnects", async () => {

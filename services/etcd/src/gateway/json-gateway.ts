@@ -6,7 +6,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
 import type { SharedBudget } from "@quorate/net";
-import { fromJson, type GrpcServer, ProtobufError, Status } from "@quorate/grpc";
+import { fromJson, type GrpcServer, parseJson, ProtobufError, Status } from "@quorate/grpc";
 
 import { JsonCall } from "./json-call.ts";
 import { ETCD_NAMES, JSON_METHODS, type JsonMethod } from "./json-methods.ts";
@@ -52,7 +52,7 @@ export class JsonGateway {
       return call.finish(Status.invalidArgument, "etcdserver: request is too large");
     }
     try {
-      const json: unknown = JSON.parse(body === "" ? "{}" : body);
+      const json = parseJson(body === "" ? "{}" : body);
       const message = requestCodec.toBytes(fromJson(requestCodec, json, ETCD_NAMES));
       if (unary !== undefined) return unary(call, message);
       const handler = stream!(call);

@@ -64,6 +64,7 @@ import {
   rangeResponseMessage,
   resignRequest,
   resignResponse,
+  snapshotResponse,
   statusResponse,
   txnRequestMessage,
   txnResponseMessage,
@@ -181,6 +182,7 @@ export const JSON_METHODS: ReadonlyMap<string, JsonMethod> = new Map([
   ["maintenance/alarm", method("Maintenance/Alarm", alarmRequest, alarmResponse)],
   ["maintenance/defragment", method("Maintenance/Defragment", emptyMessage, defragmentResponse)],
   ["maintenance/hash", method("Maintenance/Hash", emptyMessage, hashResponse)],
+  ["maintenance/snapshot", method("Maintenance/Snapshot", emptyMessage, snapshotResponse)],
   ["maintenance/downgrade", method("Maintenance/Downgrade", downgradeRequest, downgradeResponse)],
   ["maintenance/hashkv", method("Maintenance/HashKV", hashKvRequest, hashKvResponse)],
   [
