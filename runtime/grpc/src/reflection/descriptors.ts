@@ -37,7 +37,8 @@ export interface Descriptors {
 const oneofType = message("google.protobuf.OneofDescriptorProto", { name: string(1) });
 const enumValue = message("google.protobuf.EnumValueDescriptorProto", {
   name: string(1),
-  number: int32(2),
+  // Of proto2, which distinguishes 0 from an absent value. Tools in Go reject a value without a number.
+  number: oneof({ given: int32(2) }),
 });
 const enumType = message("google.protobuf.EnumDescriptorProto", {
   name: string(1),
@@ -195,7 +196,9 @@ function describeMessage(codec: MessageCodec<object>, names: JsonNames): Message
   const enums = fields.flatMap(({ name }) => {
     const values = names.enumOf(codec.name, name);
     if (values === undefined) return [];
-    const value = values.map((each, number) => ({ name: each, number }));
+    const value = values.map((each, number) => {
+      return { name: each, number: { type: "given", value: number } as const };
+    });
     return [{ name: enumNameOf(name), value }];
   });
   return {
