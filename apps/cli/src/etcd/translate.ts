@@ -205,7 +205,8 @@ function settingsOf(
 
 /** A retention in whole seconds. A number alone stands for hours. */
 function periodOf(retention: string): string {
-  const ms = msIn("auto-compaction-retention", retention.replace(/^\d*$/, "0$&h"));
+  const isHours = /^\d*$/.test(retention);
+  const ms = msIn("auto-compaction-retention", isHours ? `${Number(retention)}h` : retention);
   return `${Math.ceil(ms / 1000)}s`;
 }
 
