@@ -155,6 +155,8 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
       at.revision > last.revision || (at.revision === last.revision && at.sub > last.sub);
     demand(isLater, "the changes are in order");
     last = at;
+    // `etcdutl snapshot restore --bump-revision` adds an empty row at a revision that it marks as compacted.
+    if (row.value.length === 0 && at.revision <= keyspace.compactRevision) continue;
     const isDeletion = row.key[REVISION_BYTES] === TOMBSTONE;
     const pair = keyValueMessage.decode(row.value);
     const { createRevision, version, lease } = pair;

@@ -6,10 +6,12 @@ import fc from "fast-check";
 
 import type { AuthChange } from "../store/auth/auth-changes.ts";
 import { authCommand } from "../store/commands.ts";
+import type { Keyspace } from "../store/keyspace.ts";
 import { compact, grant, put, remove, run } from "../store/requests.fixture.ts";
 import { EtcdStore, type LeaseInfo } from "../store/store.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type Row } from "./bolt-writer.ts";
+import { readDatabase } from "./etcd-buckets.ts";
 
 function sourceOf(file: Uint8Array): BoltSource {
   return { size: file.length, read: (offset, length) => file.subarray(offset, offset + length) };
@@ -130,6 +132,26 @@ test("users and roles are kept, and a store without any has none afterwards", ()
   const since = revision;
   const expected = users.map(({ name, password, roles }) => ({ name, password, roles, since }));
   assert.deepEqual(copyOf(store).accounts.state, { ...state, secret: "new", users: expected });
+});
+
+test("the database of an etcd that was restored with a higher revision is read", () => {
+  const store = new EtcdStore();
+  run(store, put("a", "1"));
+  const saved = new BoltReader(sourceOf(fileOf(store.database())));
+  const revision = Buffer.alloc(17);
+  revision.writeBigUInt64BE(1002n);
+  revision.write("_", 8);
+  const keys = [...saved.rows("key"), { key: revision, value: new Uint8Array(0) }];
+  const readWith = (meta: readonly Row[]): Keyspace => {
+    const buckets = [
+      { name: "key", rows: () => keys },
+      { name: "meta", rows: () => meta },
+    ];
+    return readDatabase(sourceOf(fileOf(new BoltWriter(buckets))), "secret");
+  };
+  const read = readWith([{ key: Buffer.from("scheduledCompactRev"), value: revision }]);
+  assert.deepEqual([read.revision, read.compactRevision, read.tree.live], [1002, 1002, 1]);
+  assert.throws(() => readWith([]), MalformedInput);
 });
 
 test("a damaged database is rejected, and never read forever", () => {
