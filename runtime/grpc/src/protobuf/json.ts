@@ -19,7 +19,8 @@ export interface JsonNames {
 type Json = Readonly<Record<string, unknown>>;
 
 const MAX_DEPTH = 100;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** An escape, a quotation mark or a number. A pattern for whole strings would overflow the stack with many escapes. */
+const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
 
 export function toJson<T extends object>(codec: MessageCodec<T>, value: T, names: JsonNames): Json {
   return write(codec as unknown as MessageCodec<object>, value, names);
@@ -75,16 +76,16 @@ function one(
 }
 
 /**
- * Like `JSON.parse`, but integers that a number cannot hold become strings. Clients in Python and Go write 64-bit ids
- * as numbers.
+ * Like `JSON.parse`, but integers of 16 digits or more become strings, since it may round them. Some clients write
+ * 64-bit ids as numbers.
  * @throws SyntaxError
  */
 export function parseJson(text: string): unknown {
-  // First, since the search for tokens takes linear time only in valid JSON.
-  const json: unknown = JSON.parse(text);
-  if (!/\d{16}/.test(text)) return json;
-  const exact = text.replaceAll(STRING_OR_NUMBER, (token) => {
-    return /^-?\d{16,}$/.test(token) ? `"${token}"` : token;
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  let isInString = false;
+  const exact = text.replaceAll(TOKEN, (token) => {
+    if (token === '"') isInString = !isInString;
+    return !isInString && /^-?[1-9]\d{15,}$/.test(token) ? `"${token}"` : token;
   });
   return JSON.parse(exact);
 }
