@@ -83,7 +83,7 @@ export function hostGroup<Result>(
 ): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
   const { id, name, machine, engine = "raft", founders = node.founders } = options;
   const initial = { voters: founders.includes(node.self) ? founders : [] };
-  // Another one for each group, so that the groups have different leaders.
+  // The first candidate rotates with the id, which spreads the leaders of new groups over the founders.
   const firstCandidate = founders[(id - 1) % founders.length];
   const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
   const replica = new Replica(log, machine, { ...REPLICA_DEFAULTS, ...options.replica });

@@ -63,7 +63,7 @@ export class VoteBook {
     return 0;
   }
 
-  /** Runs for each message, over all rounds. `flat` would take several times as long. */
+  /** Searches all rounds without a copy of their votes, since this runs for each message. */
   private where(matches: (vote: Vote) => boolean): readonly Vote[] {
     const found: Vote[] = [];
     for (const votes of this.rounds.values()) {

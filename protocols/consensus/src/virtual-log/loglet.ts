@@ -41,7 +41,7 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
     return new Embedded<VirtualLogVocabulary, LogVocabulary>(ctx, this);
   }
 
-  /** @param campaigns - Whether this node campaigns without a timeout. */
+  /** Starts the log. With `campaigns`, this node campaigns without a timeout. */
   run(ctx: Ctx, campaigns: boolean): void {
     this.log.onStart(campaigns ? new ImmediateTimers(ctx, this) : this.context(ctx));
   }
