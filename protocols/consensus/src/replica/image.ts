@@ -50,7 +50,7 @@ export class ImageSource implements SnapshotSource {
   /** Written bytes, of which those up to `taken` were returned. */
   private readonly writer: Writer = new Writer();
   private taken = 0;
-  /** Checksum of all items written. */
+  /** Checksum of all items written, without the trailer. */
   private checksum = 0;
   private isEnded = false;
   private isClosed = false;
@@ -61,6 +61,7 @@ export class ImageSource implements SnapshotSource {
     uint.write(this.writer, rows.format);
     rows.writeHeader(this.writer);
     this.finishItem(start, HEADER);
+    this.checksum = crc32c(this.writer.view());
   }
 
   next(): Uint8Array | undefined {
@@ -85,17 +86,21 @@ export class ImageSource implements SnapshotSource {
     writer.bytes.copyWithin(0, this.taken, writer.length);
     writer.length -= this.taken;
     this.taken = 0;
+    const first = writer.length;
+    let start: number;
     let kind: number;
     do {
-      const start = this.open();
+      start = this.open();
       kind = rows.writeRow(writer) ?? END;
-      if (kind === END) {
-        rows.writeEnd(writer);
-        uint.write(writer, this.checksum);
-        this.isEnded = true;
-      }
       this.finishItem(start, kind);
     } while (kind !== PADDING && kind !== END && writer.length < PIECE_BYTES);
+    this.isEnded = kind === END;
+    // One call for all rows is twice as fast as one for each.
+    this.checksum = crc32c(writer.bytes, first, this.isEnded ? start : writer.length, this.checksum);
+    if (!this.isEnded) return;
+    rows.writeEnd(writer);
+    uint.write(writer, this.checksum);
+    this.finishItem(start, END);
   }
 
   /** Reserves space for the length and the kind of an item. Returns its start. */
@@ -112,7 +117,6 @@ export class ImageSource implements SnapshotSource {
     const size = length - start - 4;
     for (let at = 0; at < 4; at++) bytes[start + at] = size >>> (8 * at);
     bytes[start + 4] = kind;
-    this.checksum = crc32c(bytes, start, length, this.checksum);
   }
 }
 
@@ -121,7 +125,7 @@ export class ImageSink<Rows extends RowSink> implements SnapshotSink {
   readonly rows: Rows;
   /** The start of an incomplete item. */
   private readonly input: Writer = new Writer();
-  /** Checksum of all items read. */
+  /** Checksum of the items that were removed from the input, without the trailer. */
   private checksum = 0;
   private isBegun = false;
   private isEnded = false;
@@ -144,10 +148,12 @@ export class ImageSink<Rows extends RowSink> implements SnapshotSink {
       if (size < 1 || size > ITEM_BYTES) throw new MalformedInput("an item of impossible length");
       const end = start + 4 + size;
       if (end > input.length) break;
-      this.readItem(bytes[start + 4]!, new Reader(bytes.subarray(start + 5, end)));
-      this.checksum = crc32c(bytes, start, end, this.checksum);
+      const kind = bytes[start + 4]!;
+      if (kind === END) this.checksum = crc32c(bytes, 0, start, this.checksum);
+      this.readItem(kind, new Reader(bytes.subarray(start + 5, end)));
       start = end;
     }
+    if (!this.isEnded) this.checksum = crc32c(input.bytes, 0, start, this.checksum);
     input.bytes.copyWithin(0, start, input.length);
     input.length -= start;
   }

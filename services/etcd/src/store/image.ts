@@ -17,7 +17,7 @@ import {
   type Writer,
 } from "@quorate/kernel";
 
-import { binaryOf, writeBinary } from "../wire/binary.ts";
+import { binaryOf } from "../wire/binary.ts";
 import { type Alarm, alarmsCodec } from "./alarms.ts";
 import { type AuthState, authStateCodec } from "./auth/auth-table.ts";
 import { isReadable } from "./compaction.ts";
@@ -141,12 +141,10 @@ export class KeyspaceRows implements RowSource {
   private writeChange(writer: Writer, slot: number): void {
     const segment = this.keyspace.log.segments[this.segment]!;
     const version = segment.versionAt(slot);
-    const key = segment.keyAt(slot);
     writer.byte(version === 0 ? DELETED : 0);
     uint.write(writer, segment.modAt(slot));
     uint.write(writer, segment.subAt(slot));
-    uint.write(writer, key.length);
-    writeBinary(writer, key);
+    segment.writeKey(slot, writer);
     if (version > 0) {
       uint.write(writer, segment.createAt(slot));
       uint.write(writer, version);

@@ -11,6 +11,8 @@
  * remaining ones.
  */
 
+import { uint, type Writer } from "@quorate/kernel";
+
 import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 
 /** Number of sequence numbers per segment. */
@@ -164,6 +166,15 @@ export class Segment {
 
   keyLengthAt(slot: number): number {
     return this.numbers[slot * NUMBERS + KEY_END]! - this.startOf(slot);
+  }
+
+  /** Writes the length and the bytes of a key, without creating a string. */
+  writeKey(slot: number, writer: Writer): void {
+    const start = this.startOf(slot);
+    const length = this.keyLengthAt(slot);
+    uint.write(writer, length);
+    writer.reserve(length);
+    for (let at = 0; at < length; at++) writer.bytes[writer.length++] = this.bytes[start + at]!;
   }
 
   /** Compares the key of a slot with another one, without creating a string: negative, 0 or positive. */
