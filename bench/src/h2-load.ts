@@ -6,6 +6,8 @@
 
 import net, { type Socket } from "node:net";
 
+import { Writer } from "@quorate/kernel";
+
 export interface Call {
   /** `/package.Service/Method`. */
   readonly path: string;
@@ -44,6 +46,11 @@ const SETTINGS = 4;
 const PING = 6;
 const GOAWAY = 7;
 const WINDOW_UPDATE = 8;
+const ACK = 1;
+const END_STREAM = 1;
+const END_HEADERS = 4;
+const HEADER_BYTES = 9;
+const EMPTY = new Uint8Array(0);
 
 /** Runs one load to its end. */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
@@ -117,8 +124,7 @@ class Connection {
   /** The client and start time of each open stream, and whether a message has arrived. */
   private readonly open = new Map<number, { client: number; at: number; answered: boolean }>();
   private rest: Buffer = Buffer.alloc(0);
-  private out: Buffer[] = [];
-  private flushing = false;
+  private readonly out = new Writer();
 
   static async open(
     options: LoadOptions,
@@ -141,7 +147,9 @@ class Connection {
     socket.on("data", (chunk: Buffer) => this.read(chunk));
     const window = Buffer.alloc(4);
     window.writeUInt32BE(0x7fff_ffff - 0xffff);
-    socket.write(Buffer.concat([PREFACE, frame(SETTINGS, 0, 0), frame(WINDOW_UPDATE, 0, 0, window)]));
+    socket.write(PREFACE);
+    this.send(SETTINGS, 0, 0);
+    this.send(WINDOW_UPDATE, 0, 0, window);
   }
 
   start(): void {
@@ -157,47 +165,52 @@ class Connection {
     this.nextStream += 2;
     this.open.set(id, { client, at: performance.now(), answered: false });
     const { headers, data } = this.run.nextCall(client);
-    this.out.push(frame(HEADERS, 4, id, headers), frame(DATA, 1, id, data));
-    this.flushSoon();
+    this.send(HEADERS, END_HEADERS, id, headers);
+    this.send(DATA, END_STREAM, id, data);
   }
 
-  private flushSoon(): void {
-    if (this.flushing) return;
-    this.flushing = true;
-    setImmediate(() => {
-      this.flushing = false;
-      this.socket.write(Buffer.concat(this.out));
-      this.out = [];
-    });
+  private send(type: number, flags: number, stream: number, body: Uint8Array = EMPTY): void {
+    const { out } = this;
+    if (out.length === 0) setImmediate(() => this.socket.write(out.detach()));
+    out.reserve(HEADER_BYTES + body.length);
+    out.byte(body.length >>> 16);
+    out.byte(body.length >>> 8);
+    out.byte(body.length);
+    out.byte(type);
+    out.byte(flags);
+    for (let shift = 24; shift >= 0; shift -= 8) out.byte(stream >>> shift);
+    out.raw(body);
   }
 
   private read(chunk: Buffer): void {
     const bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
     let at = 0;
-    while (bytes.length - at >= 9) {
-      const length = bytes.readUIntBE(at, 3);
-      if (bytes.length - at < 9 + length) break;
-      const stream = bytes.readUInt32BE(at + 5) & 0x7fff_ffff;
-      this.onFrame(bytes[at + 3]!, bytes[at + 4]!, stream, bytes.subarray(at + 9, at + 9 + length));
-      at += 9 + length;
+    while (bytes.length - at >= HEADER_BYTES) {
+      const end = at + HEADER_BYTES + bytes.readUIntBE(at, 3);
+      if (end > bytes.length) break;
+      this.onFrame(bytes, at, end);
+      at = end;
     }
     this.rest = bytes.subarray(at);
   }
 
-  private onFrame(type: number, flags: number, id: number, body: Buffer): void {
-    if (type === SETTINGS && (flags & 1) === 0) this.out.push(frame(SETTINGS, 1, 0));
-    if (type === PING && (flags & 1) === 0) this.out.push(frame(PING, 1, 0, body));
+  private onFrame(bytes: Buffer, start: number, end: number): void {
+    const type = bytes[start + 3]!;
+    const flags = bytes[start + 4]!;
+    const body = start + HEADER_BYTES;
+    if (type === SETTINGS && (flags & ACK) === 0) this.send(SETTINGS, ACK, 0);
+    if (type === PING && (flags & ACK) === 0) this.send(PING, ACK, 0, bytes.subarray(body, end));
     if (type === GOAWAY) this.socket.destroy();
-    if (type <= HEADERS || type === RST_STREAM) this.onStream(type, flags, id, body);
-    if (this.out.length > 0) this.flushSoon();
+    if (type > HEADERS && type !== RST_STREAM) return;
+    this.onStream(type, flags, bytes.readUInt32BE(start + 5) & 0x7fff_ffff, end - body);
   }
 
-  private onStream(type: number, flags: number, id: number, body: Buffer): void {
+  private onStream(type: number, flags: number, id: number, length: number): void {
     const stream = this.open.get(id);
     if (stream === undefined) return;
     // Only successful calls have a message; errors have only trailers.
-    if (type === DATA && body.length >= 5) stream.answered = true;
-    if (type !== RST_STREAM && (flags & 1) === 0) return;
+    if (type === DATA && length >= 5) stream.answered = true;
+    if (type !== RST_STREAM && (flags & END_STREAM) === 0) return;
     this.open.delete(id);
     this.run.done(performance.now() - stream.at, stream.answered);
     if (!this.run.ended) this.call(stream.client);
@@ -214,16 +227,6 @@ function encoded({ path, request }: Call, authority: string): Encoded {
   data.writeUInt32BE(request.length, 1);
   data.set(request, 5);
   return { headers: headerBlock(path, authority), data };
-}
-
-function frame(type: number, flags: number, stream: number, body: Buffer = Buffer.alloc(0)): Buffer {
-  const bytes = Buffer.alloc(9 + body.length);
-  bytes.writeUIntBE(body.length, 0, 3);
-  bytes[3] = type;
-  bytes[4] = flags;
-  bytes.writeUInt32BE(stream, 5);
-  bytes.set(body, 9);
-  return bytes;
 }
 
 /** Literal header fields without indexing: longer than necessary, but the same for every server. */
