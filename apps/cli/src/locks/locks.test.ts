@@ -73,6 +73,12 @@ test("commands run under locks, and files are read, written and watched", async 
     7,
   );
 
+  const orphan = `process.on("SIGTERM", () => process.exit(console.log("ended"))); ${wait}`;
+  const killed = new Running(t, ["lock", "run", "orphan", ...at, ...script(orphan)]);
+  await killed.line((line) => line.startsWith("exclusive@"));
+  killed.child.kill("SIGKILL");
+  await killed.line((line) => line === "ended");
+
   assert.equal((await ask("elect", "reports", ...at)).status, 1);
   const elect = ["elect", "reports", "--value", "me", ...at];
   const leader = new Running(t, elect.concat(script("setTimeout(() => {}, 1e6)")));

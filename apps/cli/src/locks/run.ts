@@ -9,6 +9,7 @@ import type { ClusterFlags } from "../cluster/endpoints.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { lockPath, untilSignal, withFile, withFileForLong } from "./cell.ts";
+import { startWatchdog } from "./watchdog.ts";
 
 interface HoldFlags extends ClusterFlags {
   /** In seconds. */
@@ -102,9 +103,11 @@ function hold(
   // Without a terminal the command leads a group of processes, so that signals also reach what a script has started.
   const isGroup = !process.stdin.isTTY && process.platform !== "win32";
   const child = spawn(file, args, { stdio: "inherit", env, detached: isGroup });
+  const { pid } = child;
+  const stopWatchdog = pid === undefined ? undefined : startWatchdog(isGroup ? -pid : pid, KILL_MS);
   const signal = (name: "SIGINT" | "SIGTERM" | "SIGKILL"): void => {
-    if (!isGroup || child.pid === undefined) child.kill(name);
-    else if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, name);
+    if (!isGroup || pid === undefined) child.kill(name);
+    else if (child.exitCode === null && child.signalCode === null) process.kill(-pid, name);
   };
   let kill: NodeJS.Timeout | undefined;
   const onLoss = (): void => {
@@ -125,6 +128,7 @@ function hold(
   return new Promise((resolve, reject) => {
     const end = (): void => {
       clearTimeout(kill);
+      stopWatchdog?.();
       lock.signal.removeEventListener("abort", onLoss);
       process.off("SIGINT", onInterrupt);
       process.off("SIGTERM", onTerminate);
