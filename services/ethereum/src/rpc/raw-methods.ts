@@ -9,7 +9,7 @@ import { findBlock } from "./block-parameter.ts";
 import { refused } from "./errors.ts";
 import { bloomOf } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
-import { hash, required } from "./parameters.ts";
+import { hash, quantity, required } from "./parameters.ts";
 
 export function rawMethods({ client }: RpcNode): Methods {
   const { chain, pool } = client;
@@ -32,7 +32,20 @@ export function rawMethods({ client }: RpcNode): Methods {
     debug_getRawReceipts: async (params) => rawReceipts(await known(params)),
     debug_getRawTransaction: rawTransaction,
     eth_getRawTransactionByHash: rawTransaction,
+    eth_getRawTransactionByBlockHashAndIndex: async (params) => {
+      return rawAt(await chain.get(hash(required(params, 0), "block hash")), params);
+    },
+    eth_getRawTransactionByBlockNumberAndIndex: async (params) => {
+      return rawAt(await findBlock(client, required(params, 0)), params);
+    },
   };
+}
+
+/** The transaction at the index in the second parameter. */
+function rawAt(executed: ExecutedBlock | undefined, params: readonly unknown[]): string | null {
+  const index = Number(quantity(required(params, 1), "index"));
+  const tx = executed?.block.transactions[index];
+  return tx === undefined ? null : bytesToHex(tx.serialize());
 }
 
 function rawReceipts({ block, receipts }: ExecutedBlock): readonly string[] {

@@ -134,6 +134,21 @@ test("a call with fields that no transaction can have is refused", async (t) => 
   }
 });
 
+test("the bytes of a transaction are found by its hash, and by its place in a block", async (t) => {
+  const { url } = await startNode(t);
+  const resultOf = async (method: string, ...params: readonly unknown[]): Promise<unknown> => {
+    return (await call(url, method, ...params)).result;
+  };
+  const sent = await resultOf("eth_sendTransaction", { from: alice.address, to: bob.address });
+  const raw = await resultOf("eth_getRawTransactionByHash", sent);
+  assert.equal(await resultOf("web3_sha3", raw), sent);
+  const { hash } = (await resultOf("eth_getBlockByNumber", "0x1")) as { readonly hash: string };
+  assert.equal(await resultOf("eth_getRawTransactionByBlockHashAndIndex", hash, "0x0"), raw);
+  assert.equal(await resultOf("eth_getRawTransactionByBlockNumberAndIndex", "0x1", "0x0"), raw);
+  assert.equal(await resultOf("eth_getRawTransactionByBlockNumberAndIndex", "0x1", "0x1"), null);
+  assert.equal(await resultOf("eth_getRawTransactionByBlockNumberAndIndex", "0x2", "0x0"), null);
+});
+
 test("traces show the steps and the calls of a transaction", async (t) => {
   const { url } = await startNode(t);
   const sent = await call(url, "eth_sendTransaction", {
