@@ -65,6 +65,11 @@ export interface PreparedService {
   readonly clientUrls?: readonly string[];
   /** Metrics of the service for the node's status. */
   readonly figures: () => Readonly<Record<string, number>>;
+  /**
+   * For a service without a group: the reason why the cluster makes no progress, or "". It fails `/health`, but does not
+   * prevent changes of the members.
+   */
+  readonly stall?: () => string;
   readonly size?: () => StateSize;
   /** Some of the held locks. */
   readonly locks?: () => readonly HeldLock[];

@@ -1,6 +1,6 @@
 /** `quorate status`: the nodes, and whether each service can commit. */
 
-import { type GroupReport, pause } from "@quorate/server/client";
+import { type GroupReport, pause, STALLED_SECONDS } from "@quorate/server/client";
 import { HTTP, reasonOf } from "@quorate/server/settings";
 
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";
@@ -50,9 +50,6 @@ async function frame(endpoints: Endpoints, json: boolean, { paint }: Terminal): 
     return json ? `${JSON.stringify({ error: reasonOf(error) })}\n` : `${reasonOf(error)}\n`;
   }
 }
-
-/** Validators make a block every few seconds. */
-const STALLED_SECONDS = 60;
 
 interface Chain {
   readonly height: number;

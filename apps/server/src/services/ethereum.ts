@@ -17,6 +17,7 @@ import { isLoopback } from "@quorate/net";
 
 import { reasonOf, ServerError } from "../errors.ts";
 import type { PreparedService, ServiceHost } from "../service.ts";
+import { STALLED_SECONDS } from "../status/report-schema.ts";
 import { version } from "../version.ts";
 import type { EthereumSettings } from "./catalogue.ts";
 import { ethereumOperations } from "./ethereum-operations.ts";
@@ -87,6 +88,10 @@ function prepareNetwork(
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
     close: () => chain.close(),
     figures: () => chain.figures(),
+    stall: () => {
+      const { secondsSinceBlock: seconds = 0 } = chain.figures();
+      return seconds > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
+    },
     operations: ethereumOperations(() => chain.inspection),
   };
 }

@@ -60,12 +60,13 @@ export class Reporter {
     return faults.find((fault) => fault !== "") ?? "";
   }
 
-  /** The same, confirmed by the leaders of all groups. */
+  /** The same, confirmed by the leaders of all groups, and by the progress of other services. */
   async confirmedReason(): Promise<string> {
     if (this.reason !== "") return this.reason;
     const { groups } = this.node;
     const faults = await Promise.all(groups.map((group) => this.node.confirmedFaultOf(group)));
-    return faults.find((fault) => fault !== "") ?? "";
+    const stalls = Array.from(this.services.values(), ({ stall }) => stall?.() ?? "");
+    return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
   }
 
   async report(): Promise<NodeReport> {

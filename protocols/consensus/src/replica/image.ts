@@ -96,7 +96,12 @@ export class ImageSource implements SnapshotSource {
     } while (kind !== PADDING && kind !== END && writer.length < PIECE_BYTES);
     this.isEnded = kind === END;
     // One call for all rows is twice as fast as one for each.
-    this.checksum = crc32c(writer.bytes, first, this.isEnded ? start : writer.length, this.checksum);
+    this.checksum = crc32c(
+      writer.bytes,
+      first,
+      this.isEnded ? start : writer.length,
+      this.checksum,
+    );
     if (!this.isEnded) return;
     rows.writeEnd(writer);
     uint.write(writer, this.checksum);
