@@ -30,5 +30,6 @@ test("grpcurl describes every service, and calls methods", { skip: missing }, ()
     await call("etcdserverpb.KV/Txn", { compare, success });
     const { kvs } = (await call("etcdserverpb.KV/Range", { key })) as { kvs: [{ value: string }] };
     assert.equal(atob(kvs[0].value), "value");
+    assert.deepEqual(await call("grpc.health.v1.Health/Check", {}), { status: "SERVING" });
   }),
 );

@@ -7,6 +7,7 @@
 
 import { enumeration, string } from "../protobuf/fields.ts";
 import { message, type MessageCodec } from "../protobuf/message.ts";
+import type { DescribedMethod } from "../reflection/descriptors.ts";
 import type { CallHandler, ServerCall } from "./call.ts";
 import type { GrpcServer } from "./server.ts";
 import { Status } from "./status.ts";
@@ -33,6 +34,16 @@ const response: MessageCodec<HealthCheckResponse> = message("grpc.health.v1.Heal
   status: enumeration(1),
 });
 
+const CHECK = "/grpc.health.v1.Health/Check";
+const WATCH = "/grpc.health.v1.Health/Watch";
+
+/** The methods of the service, for reflection. */
+export const HEALTH_METHODS: readonly DescribedMethod[] = [CHECK, WATCH].map((path) => {
+  const method = { path, request, response, clientStreams: false, serverStreams: path === WATCH };
+  // Reflection only reads the names and fields of the codecs.
+  return method as unknown as DescribedMethod;
+});
+
 interface Watcher {
   readonly call: ServerCall;
   readonly service: string;
@@ -48,8 +59,8 @@ export class HealthService {
   /** Registers Check and Watch with a server. The service "" is the server as a whole, and is serving. */
   constructor(server: GrpcServer) {
     this.states.set("", Health.serving);
-    server.unary("/grpc.health.v1.Health/Check", (call, bytes) => this.check(call, bytes));
-    server.stream("/grpc.health.v1.Health/Watch", (call) => this.watch(call));
+    server.unary(CHECK, (call, bytes) => this.check(call, bytes));
+    server.stream(WATCH, (call) => this.watch(call));
   }
 
   set(service: string, status: HealthStatus): void {

@@ -221,6 +221,10 @@ const ENUMS: ReadonlyMap<string, readonly string[]> = new Map([
   ["etcdserverpb.AlarmRequest.alarm", ALARM],
   ["etcdserverpb.DowngradeRequest.action", ["VALIDATE", "ENABLE", "CANCEL"]],
   ["etcdserverpb.AlarmMember.alarm", ALARM],
+  [
+    "grpc.health.v1.HealthCheckResponse.status",
+    ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"],
+  ],
   ["mvccpb.Event.type", ["PUT", "DELETE"]],
   ["authpb.Permission.permType", ["READ", "WRITE", "READWRITE"]],
 ]);

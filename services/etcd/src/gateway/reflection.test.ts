@@ -45,6 +45,7 @@ test("a client without .proto files can call the methods that reflection describ
     for (const service of ["KV", "Watch", "Lease", "Auth", "Maintenance", "Cluster"]) {
       assert.ok(services?.includes(`etcdserverpb.${service}`), service);
     }
+    assert.ok(services?.includes("grpc.health.v1.Health"));
     const found = await ask(own, "v1", { fileContainingSymbol: "etcdserverpb.KV.Txn" });
     const types = loadFileDescriptorSetFromBuffer(files.toBytes(found.files!), { longs: Number });
     const { etcdserverpb } = loadPackageDefinition(types) as unknown as {

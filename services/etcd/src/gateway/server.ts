@@ -17,6 +17,7 @@ import {
   type CallObserver,
   GrpcServer,
   Health,
+  HEALTH_METHODS,
   HealthService,
   serveReflection,
 } from "@quorate/grpc";
@@ -183,7 +184,7 @@ export class EtcdServer {
       responseBytes: options.responseBytes ?? 64 << 20,
       txnOperations: options.txnOperations ?? MAX_TXN_OPS,
     });
-    serveReflection(this.server, ETCD_METHODS, ETCD_NAMES);
+    serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
     this.health = new HealthService(this.server);
     this.metrics = this.observe(registry, options, counts, quota, calls);
     this.stopListening = group.listen((output) => {
