@@ -14,7 +14,7 @@ import type { LogVocabulary } from "./log/ordered-log.ts";
 import { initialConfiguration } from "./membership/changes.ts";
 import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
-import type { SnapshotSource } from "./replica/state-machine.ts";
+import type { SnapshotSource, StateMachine } from "./replica/state-machine.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
 
 /** The state of a group after an entry of its log. */
@@ -35,6 +35,34 @@ export function openFoundation<L extends LogVocabulary, R>({
   // A snapshot covers at least one entry.
   const [index, term] = [Math.max(execution.applied, 1), Math.max(log.term, 1)];
   return { index, term, timeMs: execution.timeMs, source };
+}
+
+/**
+ * Loads the pieces of a state into an empty `machine`, calls `change`, and returns the pieces of the changed state.
+ * @throws MalformedInput if they are not those of this machine.
+ */
+export async function* changeFoundation(
+  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  machine: StateMachine<unknown>,
+  change: () => void,
+): AsyncGenerator<Uint8Array, void> {
+  const sink = machine.receive();
+  let first = true;
+  for await (const piece of pieces) {
+    // The first piece is the replica's own state.
+    if (first) yield piece;
+    else sink.write(piece);
+    first = false;
+  }
+  sink.finish?.();
+  machine.install(sink);
+  change();
+  const source = machine.snapshot();
+  try {
+    for (let piece = source.next(); piece !== undefined; piece = source.next()) yield piece;
+  } finally {
+    source.close();
+  }
 }
 
 /** A group that continues the state at an index. */

@@ -1,5 +1,11 @@
 export { type Engine, type LogSettings } from "./engine.ts";
-export { type Foundation, foundingRecords, type NewGroup, openFoundation } from "./founding.ts";
+export {
+  changeFoundation,
+  type Foundation,
+  foundingRecords,
+  type NewGroup,
+  openFoundation,
+} from "./founding.ts";
 export {
   type EngineName,
   engines,

@@ -20,6 +20,8 @@ import {
   reasonOf,
   resolveSettings,
   ServerError,
+  type Setting,
+  wholeNumber,
 } from "@quorate/server/settings";
 
 import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
@@ -65,11 +67,19 @@ export async function backup(
   }
 }
 
+const bumpSetting: Setting<number> = {
+  description: "added to the revision of etcd",
+  // Revisions must stay below 2^53, also after thousands of restores.
+  ...wholeNumber("a whole number of revisions", 1, 1e12),
+  fallback: 0,
+};
+
 export interface RestoreFlags {
   readonly dataDir: string;
   readonly name?: string;
   readonly cluster?: string;
   readonly clusterToken?: string;
+  readonly bumpRevision?: string;
 }
 
 /** @throws ServerError, StorageError */
@@ -79,9 +89,14 @@ export async function restore(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const { name: nameSetting, cluster, clusterToken } = nodeTable;
-  const table = { name: { ...nameSetting, fallback: "n1" }, cluster, clusterToken };
+  const table = {
+    name: { ...nameSetting, fallback: "n1" },
+    cluster,
+    clusterToken,
+    bumpRevision: bumpSetting,
+  };
   const { values, given } = resolveSettings(table, { flags });
-  const { name, cluster: listed } = values;
+  const { name, cluster: listed, bumpRevision } = values;
   // The address of a single member is in the settings with which it starts.
   const founders = listed.length > 0 ? listed : [{ name, host: "127.0.0.1", port: 0 }];
   if (!founders.some((founder) => founder.name === name)) {
@@ -90,13 +105,25 @@ export async function restore(
   }
   const { dataDir } = flags;
   const token = given("clusterToken") ? values.clusterToken : undefined;
-  const restored = await restoreMember({ file, dataDir, name, founders, clusterToken: token });
+  const restored = await restoreMember({
+    file,
+    dataDir,
+    name,
+    founders,
+    clusterToken: token,
+    bumpRevision,
+  });
   keepOwner(dataDir);
   const own = founders.find((founder) => founder.name === name)!;
   const place = own.port === 0 ? "" : ` --host ${own.host} --port-base ${own.port - PEER.offset}`;
   const lines = [
     `${name} begins with the data of ${restored.cluster.created}, from ${restored.cluster.node}`,
     ...restored.groups.map(described),
+    ...aboutRevisions(
+      restored.keySpaces,
+      bumpRevision,
+      "restore every member again, into an empty directory,",
+    ),
     `Start it, with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`,
   ];
   terminal.write(`${lines.join("\n")}\n`);
@@ -108,23 +135,39 @@ export interface RecoverFlags {
   readonly as: string;
   readonly address?: string;
   readonly dryRun?: boolean;
+  readonly bumpRevision?: string;
 }
 
 /** @throws ServerError, StorageError, HostError */
 export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dataDir, as: wanted, address, dryRun = false } = flags;
-  const { values } = resolveSettings({ name: nodeTable.name }, { flags: { name: wanted } });
-  const { name } = values;
+  const table = { name: nodeTable.name, bumpRevision: bumpSetting };
+  const { values } = resolveSettings(table, { flags: { ...flags, name: wanted } });
+  const { name, bumpRevision } = values;
   const place = address === undefined ? undefined : parseAddress(address);
   if (address !== undefined && place === undefined) {
     const allowed = "HOST:PORT with the node's peer port";
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
-  const kept = await recoverMember({ dataDir, name, address: place }, (remains) => {
+  const kept = await recoverMember({ dataDir, name, address: place, bumpRevision }, (remains) => {
     const lines =
       remains === undefined
-        ? ["A recovery of this directory was interrupted: its last steps are repeated."]
-        : survey(remains);
+        ? [
+            "A recovery of this directory was interrupted: its last steps are repeated.",
+            ...(bumpRevision === 0
+              ? []
+              : [
+                  "--bump-revision has no effect on these steps. If the interrupted command did not have it, run this command once more.",
+                ]),
+          ]
+        : [
+            ...survey(remains),
+            ...aboutRevisions(
+              remains.keySpaces,
+              bumpRevision,
+              "run recover, before the node starts,",
+            ),
+          ];
     terminal.write(`${lines.join("\n")}\n`);
     return !dryRun;
   });
@@ -173,6 +216,21 @@ function survey({ formerName, others, services, left }: Remains): readonly strin
         ]
       : []),
     ...left.map((name) => `Not taken over: the data of ${name}.`),
+  ];
+}
+
+/** What `--bump-revision` does to the key spaces, or when it is needed. */
+function aboutRevisions(
+  keySpaces: readonly string[],
+  amount: number,
+  remedy: string,
+): readonly string[] {
+  if (keySpaces.length === 0) return [];
+  const names = keySpaces.join(", ");
+  return [
+    amount > 0
+      ? `The revision of ${names} is raised by ${amount}, and the history is compacted: clients that resume a watch get an error, and must read the keys again.`
+      : `The revision of ${names} continues from this data. Clients that have seen later revisions (Kubernetes, watches, fencing tokens) miss changes without an error: restart them, or ${remedy} with --bump-revision 1000000000.`,
   ];
 }
 

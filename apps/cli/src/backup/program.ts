@@ -6,6 +6,9 @@ import { overHttp } from "../cluster/flags.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
+const ABOUT_BUMP = `Use --bump-revision if clients of etcd keep running (Kubernetes, watches, fencing tokens), with a number
+above that of the lost writes. Without it, revisions are used again, and watches miss changes without an error.`;
+
 export function addBackup(
   root: Command,
   terminal: Terminal,
@@ -37,10 +40,12 @@ Examples:
     .addHelpText(
       "after",
       `
-Run it for each member, with the same file and --cluster, then start the members with quorate serve.
+Run it for each member, with the same file, --cluster and --bump-revision, then start the members with quorate serve.
+${ABOUT_BUMP}
 
 Examples:
   quorate restore monday --data-dir /var/lib/quorate
+  quorate restore monday --data-dir /var/lib/quorate --bump-revision 1000000000
   quorate restore monday --data-dir d1 --name n1 --cluster n1=10.0.0.1:7001,n2=10.0.0.2:7001`,
     )
     .action(async (file, flags) => onEnd(await (await load()).restore(file, flags, terminal)));
@@ -56,13 +61,20 @@ Examples:
       "after",
       `
 Only for a cluster that has lost a majority of its disks for good. The node must be stopped.
+${ABOUT_BUMP}
 
 Examples:
-  quorate recover --data-dir /var/lib/quorate --as n1`,
+  quorate recover --data-dir /var/lib/quorate --as n1
+  quorate recover --data-dir /var/lib/quorate --as n1 --bump-revision 1000000000`,
     )
     .action(async (flags) => onEnd(await (await load()).recover(flags, terminal)));
 }
 
 function newCluster(command: Command): Command {
-  return command.requiredOption("--data-dir <dir>", "directory for the data of the member");
+  return command
+    .requiredOption("--data-dir <dir>", "directory for the data of the member")
+    .option(
+      "--bump-revision <n>",
+      "raise the revision of etcd by n, and compact its history there",
+    );
 }

@@ -18,6 +18,7 @@ import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { catalogue, USUAL_SERVICES } from "../services/catalogue.ts";
 import { groupKinds } from "../services/group-kinds.ts";
 import { checkBackup, readBackup, type SavedFrom, type SavedGroup } from "./backup.ts";
+import { bumpRevisions, keySpacesOf } from "./bump-revision.ts";
 import { freshDirectory, isSwapping, occupantsOf, swap } from "./directory-swap.ts";
 
 export interface RestoreOptions {
@@ -29,16 +30,20 @@ export interface RestoreOptions {
   readonly founders: readonly Member[];
   /** Default: derived from the backup, so that all founders have the same. */
   readonly clusterToken: string | undefined;
+  /** Added to the revision of each etcd key space, which is then compacted; 0 for neither. The same for all founders. */
+  readonly bumpRevision: number;
 }
 
 export interface Restored {
   readonly cluster: SavedFrom;
   readonly groups: readonly SavedGroup[];
+  /** Names of the groups that are etcd key spaces. */
+  readonly keySpaces: readonly string[];
 }
 
 /** @throws ServerError for a damaged backup or a directory with files; StorageError. */
 export async function restore(options: RestoreOptions): Promise<Restored> {
-  const { file, dataDir, name, founders } = options;
+  const { file, dataDir, name, founders, bumpRevision } = options;
   const found = occupantsOf(dataDir);
   if (found.length > 0) {
     const reason = `${dataDir} contains "${found[0]}": restore into an empty or a new directory`;
@@ -47,13 +52,16 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   // All of the file is checked before anything is written.
   const checked = await checkBackup(file);
   const { clusterToken: former, id, clusterId, services } = checked.cluster;
-  const clusterToken = options.clusterToken ?? `${former.slice(0, 100)}-${id}`;
+  const keySpaces = await keySpacesOf(checked.groups, bumpRevision);
+  const token = options.clusterToken ?? `${former.slice(0, 100)}-${id}`;
+  // Founders with different revisions have different states, so they must refuse each other.
+  const clusterToken = bumpRevision === 0 ? token : `${token}+${bumpRevision}`;
   const names = founders.map((founder) => founder.name);
   if (clusterIdOf(names, clusterToken) === clusterId) {
     const reason = `with the token ${clusterToken} and these members, the new cluster would have the identity of the old one: choose another --cluster-token`;
     throw new ServerError({ code: "settings", reason });
   }
-  const { groups } = await readBackup(file);
+  const groups = bumpRevisions((await readBackup(file)).groups, keySpaces, bumpRevision);
   // Moved to its place when it is complete: a node must not start with a part of the data.
   const fresh = freshDirectory(dataDir);
   fs.mkdirSync(dataDir, { recursive: true, mode: 0o700 });
@@ -61,7 +69,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
   swap(dataDir);
-  return checked;
+  return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
 }
 
 export interface RecoverOptions {
@@ -71,6 +79,8 @@ export interface RecoverOptions {
   readonly name: string;
   /** Peer address; undefined for the one in its data or settings. */
   readonly address: Pick<Member, "host" | "port"> | undefined;
+  /** As for {@link restore}. An interrupted recovery keeps the value with which it began. */
+  readonly bumpRevision: number;
 }
 
 interface SurvivingService extends Omit<SavedGroup, "bytes"> {
@@ -86,6 +96,8 @@ export interface Remains {
   readonly services: readonly SurvivingService[];
   /** Services with data that the new cluster does not have. */
   readonly left: readonly string[];
+  /** Names of the services that are etcd key spaces. */
+  readonly keySpaces: readonly string[];
 }
 
 /**
@@ -97,7 +109,7 @@ export interface Remains {
  * @throws ServerError, StorageError; HostError for data of another release.
  */
 export async function recover(
-  { dataDir, name, address }: RecoverOptions,
+  { dataDir, name, address, bumpRevision }: RecoverOptions,
   confirm: (remains?: Remains) => boolean,
 ): Promise<string | undefined> {
   if (isSwapping(dataDir)) return confirm() ? swap(dataDir) : undefined;
@@ -113,10 +125,18 @@ export async function recover(
   );
   const left = catalogue.filter(({ groupId }) => survivor.others.includes(groupId));
   try {
-    const remains = { others: survivor.members, services, left: left.map((row) => row.name) };
-    if (!confirm({ formerName: survivor.name, ...remains })) return undefined;
+    const keySpaces = await keySpacesOf(services, bumpRevision);
+    const remains = {
+      formerName: survivor.name,
+      others: survivor.members,
+      services,
+      left: left.map((row) => row.name),
+      keySpaces: keySpaces.map((group) => group.name),
+    };
+    if (!confirm(remains)) return undefined;
+    const groups = bumpRevisions(survivor.groups, keySpaces, bumpRevision);
     const fresh = freshDirectory(dataDir);
-    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, survivor.groups);
+    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups);
     const rows = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
     saveCluster(fresh, {

@@ -25,6 +25,18 @@ function busy(): EtcdStore {
   return store;
 }
 
+test("a raised revision is compacted, and a snapshot keeps it with all keys and leases", () => {
+  const store = busy();
+  const revision = store.revision + 2 ** 40;
+  const { keys, leases, live } = store.sizes();
+  store.bumpRevision(2 ** 40);
+  const copy = restored(imageOf(store));
+  assert.deepEqual([copy.revision, copy.compactRevision], [revision, revision]);
+  const sizes = copy.sizes();
+  assert.deepEqual([sizes.keys, sizes.leases, sizes.live], [keys, leases, live]);
+  assert.deepEqual(copy.hashKv(), store.hashKv());
+});
+
 test("a snapshot restores history and leases", () => {
   const store = busy();
   const copy = restored(imageOf(store));

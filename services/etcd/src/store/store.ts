@@ -264,6 +264,12 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     this.replace(readDatabase(database, secret));
   }
 
+  /** Raises the revision and compacts all history. Only for the state with which a new cluster begins. */
+  bumpRevision(amount: number): void {
+    this.keyspace.revision += amount;
+    this.compact(this.keyspace.revision);
+  }
+
   private replace(keyspace: Keyspace): void {
     this.keyspace = keyspace;
     this.sweeper = new Sweeper();

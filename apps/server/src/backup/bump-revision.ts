@@ -1,0 +1,47 @@
+/**
+ * A cluster that continues older data would use revisions again that clients have already seen, and their watches would
+ * skip the changes with these revisions. So the revision of each etcd key space can be raised, with a compaction there,
+ * as by `etcdutl snapshot restore --bump-revision N --mark-compacted`.
+ */
+
+import { changeFoundation } from "@quorate/consensus";
+import { EtcdStore } from "@quorate/etcd";
+import type { GroupState } from "@quorate/host";
+
+import { ServerError } from "../errors.ts";
+import { groupKinds } from "../services/group-kinds.ts";
+
+type NamedGroup = Pick<GroupState, "id" | "name">;
+
+/**
+ * The groups that are etcd key spaces.
+ * @throws ServerError if there is none although `bumpRevision` is not 0.
+ */
+export async function keySpacesOf(
+  groups: readonly NamedGroup[],
+  bumpRevision: number,
+): Promise<readonly NamedGroup[]> {
+  const kindOf = await groupKinds();
+  // `instanceof` fails in the bundled command, which has its own copy of the class.
+  const found = groups.filter(({ id }) => "bumpRevision" in (kindOf(id)?.machine ?? {}));
+  if (found.length > 0 || bumpRevision === 0) return found;
+  const reason = "--bump-revision only affects etcd, and the data contains no etcd: leave it out";
+  throw new ServerError({ code: "settings", reason });
+}
+
+/** The same groups, with the revision of each of `keySpaces` higher by `amount`. 0 changes nothing. */
+export async function* bumpRevisions(
+  groups: Iterable<GroupState> | AsyncIterable<GroupState>,
+  keySpaces: readonly NamedGroup[],
+  amount: number,
+): AsyncGenerator<GroupState, void> {
+  for await (const group of groups) {
+    if (amount === 0 || !keySpaces.some(({ id }) => id === group.id)) {
+      yield group;
+      continue;
+    }
+    const store = new EtcdStore();
+    const pieces = changeFoundation(group.pieces, store, () => store.bumpRevision(amount));
+    yield { ...group, pieces };
+  }
+}
