@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { Etcd3 } from "etcd3";
 
@@ -39,8 +39,9 @@ function restore(cluster: Cluster, name: NodeName, file: string, more: readonly 
 }
 
 /** Starts a watch of `key`, and waits until it has received a write that the next cluster lacks. */
-async function watchLostWrite(etcdctl: Etcdctl): Promise<Conversation> {
+async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Conversation> {
   const watch = etcdctl.talk("watch", "key", "--rev=1");
+  t.after(() => watch.kill());
   await etcdctl.do(["put", "key", "lost"]);
   await watch.prints(/lost/);
   return watch;
@@ -52,7 +53,7 @@ async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
   assert.deepEqual([header.revision, found], [revision, [["kept", 2]]]);
 }
 
-test("after a restore with --bump-revision, resumed watches get an error", { skip }, () =>
+test("after a restore with --bump-revision, resumed watches get an error", { skip }, (t) =>
   withCluster(
     { services: "etcd,transactions", flags: ["--keyspaces", "stock"] },
     async (cluster) => {
@@ -67,7 +68,7 @@ test("after a restore with --bump-revision, resumed watches get an error", { ski
       const client = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
       try {
         const failed = once(await client.watch().key("key").create(), "error");
-        const watches = await Promise.all(spaces.map(watchLostWrite));
+        const watches = await Promise.all(spaces.map((space) => watchLostWrite(t, space)));
 
         await cluster.stop();
         for (const name of NAMES) {
@@ -98,14 +99,14 @@ test("after a restore with --bump-revision, resumed watches get an error", { ski
   ),
 );
 
-test("after a recovery with --bump-revision, a resumed watch gets an error", { skip }, () =>
+test("after a recovery with --bump-revision, a resumed watch gets an error", { skip }, (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const etcdctl = new Etcdctl(...cluster.endpoints());
     await etcdctl.do(["put", "key", "kept"]);
     await assertKept(new Etcdctl(cluster.etcd("n1")), 2);
     await cluster.process("n1").terminate();
     await cluster.leader();
-    const watch = await watchLostWrite(etcdctl);
+    const watch = await watchLostWrite(t, etcdctl);
     await cluster.stop();
 
     const recover = ["recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1"];
