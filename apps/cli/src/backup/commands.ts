@@ -150,24 +150,11 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
   const kept = await recoverMember({ dataDir, name, address: place, bumpRevision }, (remains) => {
+    const remedy = "run recover, before the node starts,";
     const lines =
       remains === undefined
-        ? [
-            "A recovery of this directory was interrupted: its last steps are repeated.",
-            ...(bumpRevision === 0
-              ? []
-              : [
-                  "--bump-revision has no effect on these steps. If the interrupted command did not have it, run this command once more.",
-                ]),
-          ]
-        : [
-            ...survey(remains),
-            ...aboutRevisions(
-              remains.keySpaces,
-              bumpRevision,
-              "run recover, before the node starts,",
-            ),
-          ];
+        ? aboutInterruption(bumpRevision)
+        : [...survey(remains), ...aboutRevisions(remains.keySpaces, bumpRevision, remedy)];
     terminal.write(`${lines.join("\n")}\n`);
     return !dryRun;
   });
@@ -217,6 +204,13 @@ function survey({ formerName, others, services, left }: Remains): readonly strin
       : []),
     ...left.map((name) => `Not taken over: the data of ${name}.`),
   ];
+}
+
+function aboutInterruption(bumpRevision: number): readonly string[] {
+  const repeated = "A recovery of this directory was interrupted: its last steps are repeated.";
+  const ignored =
+    "--bump-revision has no effect on these steps. If the interrupted command did not have it, run this command once more.";
+  return bumpRevision === 0 ? [repeated] : [repeated, ignored];
 }
 
 /** What `--bump-revision` does to the key spaces, or when it is needed. */
