@@ -1,13 +1,13 @@
-/** How V8 collects garbage in a node with documents. */
+/** How V8 collects garbage in the process of a node. */
 
-import { PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { constants, PerformanceObserver } from "node:perf_hooks";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** Size of the space for new objects, which V8 doubles up to 32 MB. With less, each collection costs more than it frees. */
 const NEW_BYTES = 8 << 20;
 
 /**
- * Lets a busy node take a fifth less memory, at the same CPU time. Most of a document is outside of V8's heap, and the
+ * For a node with documents. Lets a busy one take a fifth less memory, at the same CPU time. Most of a document is outside of V8's heap, and the
  * garbage of edits is collected young: so V8 needs neither much room for new objects, nor for old garbage. It reads both
  * flags after each collection.
  */
@@ -20,4 +20,28 @@ export function collectSooner(): void {
     observer.disconnect();
   });
   observer.observe({ entryTypes: ["gc"] });
+}
+
+/** Growth of a small heap and its buffers between two full collections. */
+const ROOM_BYTES = 32 << 20;
+
+/**
+ * For other nodes. V8 counts new buffers as growth of the heap, and lets a small heap grow by as little as 8 MB. So a node
+ * would mark its whole heap each time that its log has grown by that much. A large heap keeps V8's own rule.
+ */
+export function collectLater(): void {
+  // V8 rejects a code cache that was saved under other flags.
+  if (process.env["QUORATE_SAVE_CODE"] === "1") return;
+  const observer = new PerformanceObserver((list) => {
+    if (!list.getEntries().some(isFullCollection)) return;
+    const percent = Math.round((100 * ROOM_BYTES) / getHeapStatistics().used_heap_size);
+    setFlagsFromString(`--heap-growing-percent=${percent < 100 ? 0 : percent}`);
+  });
+  observer.observe({ entryTypes: ["gc"] });
+}
+
+function isFullCollection(entry: object): boolean {
+  // Node's types do not describe the details of entries.
+  const { detail } = entry as { readonly detail: { readonly kind: number } };
+  return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
