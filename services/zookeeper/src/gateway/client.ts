@@ -18,6 +18,7 @@ import type { EventType } from "../tree/data-tree.ts";
 import { Code } from "../tree/errors.ts";
 import { contentOf, Op } from "../tree/operations.ts";
 import { CLOSE_SESSION, CONFIG_NODE, type StoreResult } from "../tree/store.ts";
+import { withCorrectIds } from "./acl-ids.ts";
 import {
   NO_PASSWORD,
   type Opened,
@@ -234,7 +235,7 @@ export class Client {
     if (WRITES.has(type)) {
       const body = packet.subarray(record.offset);
       const code = this.check(type, record);
-      if (code === Code.ok) return this.write(request, type, body);
+      if (code === Code.ok) return this.write(request, type, withCorrectIds(type, body));
       request.result = { zxid: this.tree.store.zxid, code };
     }
     if (type === Read.sync) return this.synchronize(request);

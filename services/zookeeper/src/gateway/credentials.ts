@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
 import { type Identity, SUPER } from "../tree/acl.ts";
+import { inFull } from "../tree/ip-addresses.ts";
 
 /**
  * The identity for `user:password` in access control lists: the password becomes a digest. As in ZooKeeper, credentials
@@ -31,16 +32,6 @@ export function authenticate(
   if (scheme !== "digest") return undefined;
   const identity = digestIdentity(credentials);
   return identity.id === superDigest ? [identity, { scheme: SUPER, id: "" }] : [identity];
-}
-
-/** An IPv6 address with all eight numbers, as Java writes it in access control lists. */
-function inFull(address: string): string {
-  const [head = "", tail] = address.split("::");
-  if (tail === undefined) return address;
-  const before = head.split(":").filter(Boolean);
-  const after = tail.split(":").filter(Boolean);
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => "0");
-  return [...before, ...zeros, ...after].join(":");
 }
 
 /** Identities that a connection has without a request: its address, and the subject of a verified certificate. */

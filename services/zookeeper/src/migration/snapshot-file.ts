@@ -14,6 +14,7 @@ import { JuteReader } from "../jute/reader.ts";
 import { JuteWriter } from "../jute/writer.ts";
 import { type Acl, OPEN_ACL, Permission } from "../tree/acl.ts";
 import type { FullRecord, Lifetime } from "../tree/data-tree.ts";
+import { inMatchingForm } from "../tree/ip-addresses.ts";
 import { ROOT } from "../tree/paths.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
 import { ImportedTree } from "./imported-tree.ts";
@@ -151,7 +152,8 @@ export function* writeSnapshotFile(
 
 export function readAcl(input: JuteReader): Acl {
   return input.vector((item) => {
-    return { permissions: item.int() & Permission.all, scheme: item.text(), id: item.text() };
+    const [permissions, scheme, id] = [item.int() & Permission.all, item.text(), item.text()];
+    return { permissions, scheme, id: scheme === "ip" ? inMatchingForm(id) : id };
   });
 }
 

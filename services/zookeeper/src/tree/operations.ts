@@ -232,14 +232,17 @@ export function readMultiHeader(record: JuteReader): number | undefined {
 /** What is checked before a request enters the log: it only deletes nodes, adds an ephemeral one, or adds others. */
 type Content = "malformed" | "removal" | "ephemeral" | "other";
 
+/** Consumes one entry of an access control list. */
+type OnAclEntry = (record: JuteReader) => void;
+
 /** @param record - The record of an operation `op`. */
-export function contentOf(op: number, record: JuteReader): Content {
+export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
   try {
-    if (op !== Op.multi) return partOf(op, record);
+    if (op !== Op.multi) return partOf(op, record, onEntry);
     let content: Content = "removal";
     for (let type = readMultiHeader(record); type !== undefined; type = readMultiHeader(record)) {
       if (!PARTS.has(type)) return "malformed";
-      const part = partOf(type, record);
+      const part = partOf(type, record, onEntry);
       if (part !== "removal" && content !== "ephemeral") content = part;
     }
     return content;
@@ -249,15 +252,15 @@ export function contentOf(op: number, record: JuteReader): Content {
   }
 }
 
-function partOf(op: number, record: JuteReader): Content {
-  const flags = skipRecord(op, record);
+function partOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
+  const flags = skipRecord(op, record, onEntry);
   // Those of an ephemeral node, with a sequence number or without.
   if (flags === 1 || flags === 3) return "ephemeral";
   return op === Op.delete || op === Op.check ? "removal" : "other";
 }
 
 /** Skips the record of an operation. Returns the flags of a creation, 0 otherwise. */
-function skipRecord(op: number, record: JuteReader): number {
+function skipRecord(op: number, record: JuteReader, onEntry: OnAclEntry = skipAclEntry): number {
   record.skip();
   switch (op) {
     case Op.create:
@@ -265,7 +268,7 @@ function skipRecord(op: number, record: JuteReader): number {
     case Op.createContainer:
     case Op.createTtl: {
       record.skip();
-      record.vector(skipAclEntry);
+      record.vector(onEntry);
       const flags = record.int();
       if (op === Op.createTtl) record.long();
       return flags;
@@ -274,7 +277,7 @@ function skipRecord(op: number, record: JuteReader): number {
       record.skip();
       break;
     case Op.setAcl:
-      record.vector(skipAclEntry);
+      record.vector(onEntry);
       break;
     default:
   }
