@@ -18,6 +18,8 @@ export interface IdentitySettings {
 }
 
 const ADMINISTRATOR: Identity = { scheme: SUPER, id: "" };
+/** Has the permissions of the administrator, without a login. */
+const UNCHECKED: Identity = { scheme: SUPER, id: "skipACL" };
 
 export class Identification {
   identities: readonly Identity[] = [];
@@ -29,7 +31,7 @@ export class Identification {
   /** @param initial - Its address, and the subject of its certificate. */
   constructor(settings: IdentitySettings, initial: readonly Identity[]) {
     this.settings = settings;
-    this.add(settings.skipsAcl ? [...initial, ADMINISTRATOR] : initial);
+    this.add(settings.skipsAcl ? [...initial, UNCHECKED] : initial);
   }
 
   /** An `addauth` request. Returns false if it is refused. */
@@ -60,4 +62,9 @@ export class Identification {
       requiredSchemes.size === 0 ||
       this.identities.some(({ scheme }) => requiredSchemes.has(scheme));
   }
+}
+
+/** Whether `whoAmI` lists an identity. Of the two forms of an IPv6 address, it lists the one that Java writes. */
+export function isListed(identity: Identity): boolean {
+  return identity !== UNCHECKED && !(identity.scheme === "ip" && identity.id.includes("::"));
 }

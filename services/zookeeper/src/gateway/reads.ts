@@ -5,13 +5,14 @@
 
 import type { JuteReader } from "../jute/reader.ts";
 import type { JuteWriter } from "../jute/writer.ts";
-import { type Identity, isAllowed, Permission, SUPER } from "../tree/acl.ts";
+import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
 import { type DataTree, EventType } from "../tree/data-tree.ts";
 import { Code } from "../tree/errors.ts";
 import { Int, Long } from "../tree/node-table.ts";
 import { readMultiHeader } from "../tree/operations.ts";
 import { isValidPath, ROOT } from "../tree/paths.ts";
 import { CONFIG_NODE, type ZooKeeperStore } from "../tree/store.ts";
+import { isListed } from "./identification.ts";
 import { Read } from "./opcodes.ts";
 import { endParts, writeError, writePartHeader, writeStat } from "./replies.ts";
 import type { Watcher, Watches, WatchKind } from "./watches.ts";
@@ -67,10 +68,7 @@ export class Reads {
       case Read.setWatches2:
         return this.setWatches(type, record, reader);
       case Read.whoAmI:
-        out.vector(
-          reader.identities.filter(({ scheme }) => scheme !== SUPER),
-          writeUser,
-        );
+        out.vector(reader.identities.filter(isListed), writeUser);
         return Code.ok;
       default:
         return Code.unimplemented;

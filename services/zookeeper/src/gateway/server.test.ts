@@ -13,6 +13,7 @@ import { EventType } from "../tree/data-tree.ts";
 import { Code } from "../tree/errors.ts";
 import { Op, readMultiHeader } from "../tree/operations.ts";
 import { create, multi, remove, setData } from "../tree/requests.fixture.ts";
+import { isListed } from "./identification.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { RawClient, type Reply, serve } from "./server.fixture.ts";
 
@@ -247,6 +248,21 @@ test("access control lists have no effect if the settings say so", async (t) => 
     body.vector((item) => [item.text(), item.text()]),
     [["ip", "127.0.0.1"]],
   );
+});
+
+test("whoAmI lists the administrator as super, and an IPv6 address once", async (t) => {
+  const { port } = await serve(t, { superDigest: "super:D/InIHSb7yEEbrWz8b9l71RjZJU=" });
+  const client = await RawClient.connect(t, port);
+  await client.request(Read.auth, (out) => {
+    out.int(0);
+    out.text("digest");
+    out.binary("super:test");
+  });
+  const { body } = await client.request(Read.whoAmI, new Uint8Array(0));
+  const listed = body.vector((item) => `${item.text()}:${item.text()}`);
+  assert.deepEqual(listed, ["ip:127.0.0.1", "digest:super", "super:"]);
+  const forms = ["::1", "0:0:0:0:0:0:0:1"].map((id) => isListed({ scheme: "ip", id }));
+  assert.deepEqual(forms, [false, true]);
 });
 
 test("beyond the limit of all connections, each of them has one request in the log", async (t) => {
