@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Code } from "../tree/errors.ts";
 import { create, TestClient } from "../tree/requests.fixture.ts";
 import { adminCommands } from "./admin-commands.ts";
-import { Read } from "./opcodes.ts";
+import { Read, RECONFIG } from "./opcodes.ts";
 import { RawClient, type Served, serve } from "./server.fixture.ts";
+import { answerWord } from "./words.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -120,4 +122,42 @@ test("the mask selects the lines of the trace", async (t) => {
   await client.request(create("/b").op, create("/b").record);
   assert.deepEqual(lines, ["connected", "request", "ping"]);
   assert.match(String(run(server, "set_trace_mask", "traceMask=x")["error"]), /got x$/);
+});
+
+test("the statistics contain the sizes of replies, and list connections with TLS separately", async (t) => {
+  const { server, port, store } = await serve(t);
+  const client = await RawClient.connect(t, port);
+  run(server, "stat_reset");
+  await client.request(Read.sync, (out) => out.text("/abc"));
+  await client.request(Read.ping, new Uint8Array(0));
+  const sizes = { last_buffer_size: 16, min_buffer_size: 16, max_buffer_size: 24 };
+  const stats = run(server, "server_stats");
+  assert.deepEqual(stats["client_response"], sizes);
+  assert.deepEqual((stats["server_stats"] as Fields)["client_response_stats"], sizes);
+  assert.equal(run(server, "monitor")["max_client_response_size"], 24);
+  assert.deepEqual(run(server, "connections")["secure_connections"], []);
+  for (const each of server.view.clients) each.isSecure = true;
+  const { connections, secure_connections: secure } = run(server, "connections");
+  assert.deepEqual([connections, (secure as Fields[])[0]!["last_zxid"]], [[], store.zxid]);
+});
+
+test("an observer reports the size of the quorum and the server that it follows", async (t) => {
+  const { server, group } = await serve(t);
+  const status = { role: "follower", leader: "2.3", voters: ["1", "2.3"], learners: ["n1"] };
+  group.status = () => status as never;
+  const { quorum_size: size, observer_master_id: master } = run(server, "monitor");
+  assert.deepEqual([size, master], [2, 2]);
+});
+
+test("a read-only server reports its mode in srvr and stat, and rejects a reconfig", async (t) => {
+  const { server, group, port } = await serve(t, { tickMs: 1 });
+  const before = await RawClient.connect(t, port);
+  group.leader = undefined;
+  await before.closed;
+  for (const word of ["srvr", "stat"]) {
+    const answer = answerWord({ type: "word", word, mask: 0 }, new Set("*"), server.view)!;
+    assert.equal(answer.split("\n")[1], "READ-ONLY mode; serving only read-only clients");
+  }
+  const client = await RawClient.connect(t, port, { readOnly: true });
+  assert.equal((await client.request(RECONFIG, new Uint8Array(20))).code, Code.notReadOnly);
 });

@@ -6,6 +6,7 @@
 import { type Address, formatAddress } from "@quorate/net";
 
 import { type ConfiguredServer, serversIn } from "../configured-servers.ts";
+import type { Range } from "../distribution.ts";
 import type { Client } from "./client.ts";
 import { figures } from "./figures.ts";
 import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
@@ -31,7 +32,10 @@ const TWO_32 = 2 ** 32;
 
 const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [["configuration", "conf", "config"], ({ configuration }) => inSnakeCase(configuration)],
-  [["connections", "cons"], (view) => connections(view, connectionDetails)],
+  [
+    ["connections", "cons"],
+    (view) => connections(view, (client) => connectionDetails(client, view)),
+  ],
   [
     ["connection_stat_reset", "crst"],
     ({ clients }) => {
@@ -225,8 +229,7 @@ function zabState(view: ServerView): Readonly<Record<string, unknown>> {
 
 function serverStats(view: ServerView): Readonly<Record<string, unknown>> {
   const { traffic, role, store, uptimeMs, clients, configuration } = view;
-  const { last, min, max } = store.applied;
-  const proposals = { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
+  const replies = bufferSizes(traffic.replySizes);
   return {
     version: VERSION,
     read_only: role.mode === "read-only",
@@ -244,29 +247,44 @@ function serverStats(view: ServerView): Readonly<Record<string, unknown>> {
       log_dir_size: configuration["dataLogSize"],
       uptime: Math.round(uptimeMs),
       auth_failed_count: traffic.authenticationFailures,
+      client_response_stats: replies,
+      provider_null: false,
     },
-    ...(role.mode === "leader" && { proposal_stats: proposals }),
+    client_response: replies,
+    ...(role.mode === "leader" && { proposal_stats: bufferSizes(store.applied) }),
     node_count: nodeCount(view),
   };
+}
+
+function bufferSizes({ last, min, max }: Range): Readonly<Record<string, number>> {
+  return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }
 
 function connections(
   { clients }: ServerView,
   describe: (client: Client) => unknown,
 ): Readonly<Record<string, unknown>> {
-  return { connections: [...clients].map(describe), secure_connections: [] };
+  return {
+    connections: [...clients].filter(({ isSecure }) => !isSecure).map(describe),
+    secure_connections: [...clients].filter(({ isSecure }) => isSecure).map(describe),
+  };
 }
 
 function connectionOf({ from, queued, traffic }: Client): Readonly<Record<string, unknown>> {
   return {
     remote_socket_address: from,
+    // In Java's numbers: the server reads from the connection.
+    interest_ops: 1,
     outstanding_requests: queued,
     packets_received: traffic.received,
     packets_sent: traffic.sent,
   };
 }
 
-function connectionDetails(client: Client): Readonly<Record<string, unknown>> {
+function connectionDetails(
+  client: Client,
+  { store }: ServerView,
+): Readonly<Record<string, unknown>> {
   const { session, timeoutMs, connectedAtMs, last, traffic } = client;
   return {
     ...connectionOf(client),
@@ -275,6 +293,7 @@ function connectionDetails(client: Client): Readonly<Record<string, unknown>> {
     established: connectedAtMs,
     session_timeout: timeoutMs,
     last_cxid: last?.xid ?? 0,
+    last_zxid: store.zxid,
     last_response_time: last === undefined ? 0 : Math.round(performance.timeOrigin + last.at),
     last_latency: Math.round(traffic.latency.last),
     min_latency: Math.round(traffic.latency.min),

@@ -80,6 +80,7 @@ interface PendingRequest {
 
 const WRITES: ReadonlySet<number> = new Set(Object.values(Op).filter((op) => op !== Op.check));
 const out = new JuteWriter();
+const LENGTH_BYTES = 4;
 
 export class Client {
   /** 0 until the handshake is over. */
@@ -101,6 +102,8 @@ export class Client {
   connection = 0;
   /** The session is local. */
   isLocal = false;
+  /** The connection uses TLS. */
+  isSecure = false;
   private origin: Uint8Array = new Uint8Array(0);
   private readonly tree: ReplicatedTree;
   private readonly reads: Reads;
@@ -216,7 +219,7 @@ export class Client {
       this.logIn(xid, record);
       return done();
     }
-    if (this.isReadOnly && (WRITES.has(type) || type === Read.sync)) {
+    if (this.isReadOnly && (WRITES.has(type) || type === Read.sync || type === RECONFIG)) {
       this.reply(xid, this.tree.store.zxid, Code.notReadOnly);
       return done();
     }
@@ -399,6 +402,7 @@ export class Client {
     this.traffic.sent++;
     this.total.sent++;
     this.total.sentBytes += out.length;
+    this.total.replySizes.observe(out.length - LENGTH_BYTES);
     this.outlet.send(out.take());
   }
 

@@ -81,6 +81,15 @@ const CLIENTS: readonly Figure[] = [
   gauge("packets_sent", "Packets to clients.", ({ traffic }) => traffic.sent),
   counter("bytes_received_count", "Bytes from clients.", ({ traffic }) => traffic.receivedBytes),
   counter("response_bytes", "Bytes of replies.", ({ traffic }) => traffic.sentBytes),
+  gauge("last_client_response_size", "Bytes of the latest reply.", ({ traffic }) => {
+    return traffic.replySizes.last;
+  }),
+  gauge("min_client_response_size", "Bytes of the smallest reply.", ({ traffic }) => {
+    return traffic.replySizes.min;
+  }),
+  gauge("max_client_response_size", "Bytes of the largest reply.", ({ traffic }) => {
+    return traffic.replySizes.max;
+  }),
   gauge("num_alive_connections", "Connections of clients.", ({ clients }) => clients.size),
   gauge("outstanding_requests", "Requests without a reply yet.", outstanding),
   counter(
@@ -174,11 +183,13 @@ const ENSEMBLE: readonly Figure[] = [
     "Requests for a sync without a reply yet.",
     ofLeader(() => 0),
   ),
-  gauge(
-    "quorum_size",
-    "Servers with a vote.",
-    ofLeader(({ role }) => role.voters),
-  ),
+  gauge("quorum_size", "Servers with a vote.", ({ role }) => {
+    return role.mode === "standalone" || role.mode === "read-only" ? undefined : role.voters;
+  }),
+  gauge("observer_master_id", "The server that this observer follows.", ({ role }) => {
+    const id = Number.parseInt(role.leader ?? "", 10);
+    return role.mode === "observer" && !Number.isNaN(id) ? id : undefined;
+  }),
   gauge(
     "last_proposal_size",
     "Bytes of the latest change.",

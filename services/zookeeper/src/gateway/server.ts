@@ -4,6 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
 
 import { type ExpiringSet, Expiry, systemClock } from "@quorate/gateway";
@@ -282,6 +283,7 @@ export class ZooKeeperServer {
     });
     const identification = new Identification(settings, connectionIdentities(incoming.socket));
     const client = new Client(tree, this.traffic, connection, identification, settings);
+    client.isSecure = incoming.socket instanceof TLSSocket;
     this.clients.add(client);
   }
 

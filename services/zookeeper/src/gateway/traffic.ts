@@ -15,7 +15,7 @@ export class Traffic {
   }
 }
 
-/** The traffic of all connections together. Its additional counters are never reset. */
+/** The traffic of all connections together. Of its additional figures, only the sizes of replies are reset. */
 export class ServerTraffic extends Traffic {
   receivedBytes = 0;
   sentBytes = 0;
@@ -26,4 +26,11 @@ export class ServerTraffic extends Traffic {
   /** Milliseconds from a request to its reply: those that this server answers itself, and all others. */
   readonly reads: Distribution = new Distribution();
   readonly updates: Distribution = new Distribution();
+  /** Bytes of each reply without its length, since the last reset. */
+  replySizes: Range = new Range();
+
+  override reset(): void {
+    super.reset();
+    this.replySizes = new Range();
+  }
 }

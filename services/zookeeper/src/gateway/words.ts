@@ -48,10 +48,10 @@ const WORDS: Readonly<Record<string, Word>> = {
     traffic.reset();
     return "Server stats reset.\n";
   },
-  srvr: (view) => `Zookeeper version: ${VERSION}\n${summary(view)}`,
+  srvr: (view) => `${heading(view)}${summary(view)}`,
   stat: (view) => {
     const clients = [...view.clients].map(connectionLine);
-    return `Zookeeper version: ${VERSION}\n${lines(["Clients:", ...clients])}\n${summary(view)}`;
+    return `${heading(view)}${lines(["Clients:", ...clients])}\n${summary(view)}`;
   },
   stmk: ({ trace }, mask) => {
     trace.mask = mask;
@@ -125,6 +125,11 @@ export function environment(): Readonly<Record<string, string>> {
     "os.arch": os.arch(),
     "os.version": os.release(),
   };
+}
+
+function heading({ role }: ServerView): string {
+  const mode = role.mode === "read-only" ? ["READ-ONLY mode; serving only read-only clients"] : [];
+  return lines([`Zookeeper version: ${VERSION}`, ...mode]);
 }
 
 function summary(view: ServerView): string {

@@ -33,6 +33,7 @@ export function settingsOf(config: ZooConfig): Partial<ServerSettings> {
     dataDir,
     dataLogDir,
     described: {
+      secureClientPort: config.secure?.address.port ?? -1,
       maxClientCnxns: config.maxClientConnections,
       serverId: id,
       ...(own !== undefined && {
