@@ -12,18 +12,19 @@ const Op = { getData: 4, reconfig: 16, auth: 100 } as const;
 /** Of the user `super` with the password `test`. */
 const SUPER = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
 const SETTINGS = ["reconfigEnabled=true", SUPER];
+const Code = { badArguments: -8, newConfigNoQuorum: -13, badVersion: -103 } as const;
 const FOUNDERS = [1, 2, 3];
 
 /** Resolves to the code of the reply and the configuration in it. */
 async function reconfigure(
   client: RawClient,
-  change: { readonly joining?: string; readonly leaving?: string },
+  change: { readonly joining?: string; readonly leaving?: string; readonly version?: number },
 ): Promise<readonly [code: number, config: string]> {
   const { code, body } = await client.request(Op.reconfig, (out) => {
     out.text(change.joining ?? "");
     out.text(change.leaving ?? "");
     out.text("");
-    out.long(-1);
+    out.long(change.version ?? -1);
   });
   return [code, code === 0 ? (body.binary() ?? "") : ""];
 }
@@ -44,6 +45,14 @@ async function connectAdministrator(t: TestContext, ensemble: Ensemble): Promise
     out.binary("super:test");
   });
   return client;
+}
+
+/** Waits until `/zookeeper/config` at a server lists these servers. */
+async function lists(ensemble: Ensemble, id: number, members: readonly number[]): Promise<void> {
+  await eventually(`server ${id} lists ${members.join()}`, async () => {
+    const lines = (await ensemble.word(id, "conf")).matchAll(/^server\.(\d+)=/gm);
+    return Array.from(lines, ([, member]) => member).join() === members.join();
+  });
 }
 
 /** Waits until a server has the node at `path`. */
@@ -124,4 +133,47 @@ test("a server that was first started while all others were down can be added to
     return /Mode: follower/.test(await ensemble.word(4, "srvr").catch(() => ""));
   });
   await holds(t, ensemble, 4, "/kept");
+});
+
+test("a reconfig that would leave no quorum is rejected, and has no effect", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start(...SETTINGS);
+  await ensemble.kill(3);
+  const client = await connectAdministrator(t, ensemble);
+  const joining = [4, 5].map((id) => `server.${id}=${ensemble.member(id)}`).join();
+  for (const [change, code] of [
+    [{ leaving: "2" }, Code.newConfigNoQuorum],
+    [{ joining }, Code.newConfigNoQuorum],
+    [{ leaving: "1,2,3" }, Code.badArguments],
+    [{ joining: "x", version: 5 }, Code.badVersion],
+  ] as const) {
+    assert.deepEqual(await reconfigure(client, change), [code, ""]);
+  }
+  await lists(ensemble, 2, FOUNDERS);
+  // One after the other, these removals would leave the servers 1 and 3.
+  assert.equal((await reconfigure(client, { leaving: "2,3" }))[0], 0);
+  await lists(ensemble, 1, [1]);
+});
+
+test("one reconfig replaces all servers, also the one that has received it", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start(...SETTINGS);
+  const client = await connectAdministrator(t, ensemble);
+  const { op, record } = create("/kept");
+  assert.equal((await client.request(op, record)).code, 0);
+  for (const id of [4, 5]) {
+    ensemble.configure(id, [...FOUNDERS, id], SETTINGS);
+    ensemble.launch(id);
+    await eventually(`server ${id} runs`, () => fetch(`http://${ensemble.host}:${3880 + id}/`));
+  }
+  const joining = [4, 5].map((id) => `server.${id}=${ensemble.member(id)}`).join();
+  // The server may stop before its reply.
+  const [code] = await reconfigure(client, { joining, leaving: "1,2,3" }).catch(() => [0]);
+  assert.equal(code, 0);
+  await client.closed;
+  await Promise.all(FOUNDERS.map((id) => ensemble.kill(id)));
+  await holds(t, ensemble, 5, "/kept");
+  await lists(ensemble, 4, [4, 5]);
 });

@@ -18,7 +18,7 @@ export interface ConfiguredServer {
 /** @throws ZooConfigError */
 export function parseServer([key, value]: [string, string]): ConfiguredServer {
   const [peer = "", client = ""] = value.split(";").map((part) => part.trim());
-  const found = /^\[?(.+?)\]?:(\d+):(\d+)(?::(participant|observer))?$/.exec(peer);
+  const found = /^\[?(.+?)\]?:(\d+):(\d+)(?::(participant|observer))?$/i.exec(peer);
   const at = parseAddress(client.includes(":") ? client : `0.0.0.0:${client}`);
   if (found === null || (client !== "" && at === undefined)) {
     throw new ZooConfigError(
@@ -31,7 +31,7 @@ export function parseServer([key, value]: [string, string]): ConfiguredServer {
     host,
     peerPort: Number(peerPort),
     electionPort: Number(electionPort),
-    isObserver: role === "observer",
+    isObserver: role?.toLowerCase() === "observer",
     client: at,
   };
 }
@@ -54,6 +54,13 @@ export function parseLines(lines: readonly string[]): readonly ConfiguredServer[
 /** The members in the data of `/zookeeper/config`. */
 export function serversIn(config: string): readonly ConfiguredServer[] {
   return parseLines(config.split("\n").filter((line) => line.startsWith("server."))) ?? [];
+}
+
+/** Whether other servers can connect to a server. A list of addresses, separated by `|`, is not supported. */
+export function hasValidAddresses({ host, peerPort, electionPort }: ConfiguredServer): boolean {
+  return [peerPort, electionPort].every((port) => {
+    return parseAddress(formatAddress({ host, port })) !== undefined;
+  });
 }
 
 /** Whether a file names the interfaces of its own server, which clients and other servers cannot use. */

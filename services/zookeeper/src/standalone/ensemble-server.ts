@@ -10,16 +10,16 @@ import { type Address, ListenError } from "@quorate/net";
 import { createLogger } from "@quorate/net/logging";
 
 import { adminRoutes } from "../gateway/admin-routes.ts";
-import { type ConfiguredServer, lineOf } from "../configured-servers.ts";
+import { type ConfiguredServer, serversIn } from "../configured-servers.ts";
 import type { Reconfiguration } from "../gateway/client.ts";
 import { metricsRoutes } from "../gateway/metrics.ts";
 import { ZooKeeperServer } from "../gateway/server.ts";
 import { LOG_SETTINGS } from "../log-settings.ts";
 import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
-import { encodeServerCommand } from "../tree/commands.ts";
 import { Code } from "../tree/errors.ts";
 import { CONFIG_NODE, type StoreResult, ZooKeeperStore } from "../tree/store.ts";
 import { writeDynamicConfig } from "./dynamic-config.ts";
+import { changeMembers } from "./member-changes.ts";
 import {
   addressesOf,
   type EnsembleInfo,
@@ -27,16 +27,11 @@ import {
   findMembership,
   forgetMembership,
   hasMembership,
+  isRunning,
   type Membership,
   storeMembership,
 } from "./membership.ts";
-import {
-  codeOf,
-  hasOtherAddresses,
-  type MembershipPlan,
-  missingChanges,
-  planReconfiguration,
-} from "./reconfiguration.ts";
+import { codeOf, hasOtherAddresses, planReconfiguration } from "./reconfiguration.ts";
 import { settingsOf } from "./server-settings.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
@@ -236,7 +231,8 @@ export class EnsembleServer {
     const { servers } = config;
     if (!this.group.isLeader || servers.length === 0 || !this.isOutdated) return;
     const observers = servers.filter(({ isObserver }) => isObserver);
-    this.change({ joining: observers, leaving: [], changed: [] }, servers).catch(() => {
+    const plan = { joining: observers, leaving: [], changed: [], servers };
+    changeMembers(this.group, membership.name, plan, []).catch(() => {
       this.retry = setTimeout(() => this.onRole(leader), RETRY_MS);
     });
   }
@@ -263,20 +259,26 @@ export class EnsembleServer {
     return !isConfigured || (!allowsReconfiguration && hasOtherAddresses(configuration, servers));
   }
 
-  /** Executes a client's `reconfig`. Checks the text first, then the version, then the client's permissions. */
+  /** Executes a client's `reconfig`. Checks the version first, then the text, the client's permissions and the quorum. */
   private async reconfigure(change: Reconfiguration, by: readonly Identity[]): Promise<Code> {
     if (!this.config.allowsReconfiguration) return Code.reconfigDisabled;
     // Without the latest members, the new text would omit those that another server has just added.
     await this.group.read("linearizable");
     const { tree, configuration } = this.store;
     const row = tree.find(CONFIG_NODE)!;
-    const wanted = planReconfiguration(configuration, change);
-    if (wanted === undefined) return Code.badArguments;
     const isCurrent = change.version === -1 || change.version === tree.stat(row).mzxid;
     if (!isCurrent) return Code.badVersion;
+    const wanted = planReconfiguration(configuration, change);
+    if (wanted === undefined) return Code.badArguments;
     if (!isAllowed(tree.aclAt(row), Permission.write, { identities: by })) return Code.noAuth;
+    const participants = wanted.servers.filter(({ isObserver }) => !isObserver);
+    if (participants.length === 0) return Code.badArguments;
+    const running = await this.runningOf(participants);
+    if (running.length <= participants.length / 2) return Code.newConfigNoQuorum;
+    // Another reconfiguration has ended during the queries.
+    if (this.store.configuration !== configuration) return Code.reconfigInProgress;
     try {
-      await this.change(wanted, wanted.servers);
+      await changeMembers(this.group, this.membership.name, wanted, running);
     } catch (error) {
       if (!(error instanceof HostError) || error.data.code !== "changeRefused") throw error;
       return codeOf(error.data.problem);
@@ -284,15 +286,15 @@ export class EnsembleServer {
     return Code.ok;
   }
 
-  private async change(
-    plan: Omit<MembershipPlan, "servers">,
-    servers: readonly ConfiguredServer[],
-  ): Promise<void> {
-    for (const change of missingChanges(plan, this.group.log.configuration)) {
-      await this.group.reconfigure([change]);
-    }
-    const config = servers.map(lineOf).join("\n");
-    await this.group.execute(encodeServerCommand({ type: "configure", config }));
+  /** The numbers of the servers that are running. A member uses its present address until its restart. */
+  private async runningOf(servers: readonly ConfiguredServer[]): Promise<readonly number[]> {
+    const present = serversIn(this.store.configuration);
+    const answers = servers.map(async (server) => {
+      const member = present.find(({ id }) => id === server.id) ?? server;
+      const runs = server.id === this.config.id || (await isRunning(member));
+      return runs || (member !== server && (await isRunning(server))) ? [server.id] : [];
+    });
+    return (await Promise.all(answers)).flat();
   }
 }
 

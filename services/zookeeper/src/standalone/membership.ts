@@ -15,6 +15,7 @@ import { json, type Route } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
 import { type Address, formatAddress, parseAddress } from "@quorate/net";
 
+import type { ConfiguredServer } from "../configured-servers.ts";
 import { ZooConfigError } from "./config-error.ts";
 import { memberName, nextName } from "./member-names.ts";
 import type { ZooConfig } from "./zoo-config.ts";
@@ -75,6 +76,13 @@ export function forgetMembership(config: ZooConfig): void {
   rmSync(fileOf(config), { force: true });
 }
 
+/** Whether a server answers at its election port, as a member or while it waits to be added. */
+export async function isRunning({ host, electionPort }: ConfiguredServer): Promise<boolean> {
+  const response = await query({ host, port: electionPort }).catch(() => undefined);
+  response?.destroy();
+  return response !== undefined;
+}
+
 async function determine(config: ZooConfig): Promise<Membership> {
   const { id, servers } = config;
   const own = servers.find((server) => server.id === id);
@@ -106,20 +114,23 @@ async function determine(config: ZooConfig): Promise<Membership> {
 }
 
 /** Undefined if no server of this kind answers. */
-async function ask({ host, port }: Address): Promise<EnsembleInfo | undefined> {
+async function ask(address: Address): Promise<EnsembleInfo | undefined> {
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { host, port, path: ROUTE, agent: false, timeout: ANSWER_MS };
-      const request = get(options, resolve);
-      request.once("error", reject);
-      request.once("timeout", () => request.destroy(new Error("no answer")));
-    });
+    const response = await query(address);
     const body = await text(response);
     // Of the same release, or refused when the server connects.
     return response.statusCode === 200 ? (JSON.parse(body) as EnsembleInfo) : undefined;
   } catch {
     return undefined;
   }
+}
+
+function query({ host, port }: Address): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const request = get({ host, port, path: ROUTE, agent: false, timeout: ANSWER_MS }, resolve);
+    request.once("error", reject);
+    request.once("timeout", () => request.destroy(new Error("no answer")));
+  });
 }
 
 function read(file: string): Membership {

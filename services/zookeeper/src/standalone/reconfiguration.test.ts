@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { parseServer } from "../configured-servers.ts";
+import { lineOf, parseServer } from "../configured-servers.ts";
+import type { Reconfiguration } from "../gateway/client.ts";
 import { Code } from "../tree/errors.ts";
 import {
   codeOf,
@@ -74,4 +75,32 @@ test("new addresses of the same servers are detected, other changes need a recon
 test("a change during another one, and one without a quorum, get ZooKeeper's codes", () => {
   const codes = (["pending", "lagging", "noVoters"] as const).map(codeOf);
   assert.deepEqual(codes, [Code.reconfigInProgress, Code.newConfigNoQuorum, Code.badArguments]);
+});
+
+const THREE = [1, 2, 3].map((id) => `server.${id}=h${id}:1:2:participant;h${id}:3`);
+
+function linesAfter(change: Partial<Reconfiguration>): readonly string[] | undefined {
+  const whole = { joining: "", leaving: "", members: "", version: -1, ...change };
+  return planReconfiguration(THREE.join("\n"), whole)?.servers.map(lineOf);
+}
+
+test("a reconfiguration with an unusable line is invalid", () => {
+  for (const line of [
+    "server.4=h:99999:2",
+    "server.4=h:1:1",
+    "server.4=a b:1:2",
+    "server.4=a:1:2|b:1:2",
+    "server.4=a:1:2,server.4=b:1:2",
+    `server.${"9".repeat(23)}=h:1:2`,
+    "server.1=h1:1:2",
+  ]) {
+    assert.equal(linesAfter({ joining: line }), undefined, line);
+  }
+});
+
+test("servers are listed by number, and the text of a configuration is a valid list of members", () => {
+  assert.deepEqual(linesAfter({ joining: THREE[0]! }), THREE);
+  assert.deepEqual(linesAfter({ members: `${THREE.join(", ")},version=100000000` }), THREE);
+  const observer = linesAfter({ joining: "server.0=h:1:2:OBSERVER" });
+  assert.deepEqual(observer, ["server.0=h:1:2:observer", ...THREE]);
 });

@@ -12,6 +12,7 @@ import { formatAddress } from "@quorate/net";
 
 import {
   type ConfiguredServer,
+  hasValidAddresses,
   hasWildcards,
   lineOf,
   parseLines,
@@ -36,31 +37,40 @@ export function planReconfiguration(
   { joining, leaving, members }: Reconfiguration,
 ): MembershipPlan | undefined {
   const present = serversIn(config);
-  const added = parseLines(joining.split(",").filter(Boolean));
-  const all = parseLines(members.split(/[,\n]/).filter(Boolean));
-  const removed = leaving.split(",").filter(Boolean).map(Number);
-  if (added === undefined || all === undefined) return undefined;
-  if (removed.some((id) => !Number.isInteger(id))) return undefined;
-  if (all.length > 0 && added.length + removed.length > 0) return undefined;
+  // The output of `config`, which `reconfig -file` may send back, ends with a version.
+  const all = itemsOf(members).filter((line) => !line.startsWith("version="));
+  const removed = itemsOf(leaving).map(Number);
+  const isBulk = all.length > 0;
+  if (isBulk && itemsOf(joining).length + removed.length > 0) return undefined;
+  const named = parseLines(isBulk ? all : itemsOf(joining));
+  if (named === undefined || removed.some((id) => !Number.isInteger(id))) return undefined;
+  if (new Set(named.map(({ id }) => id)).size < named.length) return undefined;
+  if (!named.every((server) => isValid(server, present))) return undefined;
+  // As in ZooKeeper, a server in both lists stays, with its new line.
+  const staying = isBulk ? [] : present.filter(({ id }) => !removed.includes(id));
+  const servers = [...staying.filter(({ id }) => !has(named, id)), ...named];
   const lines = new Set(present.map(lineOf));
-  const isChanged = (server: ConfiguredServer): boolean =>
-    has(present, server.id) && !lines.has(lineOf(server));
-  if (all.length === 0) {
-    const staying = present.filter(({ id }) => !removed.includes(id));
-    return {
-      joining: added.filter(({ id }) => !has(present, id)),
-      // As in ZooKeeper, a server in both lists stays, with its new line.
-      leaving: removed.filter((id) => !has(added, id)),
-      changed: added.filter(isChanged),
-      servers: [...staying.filter(({ id }) => !has(added, id)), ...added],
-    };
-  }
   return {
-    joining: all.filter(({ id }) => !has(present, id)),
-    leaving: present.map(({ id }) => id).filter((id) => !has(all, id)),
-    changed: all.filter(isChanged),
-    servers: all,
+    joining: named.filter(({ id }) => !has(present, id)),
+    leaving: (isBulk ? present.map(({ id }) => id) : removed).filter((id) => !has(named, id)),
+    changed: named.filter((server) => has(present, server.id) && !lines.has(lineOf(server))),
+    servers: servers.toSorted((a, b) => a.id - b.id),
   };
+}
+
+function itemsOf(list: string): readonly string[] {
+  return list
+    .split(/[,\n]/)
+    .map((item) => item.trim())
+    .filter(Boolean);
+}
+
+function isValid(server: ConfiguredServer, present: readonly ConfiguredServer[]): boolean {
+  const { id, peerPort, electionPort, client } = server;
+  // The `zoo.cfg` of a member with a client address in its line no longer has `clientPort`.
+  const hadClient = present.some((member) => member.id === id && member.client !== undefined);
+  if (hadClient && client === undefined) return false;
+  return Number.isSafeInteger(id) && peerPort !== electionPort && hasValidAddresses(server);
 }
 
 /**

@@ -95,6 +95,7 @@ test("errors name the file and the key", (t) => {
   assert.throws(attempt(ENSEMBLE, "9"), /myid must hold the number of this server, one of 1, 2, 3/);
   assert.throws(() => readZooConfig("/no/such/file"), ZooConfigError);
   assert.throws(attempt(`${ENSEMBLE}group.1=1:2`), /group\.1=1:2: hierarchical quorums are not/);
+  assert.throws(attempt(`${ENSEMBLE}server.7=a:1:2|b:1:2`), /server.7 needs one host/);
   assert.throws(attempt(`${ENSEMBLE}weight.1=2`), /hierarchical quorums are not supported/);
   assert.throws(attempt(`${ENSEMBLE}sslQuorum=true`), /sslQuorum=true: the connections between/);
   assert.throws(attempt(`${ENSEMBLE}jute.maxbuffer=20000000`), /must be at most 16711680/);

@@ -11,7 +11,7 @@ import { type EngineName, isEngineName, REPLICA_DEFAULTS } from "@quorate/consen
 import type { Address } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 
-import { type ConfiguredServer, parseServer } from "../configured-servers.ts";
+import { type ConfiguredServer, hasValidAddresses, parseServer } from "../configured-servers.ts";
 import { ORIGIN_BYTES } from "../gateway/replica.ts";
 import { ZooConfigError } from "./config-error.ts";
 import { readKeyStore, readTrustStore } from "./key-stores.ts";
@@ -115,6 +115,7 @@ export function readZooConfig(
   const dataDir = settings.text("dataDir");
   if (dataDir === "") throw new ZooConfigError(`${file}: dataDir is missing`);
   const servers = settings.matching(/^server\.\d+$/).map(parseServer);
+  checkAddresses(file, servers);
   const id = servers.length === 0 ? 1 : readId(dataDir, servers);
   const tickMs = settings.number("tickTime", 3000);
   const config = {
@@ -289,6 +290,12 @@ function checkVotes(file: string, entries: ReadonlyMap<string, string>): void {
       `${file}: ${key}=${value}: hierarchical quorums are not supported; remove all group and weight keys, or make a server without a vote an observer`,
     );
   }
+}
+
+function checkAddresses(file: string, servers: readonly ConfiguredServer[]): void {
+  const invalid = servers.find((server) => !hasValidAddresses(server));
+  if (invalid === undefined) return;
+  throw new ZooConfigError(`${file}: server.${invalid.id} needs one host, and ports up to 65535`);
 }
 
 function readId(dataDir: string, servers: readonly ConfiguredServer[]): number {
