@@ -177,3 +177,17 @@ test("one reconfig replaces all servers, also the one that has received it", asy
   await holds(t, ensemble, 5, "/kept");
   await lists(ensemble, 4, [4, 5]);
 });
+
+test("a server opens the port for clients that a reconfig gives it", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start(...SETTINGS);
+  const client = await connectAdministrator(t, ensemble);
+  for (const number of [7, 8]) {
+    const joining = `server.2=${ensemble.member(2)};${ensemble.host}:${ensemble.port(number)}`;
+    assert.equal((await reconfigure(client, { joining }))[0], 0);
+    await holds(t, ensemble, number, "/");
+  }
+  await assert.rejects(ensemble.word(7, "ruok"), { code: "ECONNREFUSED" });
+  assert.equal(await ensemble.word(2, "ruok"), "imok");
+});

@@ -107,6 +107,8 @@ export class ZooKeeperServer {
   private readonly tree: ReplicatedTree;
   private readonly settings: ServerSettings;
   private readonly ports: Port[] = [];
+  /** The port of {@link listenAlso}, which is also in `ports`. */
+  private further: Port | undefined;
   private readonly group: TreeGroup;
   private readonly clients = new Set<Client>();
   private readonly traffic = new ServerTraffic();
@@ -156,6 +158,24 @@ export class ZooKeeperServer {
     const bound = await port.listen(address);
     if (this.ports.length === 1) this.address = bound;
     return bound;
+  }
+
+  /**
+   * Listens without TLS at a further port, instead of that of the previous call; at none if `address` is undefined.
+   * Call it after {@link listen}.
+   * @throws ListenError
+   */
+  async listenAlso(address: Address | undefined): Promise<void> {
+    const { further } = this;
+    this.further = undefined;
+    if (further !== undefined) {
+      this.ports.splice(this.ports.indexOf(further), 1);
+      await further.close();
+    }
+    if (address === undefined) return;
+    const listening = this.listen(address);
+    this.further = this.ports.at(-1);
+    await listening;
   }
 
   /** The tree in the format of ZooKeeper's snapshot files, by default with the last zxid at the end. */

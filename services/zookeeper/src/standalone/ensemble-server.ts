@@ -56,8 +56,10 @@ export class EnsembleServer {
   private retry: NodeJS.Timeout | undefined;
   /** The data of `/zookeeper/config` for which the files were written. */
   private writtenConfig = "";
-  /** The last write of these files, which may wait for the disk. */
+  /** The last write of these files, which may wait for the disk, or the last change of the port for clients. */
   private writing: Promise<void> = Promise.resolve();
+  /** The port for clients that was opened last; undefined until the server listens, or if it requires TLS. */
+  private clientPort: number | undefined;
 
   /**
    * Determines the server's place in its ensemble, for which it may have to ask the other servers.
@@ -147,6 +149,8 @@ export class EnsembleServer {
     await this.isMember;
     const plain = client && (await this.server.listen(client));
     const encrypted = secure && (await this.server.listen(secure.address, secure.tls));
+    this.clientPort = client?.port;
+    this.followClientPort();
     if (admin !== undefined) {
       await this.serveHttp("AdminServer", admin, adminRoutes(this.server, adminRoot));
     }
@@ -248,6 +252,21 @@ export class EnsembleServer {
       .catch((error: unknown) => {
         // The directory may be read-only. The server has the members beside its data, too.
         this.node.logger.warn({ err: error }, `cannot write the dynamic configuration of ${file}`);
+      });
+    this.followClientPort();
+  }
+
+  /** Opens the port for clients in this server's line. The port of `zoo.cfg` stays open until the restart. */
+  private followClientPort(): void {
+    const { allowsReconfiguration, client, id } = this.config;
+    if (!allowsReconfiguration || this.isStopping || this.clientPort === undefined) return;
+    const wanted = serversIn(this.store.configuration).find((server) => server.id === id)?.client;
+    if (wanted === undefined || wanted.port === this.clientPort) return;
+    this.clientPort = wanted.port;
+    this.writing = this.writing
+      .then(() => this.server.listenAlso(wanted.port === client?.port ? undefined : wanted))
+      .catch((error: unknown) => {
+        this.node.logger.warn({ err: error }, "cannot open the new port for clients");
       });
   }
 
