@@ -45,6 +45,7 @@ test("a misspelled subcommand is an unknown command, also if there is a default 
   assert.match(await wrong("documents exprot notes"), /^unknown command .* mean export\?/);
   assert.match(await wrong("chain validatosr"), /^unknown command .* mean validators\?/);
   assert.match(await wrong("zookeeper improt d --auth a:b"), /^unknown command .* mean import\?/);
+  assert.match(await wrong("zookeeper export d --auth a:b --admin h:8080"), /use http:\/\/HOST/);
   assert.match(await wrong("members xyzzy"), /^unknown command 'xyzzy'$/);
   assert.match(await wrong("members list n4"), /^too many arguments for 'list'/);
   assert.match(await wrong("members --jsn"), /^unknown option '--jsn'/);

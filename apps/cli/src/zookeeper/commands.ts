@@ -7,6 +7,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { MalformedInput } from "@quorate/kernel";
 import { reasonOf } from "@quorate/server/settings";
 import {
   EnsembleServer,
@@ -90,7 +91,10 @@ export async function importDirectory(
   flags: AdminFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const tree = await readDataDirectory(directory, flags.logDir);
+  const tree = await readDataDirectory(directory, flags.logDir).catch((error: unknown) => {
+    if (!(error instanceof MalformedInput)) throw error;
+    throw new CliError({ code: "usage", reason: error.message });
+  });
   const records = [...tree.records()];
   terminal.write(`${records.length} nodes up to zxid 0x${tree.zxid.toString(16)} ...\n`);
   const body = Buffer.concat([...writeSnapshotFile(records, tree.zxid)]);
@@ -111,12 +115,15 @@ export async function exportDirectory(
   const file = path.join(directory, "version-2", `snapshot.${zxid}`);
   mkdirSync(path.dirname(file), { recursive: true });
   writeFileSync(file, snapshot, { flag: "wx" });
-  terminal.write(`${file}: copy it into the empty dataDir of each server\n`);
+  terminal.write(`${file}: copy its directory version-2 into the empty dataDir of each server\n`);
   return EXIT.fine;
 }
 
 async function request(flags: AdminFlags, command: string, init: RequestInit): Promise<Response> {
   const { admin: endpoint, auth } = flags;
+  if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {
+    throw new CliError({ code: "usage", reason: `--admin ${endpoint}: use http://HOST:PORT` });
+  }
   const headers = { authorization: `digest ${auth}` };
   const response = await fetch(new URL(`/commands/${command}`, endpoint), {
     ...init,

@@ -18,16 +18,20 @@ interface NumberedFile {
 /**
  * Reads the newest complete snapshot and the transactions since.
  * @param dataDir - The server's `dataDir`.
- * @param logDir - Its `dataLogDir`, if it has one.
- * @throws MalformedInput for damaged files, and errors of the file system.
+ * @param logDir - Its `dataLogDir`. Without it, `dataDir` must contain both snapshots and logs.
+ * @throws MalformedInput for damaged or missing files, and errors of the file system.
  */
-export async function readDataDirectory(
-  dataDir: string,
-  logDir: string = dataDir,
-): Promise<ImportedTree> {
-  const { tree, after } = await newestSnapshot(numbered(dataDir, "snapshot"));
+export async function readDataDirectory(dataDir: string, logDir?: string): Promise<ImportedTree> {
+  const snapshots = numbered(dataDir, "snapshot");
+  const logs = numbered(logDir ?? dataDir, "log");
+  // Either kind alone yields a valid tree that lacks data.
+  if (logDir === undefined && (snapshots.length === 0 || logs.length === 0)) {
+    throw new MalformedInput(
+      `${dataDir} has no ${logs.length === 0 ? "transaction log" : "snapshot"}: name the server's dataDir, and its dataLogDir with --log-dir; if no files are elsewhere, name this directory for both`,
+    );
+  }
+  const { tree, after } = await newestSnapshot(snapshots);
   tree.zxid = Math.max(tree.zxid, after);
-  const logs = numbered(logDir, "log");
   // A log is named after its first transaction, so the last one that begins before the snapshot may
   // contain later ones.
   const first = logs.findLastIndex(({ zxid }) => zxid <= after);

@@ -227,6 +227,21 @@ test("an incomplete snapshot is skipped, and compressed ones are read", async (t
   await assert.rejects(readDataDirectory(dataDir), MalformedInput);
 });
 
+test("a directory with only snapshots or only logs is rejected, unless the directory of the logs is named", async (t) => {
+  const root = mkdtempSync(path.join(tmpdir(), "quorate-import-"));
+  t.after(() => rmSync(root, { recursive: true }));
+  const [dataDir, logDir] = [path.join(root, "data"), path.join(root, "log")];
+  for (const each of [dataDir, logDir]) mkdirSync(`${each}/version-2`, { recursive: true });
+  const { server } = await serve(t);
+  writeFileSync(`${dataDir}/version-2/snapshot.100000000`, await buffer(server.snapshot()));
+  const log = logFile(2 ** 32 + 1, 1, writeCreate("/later", ""));
+  writeFileSync(`${logDir}/version-2/log.100000001`, log);
+  await assert.rejects(readDataDirectory(dataDir), /has no transaction log: .*--log-dir/);
+  await assert.rejects(readDataDirectory(logDir), /has no snapshot/);
+  assert.ok((await readDataDirectory(dataDir, logDir)).nodes.has("/later"));
+  assert.ok(!(await readDataDirectory(dataDir, dataDir)).nodes.has("/later"));
+});
+
 test("the usage of an imported quota includes the nodes of the log, and no ephemeral ones", async (t) => {
   const { server, store } = await serve(t);
   const client = new TestClient(store);
