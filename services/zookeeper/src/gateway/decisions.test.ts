@@ -13,6 +13,7 @@ import { test, type TestContext } from "node:test";
 import { read, sync, watchTree } from "../client/requests.ts";
 import { lineOf, parseServer } from "../configured-servers.ts";
 import type { JuteWriter } from "../jute/writer.ts";
+import { planReconfiguration } from "../standalone/reconfiguration.ts";
 import { Permission } from "../tree/acl.ts";
 import { EventType } from "../tree/data-tree.ts";
 import { Code } from "../tree/errors.ts";
@@ -242,6 +243,57 @@ decision("a user of the AdminServer downloads or replaces the tree", async (t) =
     const { status } = await routes.get(`/commands/${name}`)!.answer(request);
     assert.equal(status, 401);
   }
+});
+
+decision(
+  "a session has moved to another server, and its old connection is still open",
+  async (t) => {
+    const { port, store, group } = await serve(t);
+    const { session, password, closed } = await RawClient.connect(t, port);
+    new TestClient(store).serve({
+      type: "resume",
+      session,
+      password,
+      timeoutMs: 9000,
+      server: "n2",
+    });
+    group.emit({ type: "applied" } as never);
+    await closed;
+  },
+);
+
+decision(
+  "an access control list names `sasl` or `x509`, and no `authProvider.N` is set",
+  async (t) => {
+    const client = await RawClient.connect(t, (await serve(t)).port);
+    for (const scheme of ["sasl", "x509"]) {
+      const acl = [{ permissions: Permission.all, scheme, id: "CN=a" }];
+      assert.equal((await ask(client, create(`/${scheme}`, { acl }))).code, Code.ok);
+    }
+  },
+);
+
+const NO_CHANGE = { joining: "", leaving: "", members: "", version: -1 };
+
+decision("`reconfig` with a line without an address for clients", () => {
+  const isAccepted = (joining: string): boolean =>
+    planReconfiguration("server.1=a:1:2;3", { ...NO_CHANGE, joining }) !== undefined;
+  assert.deepEqual(["server.1=a:1:2", "server.2=b:1:2"].map(isAccepted), [false, true]);
+});
+
+decision("`reconfig` with all members and also with joining or leaving ones", () => {
+  const members = "server.1=a:1:2;3";
+  assert.equal(planReconfiguration(members, { ...NO_CHANGE, members, leaving: "9" }), undefined);
+});
+
+decision("`reconfig` gives a server another port for clients", async (t) => {
+  const { server, port } = await serve(t);
+  await server.listenAlso({ host: "127.0.0.1", port: 0 });
+  assert.equal(await answerTo(port, "ruok"), "imok");
+});
+
+decision("`reconfig` leaves a single server", async (t) => {
+  assert.match(await answerTo((await serve(t)).port, "srvr"), /^Mode: standalone$/m);
 });
 
 decision("`getEphemerals` with a prefix", async (t) => {
