@@ -37,8 +37,12 @@ function connect(t: TestContext, ensemble: Ensemble, id: number, lastZxid = 0): 
   });
 }
 
-async function connectAdministrator(t: TestContext, ensemble: Ensemble): Promise<RawClient> {
-  const client = await connect(t, ensemble, 1);
+async function connectAdministrator(
+  t: TestContext,
+  ensemble: Ensemble,
+  id = 1,
+): Promise<RawClient> {
+  const client = await connect(t, ensemble, id);
   await client.request(Op.auth, (out) => {
     out.int(0);
     out.text("digest");
@@ -190,4 +194,23 @@ test("a server opens the port for clients that a reconfig gives it", async (t) =
   }
   await assert.rejects(ensemble.word(7, "ruok"), { code: "ECONNREFUSED" });
   assert.equal(await ensemble.word(2, "ruok"), "imok");
+});
+
+test("of concurrent reconfigs with the same version, one succeeds", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start(...SETTINGS);
+  const servers = [...FOUNDERS, ...FOUNDERS, ...FOUNDERS];
+  const clients = await Promise.all(servers.map((id) => connectAdministrator(t, ensemble, id)));
+  await lists(ensemble, 1, FOUNDERS);
+  const [, before] = await reconfigure(clients[0]!, {});
+  const version = Number.parseInt(before.split("version=")[1]!, 16);
+  // A new election port needs no change of the log's members, which would reject some of the requests itself.
+  const changes = clients.map((client, index) => {
+    const joining = `server.3=${ensemble.member(3)}${index}`;
+    return reconfigure(client, { joining, version });
+  });
+  const codes = (await Promise.all(changes)).map(([code]) => code);
+  assert.equal(codes.filter((code) => code === 0).length, 1, codes.join());
+  assert.equal((await reconfigure(clients[0]!, { leaving: "9" }))[0], 0);
 });

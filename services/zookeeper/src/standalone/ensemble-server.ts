@@ -19,7 +19,7 @@ import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
 import { Code } from "../tree/errors.ts";
 import { CONFIG_NODE, type StoreResult, ZooKeeperStore } from "../tree/store.ts";
 import { writeDynamicConfig } from "./dynamic-config.ts";
-import { changeMembers } from "./member-changes.ts";
+import { changeMembers, leave } from "./member-changes.ts";
 import {
   addressesOf,
   type EnsembleInfo,
@@ -32,6 +32,7 @@ import {
   storeMembership,
 } from "./membership.ts";
 import { codeOf, hasOtherAddresses, planReconfiguration } from "./reconfiguration.ts";
+import { exclusively } from "./reconfiguration-lock.ts";
 import { settingsOf } from "./server-settings.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
@@ -294,15 +295,23 @@ export class EnsembleServer {
     if (participants.length === 0) return Code.badArguments;
     const running = await this.runningOf(participants);
     if (running.length <= participants.length / 2) return Code.newConfigNoQuorum;
-    // Another reconfiguration has ended during the queries.
-    if (this.store.configuration !== configuration) return Code.reconfigInProgress;
+    const { group, store, membership } = this;
     try {
-      await changeMembers(this.group, this.membership.name, wanted, running);
+      const code = await exclusively(group, store, async () => {
+        // Another reconfiguration may have ended since the checks.
+        if (store.configuration !== configuration) {
+          return change.version === -1 ? Code.reconfigInProgress : Code.badVersion;
+        }
+        await changeMembers(group, membership.name, wanted, running);
+        return Code.ok;
+      });
+      const leaves = code === Code.ok && wanted.leaving.includes(this.config.id);
+      if (leaves) await leave(group, membership.name);
+      return code;
     } catch (error) {
       if (!(error instanceof HostError) || error.data.code !== "changeRefused") throw error;
       return codeOf(error.data.problem);
     }
-    return Code.ok;
   }
 
   /** The numbers of the servers that are running. A member uses its present address until its restart. */

@@ -20,7 +20,7 @@ const CATCH_UP_MS = 10_000;
 const POLL_MS = 50;
 
 /**
- * @param self - The name of this server.
+ * @param self - The name of this server. Its own removal is left to {@link leave}.
  * @param running - Numbers of the participants in the plan that are running.
  * @throws HostError, with `changeRefused` if the log rejects a change or a new participant is still catching up.
  */
@@ -44,7 +44,11 @@ export async function changeMembers(
   if (others.length > 0) await reconfigure(group, others, additions.length > 0);
   const config = plan.servers.map(lineOf).join("\n");
   await group.execute(encodeServerCommand({ type: "configure", config }));
-  if (own !== undefined) await reconfigure(group, [own], true);
+}
+
+/** Removes this server, after {@link changeMembers}. It may stop before this resolves. */
+export function leave(group: Group<StoreResult>, self: NodeId): Promise<void> {
+  return reconfigure(group, [{ type: "remove", node: self }], true);
 }
 
 /** The leader promotes a new participant when it has caught up. */
