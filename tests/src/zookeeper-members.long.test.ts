@@ -1,6 +1,9 @@
 /** Members of a ZooKeeper ensemble that leave and come back by `reconfig`. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 
 import { RawClient } from "../../services/zookeeper/dist/gateway/server.fixture.js";
@@ -213,4 +216,22 @@ test("of concurrent reconfigs with the same version, one succeeds", async (t) =>
   const codes = (await Promise.all(changes)).map(([code]) => code);
   assert.equal(codes.filter((code) => code === 0).length, 1, codes.join());
   assert.equal((await reconfigure(clients[0]!, { leaving: "9" }))[0], 0);
+});
+
+test("a participant that misses the first query of a reconfig counts for the quorum", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start(...SETTINGS);
+  await ensemble.kill(3);
+  let queries = 0;
+  const fourth = createServer((request, response) => {
+    if (queries++ === 0) request.socket.destroy();
+    else response.end();
+  });
+  t.after(() => fourth.close());
+  await once(fourth.listen(0, ensemble.host), "listening");
+  const { port } = fourth.address() as AddressInfo;
+  const client = await connectAdministrator(t, ensemble);
+  const [code] = await reconfigure(client, { joining: `server.4=${ensemble.host}:2884:${port}` });
+  assert.deepEqual([code, queries], [0, 2]);
 });

@@ -10,6 +10,7 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "nod
 import { get, type IncomingMessage } from "node:http";
 import path from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as pause } from "node:timers/promises";
 
 import { json, type Route } from "@quorate/http";
 import type { NodeId } from "@quorate/kernel";
@@ -78,7 +79,12 @@ export function forgetMembership(config: ZooConfig): void {
 
 /** Whether a server answers at its election port, as a member or while it waits to be added. */
 export async function isRunning({ host, electionPort }: ConfiguredServer): Promise<boolean> {
-  const response = await query({ host, port: electionPort }).catch(() => undefined);
+  const address = { host, port: electionPort };
+  // A server that has just been removed closes its ports for half a second.
+  const again = (): Promise<IncomingMessage> => pause(ANSWER_MS).then(() => query(address));
+  const response = await query(address)
+    .catch(again)
+    .catch(() => undefined);
   response?.destroy();
   return response !== undefined;
 }
