@@ -19,7 +19,7 @@ import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
 import { Code } from "../tree/errors.ts";
 import { CONFIG_NODE, type StoreResult, ZooKeeperStore } from "../tree/store.ts";
 import { writeDynamicConfig } from "./dynamic-config.ts";
-import { changeMembers, leave } from "./member-changes.ts";
+import { changeMembers, leave, retrying } from "./member-changes.ts";
 import {
   addressesOf,
   type EnsembleInfo,
@@ -302,11 +302,11 @@ export class EnsembleServer {
         if (store.configuration !== configuration) {
           return change.version === -1 ? Code.reconfigInProgress : Code.badVersion;
         }
-        await changeMembers(group, membership.name, wanted, running);
+        await retrying(group, () => changeMembers(group, membership.name, wanted, running));
         return Code.ok;
       });
       const leaves = code === Code.ok && wanted.leaving.includes(this.config.id);
-      if (leaves) await leave(group, membership.name);
+      if (leaves) await retrying(group, () => leave(group, membership.name));
       return code;
     } catch (error) {
       if (!(error instanceof HostError) || error.data.code !== "changeRefused") throw error;

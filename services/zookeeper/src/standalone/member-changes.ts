@@ -5,7 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
-import type { MembershipChange } from "@quorate/consensus";
+import { members } from "@quorate/consensus";
 import { type Group, HostError } from "@quorate/host";
 import type { NodeId } from "@quorate/kernel";
 
@@ -15,8 +15,8 @@ import type { StoreResult } from "../tree/store.ts";
 import { memberName } from "./member-names.ts";
 import { type MembershipPlan, missingChanges } from "./reconfiguration.ts";
 
-/** Time for new participants to catch up, before other servers lose their votes. */
-const CATCH_UP_MS = 10_000;
+/** Time for new participants to catch up, and for an election. */
+const RETRY_MS = 10_000;
 const POLL_MS = 50;
 
 /**
@@ -40,44 +40,46 @@ export async function changeMembers(
     // The configuration of this replica must contain them.
     await group.read("linearizable");
   }
-  if (others.length > 0 || own !== undefined) await waitForVotes(group, running);
-  if (others.length > 0) await reconfigure(group, others, additions.length > 0);
+  // The leader promotes a new participant when it has caught up.
+  const { promotable } = group.log.configuration;
+  const isCatchingUp = running.some((id) => memberName(id, promotable) !== undefined);
+  if (isCatchingUp && (others.length > 0 || own !== undefined)) {
+    throw new HostError({ code: "changeRefused", problem: "pending", node: undefined });
+  }
+  if (others.length > 0) await group.reconfigure(others);
   const config = plan.servers.map(lineOf).join("\n");
   await group.execute(encodeServerCommand({ type: "configure", config }));
 }
 
 /** Removes this server, after {@link changeMembers}. It may stop before this resolves. */
-export function leave(group: Group<StoreResult>, self: NodeId): Promise<void> {
-  return reconfigure(group, [{ type: "remove", node: self }], true);
+export async function leave(group: Group<StoreResult>, self: NodeId): Promise<void> {
+  if (!members(group.log.configuration).includes(self)) return;
+  await group.reconfigure([{ type: "remove", node: self }]);
 }
 
-/** The leader promotes a new participant when it has caught up. */
-async function waitForVotes(group: Group<StoreResult>, running: readonly number[]): Promise<void> {
-  const deadlineMs = performance.now() + CATCH_UP_MS;
-  while (running.some((id) => memberName(id, group.log.configuration.promotable) !== undefined)) {
-    if (performance.now() > deadlineMs) {
-      throw new HostError({ code: "changeRefused", problem: "pending", node: undefined });
-    }
-    await pause(POLL_MS);
-  }
-}
-
-/** @param retries - Whether to wait for the end of another change, such as a promotion that is not committed yet. */
-async function reconfigure(
+/**
+ * Repeats an idempotent step while another change of the members is pending, or the leader changes, as it does when it
+ * is removed. Each attempt begins with the latest state of the log.
+ */
+export async function retrying(
   group: Group<StoreResult>,
-  changes: readonly MembershipChange[],
-  retries: boolean,
+  step: () => Promise<unknown>,
 ): Promise<void> {
-  const deadlineMs = performance.now() + (retries ? CATCH_UP_MS : 0);
+  const deadlineMs = performance.now() + RETRY_MS;
   for (;;) {
     try {
-      await group.reconfigure(changes);
+      await group.read("linearizable");
+      await step();
       return;
     } catch (error) {
-      const data = error instanceof HostError ? error.data : undefined;
-      const isPending = data?.code === "changeRefused" && data.problem === "pending";
-      if (!isPending || performance.now() >= deadlineMs) throw error;
+      if (!isTemporary(error) || performance.now() >= deadlineMs) throw error;
     }
-    await pause(POLL_MS);
+    await pause(POLL_MS, undefined, { ref: false });
   }
+}
+
+function isTemporary(error: unknown): boolean {
+  const data = error instanceof HostError ? error.data : undefined;
+  if (data?.code !== "changeRefused") return data?.code === "rejected";
+  return data.problem === "pending" || data.problem === "notReady";
 }

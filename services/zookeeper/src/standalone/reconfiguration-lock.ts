@@ -10,6 +10,7 @@ import type { Group } from "@quorate/host";
 import { encodeOrigin, encodeServerCommand, requestCommand } from "../tree/commands.ts";
 import { Code } from "../tree/errors.ts";
 import { CLOSE_SESSION, type StoreResult, type ZooKeeperStore } from "../tree/store.ts";
+import { retrying } from "./member-changes.ts";
 
 /** In place of the name of a server, which begins with a digit. */
 const MARK = "reconfig";
@@ -32,6 +33,7 @@ export async function exclusively(
     return isTaken ? Code.reconfigInProgress : await change();
   } finally {
     const origin = encodeOrigin({ session: id, connection, enforcesQuotas: false, identities: [] });
-    await group.execute(requestCommand(origin, CLOSE_SESSION, new Uint8Array(0)));
+    const close = requestCommand(origin, CLOSE_SESSION, new Uint8Array(0));
+    await retrying(group, () => group.execute(close));
   }
 }
