@@ -12,8 +12,13 @@ import { serverKinds, ZooKeeperServers } from "./zookeeper-servers.ts";
 
 const ROUNDS = 2;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 4000);
+/** A JVM compiles its hot code for much longer than Node, and would be slower in the first rows. */
+const WARM_UP_MS = 10 * ROUND_MS;
 
-const LOADS: readonly Omit<LoadOptions, "host" | "durationMs">[] = [
+type Load = Omit<LoadOptions, "host" | "durationMs">;
+
+const WARM_UP: Load = { operation: "set", connections: 64, pipeline: 4, valueBytes: 100 };
+const LOADS: readonly Load[] = [
   { operation: "set", connections: 1, pipeline: 1, valueBytes: 100 },
   { operation: "set", connections: 64, pipeline: 1, valueBytes: 100 },
   { operation: "set", connections: 64, pipeline: 1, valueBytes: 1000 },
@@ -27,6 +32,9 @@ const LOADS: readonly Omit<LoadOptions, "host" | "durationMs">[] = [
 const all: ZooKeeperServers[] = [];
 try {
   for (const kind of serverKinds()) all.push(await ZooKeeperServers.start(kind));
+  for (const { host, ports, pids } of all) {
+    await loadZooKeeper(ports, pids, { ...WARM_UP, host, durationMs: WARM_UP_MS });
+  }
   const rows: Row[] = [];
   for (const load of LOADS) {
     const best = new Map<ZooKeeperServers, ZooKeeperMeasured>();
