@@ -235,3 +235,35 @@ test("a participant that misses the first query of a reconfig counts for the quo
   const [code] = await reconfigure(client, { joining: `server.4=${ensemble.host}:2884:${port}` });
   assert.deepEqual([code, queries], [0, 2]);
 });
+
+test("a server that was paused until its lock expired does not undo a later reconfig", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start(...SETTINGS, "4lw.commands.whitelist=*");
+  // The first reconfig waits for server 4, which answers but does not catch up.
+  const fourth = createServer((_request, response) => response.end());
+  t.after(() => fourth.close());
+  await once(fourth.listen(3884, ensemble.host), "listening");
+  const joining = `server.4=${ensemble.member(4)}`;
+  const demotion = { joining: `${joining},server.3=${ensemble.member(3)}:observer` };
+  const paused = reconfigure(await connectAdministrator(t, ensemble), demotion).catch(() => [-1]);
+  await eventually("server 4 is added", async () => {
+    const response = await fetch(`http://${ensemble.host}:3881/ensemble`);
+    return (await response.text()).includes(":2884");
+  });
+  ensemble.signal(1, "SIGSTOP");
+  fourth.close();
+  ensemble.configure(4, [...FOUNDERS, 4], SETTINGS);
+  ensemble.launch(4);
+  await eventually(
+    "the lock expires",
+    async () => {
+      return /Global Sessions\(0\)/.test(await ensemble.word(2, "dump"));
+    },
+    90_000,
+  );
+  assert.equal((await reconfigure(await connectAdministrator(t, ensemble, 2), { joining }))[0], 0);
+  ensemble.signal(1, "SIGCONT");
+  assert.notEqual((await paused)[0], 0);
+  assert.doesNotMatch(await ensemble.word(2, "conf"), /:observer/);
+});

@@ -297,12 +297,15 @@ export class EnsembleServer {
     if (running.length <= participants.length / 2) return Code.newConfigNoQuorum;
     const { group, store, membership } = this;
     try {
-      const code = await exclusively(group, store, async () => {
+      const code = await exclusively(group, store, async (checkLock) => {
         // Another reconfiguration may have ended since the checks.
         if (store.configuration !== configuration) {
           return change.version === -1 ? Code.reconfigInProgress : Code.badVersion;
         }
-        await retrying(group, () => changeMembers(group, membership.name, wanted, running));
+        await retrying(group, () => {
+          checkLock();
+          return changeMembers(group, membership.name, wanted, running);
+        });
         return Code.ok;
       });
       const leaves = code === Code.ok && wanted.leaving.includes(this.config.id);

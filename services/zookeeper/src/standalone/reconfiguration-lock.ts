@@ -5,7 +5,7 @@
 
 import { randomBytes } from "node:crypto";
 
-import type { Group } from "@quorate/host";
+import { type Group, HostError } from "@quorate/host";
 
 import { encodeOrigin, encodeServerCommand, requestCommand } from "../tree/commands.ts";
 import { Code } from "../tree/errors.ts";
@@ -18,19 +18,26 @@ const MARK = "reconfig";
 const LOCK_MS = 30_000;
 const PASSWORD_BYTES = 16;
 
-/** Runs `change` when `store` contains all earlier reconfigurations, unless another one is in progress. */
+/**
+ * Runs `change` when `store` contains all earlier reconfigurations, unless another one is in progress.
+ * @param change - Its argument throws a HostError if the lock has expired in `store`, as after a pause of this server.
+ */
 export async function exclusively(
   group: Group<StoreResult>,
   store: ZooKeeperStore,
-  change: () => Promise<Code>,
+  change: (checkLock: () => void) => Promise<Code>,
 ): Promise<Code> {
   const password = randomBytes(PASSWORD_BYTES).toString("latin1");
   const open = { type: "open", timeoutMs: LOCK_MS, password, server: MARK } as const;
   const { id, connection } = (await group.execute(encodeServerCommand(open))).session!;
+  const checkLock = (): void => {
+    if (store.sessions.get(id) !== undefined) return;
+    throw new HostError({ code: "changeRefused", problem: "outdated", node: undefined });
+  };
   try {
     await group.read("linearizable");
     const isTaken = store.sessions.all().some((other) => other.server === MARK && other.id < id);
-    return isTaken ? Code.reconfigInProgress : await change();
+    return isTaken ? Code.reconfigInProgress : await change(checkLock);
   } finally {
     const origin = encodeOrigin({ session: id, connection, enforcesQuotas: false, identities: [] });
     const close = requestCommand(origin, CLOSE_SESSION, new Uint8Array(0));
