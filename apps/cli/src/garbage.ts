@@ -24,18 +24,23 @@ export function collectSooner(): void {
 
 /** Growth of a small heap and its buffers between two full collections. */
 const ROOM_BYTES = 32 << 20;
+/** Full collections at longer intervals than this cost little, so memory has priority. */
+const FREQUENT_MS = 5000;
 
 /**
  * For other nodes. V8 counts new buffers as growth of the heap, and lets a small heap grow by as little as 8 MB. So a node
- * would mark its whole heap each time that its log has grown by that much. A large heap keeps V8's own rule.
+ * would mark its whole heap each time that its log has grown by that much. A large heap, and a node with few writes, keep V8's own rule.
  */
 export function collectLater(): void {
   // V8 rejects a code cache that was saved under other flags.
   if (process.env["QUORATE_SAVE_CODE"] === "1") return;
+  let lastMs = -Infinity;
   const observer = new PerformanceObserver((list) => {
     if (!list.getEntries().some(isFullCollection)) return;
     const percent = Math.round((100 * ROOM_BYTES) / getHeapStatistics().used_heap_size);
-    setFlagsFromString(`--heap-growing-percent=${percent < 100 ? 0 : percent}`);
+    const isFrequent = performance.now() - lastMs < FREQUENT_MS;
+    lastMs = performance.now();
+    setFlagsFromString(`--heap-growing-percent=${isFrequent && percent >= 100 ? percent : 0}`);
   });
   observer.observe({ entryTypes: ["gc"] });
 }
