@@ -28,8 +28,9 @@ const ROOM_BYTES = 32 << 20;
 const FREQUENT_MS = 5000;
 
 /**
- * For other nodes. V8 counts new buffers as growth of the heap, and lets a small heap grow by as little as 8 MB. So a node
- * would mark its whole heap each time that its log has grown by that much. A large heap, and a node with few writes, keep V8's own rule.
+ * For a node without documents. V8 counts new buffers as growth of the heap, and lets a small heap grow by only a few MB.
+ * So a node would mark its whole heap each time that its log has grown by that much. A large heap, and a node with few
+ * writes, keep V8's own rule.
  */
 export function collectLater(): void {
   // V8 rejects a code cache that was saved under other flags.

@@ -95,7 +95,7 @@ export class ImageSource implements SnapshotSource {
       this.finishItem(start, kind);
     } while (kind !== PADDING && kind !== END && writer.length < PIECE_BYTES);
     this.isEnded = kind === END;
-    // One call for all rows is twice as fast as one for each.
+    // One call for all rows, since each call has a fixed cost.
     this.checksum = crc32c(
       writer.bytes,
       first,
