@@ -55,6 +55,22 @@ test("a checkpoint is due when the log has grown to the size of the state, and t
   assert.equal(checkpoints.isDue(100), true);
 });
 
+test("the log of a growing state may reach its size, up to four times the last checkpoint", () => {
+  const checkpoints = new Checkpoints();
+  checkpoints.logged(100);
+  assert.equal(checkpoints.isDue(100, { sizeBytes: 1000 }), true, "the first is not delayed");
+  checkpoints.begin();
+  checkpoints.offered({ length: 1000 } as StateSource);
+  checkpoints.logged(999);
+  assert.equal(checkpoints.isDue(100, { sizeBytes: 1 }), false);
+  checkpoints.logged(3000);
+  assert.equal(checkpoints.isDue(100, { sizeBytes: 4000 }), false);
+  assert.equal(checkpoints.isDue(100, { sizeBytes: 3999 }), true);
+  assert.equal(checkpoints.isDue(100), true);
+  checkpoints.logged(1);
+  assert.equal(checkpoints.isDue(100, { sizeBytes: 1 << 30 }), true);
+});
+
 const SINGLE = initialConfiguration({ voters: ["n1"] });
 const TWO = initialConfiguration({ voters: ["n1"], learners: ["n2"] });
 

@@ -10,6 +10,7 @@ import type { LogVocabulary } from "../log/ordered-log.ts";
 import type { ReplicaConfig } from "./config.ts";
 import type { ReplicaRecord } from "./messages.ts";
 import type { StateSource } from "./replicated-state.ts";
+import type { StateMachine } from "./state-machine.ts";
 
 /** Maximum number of requests that wait for a checkpoint, which an incoming snapshot delays. */
 const MAX_WAITING = 1_000;
@@ -17,6 +18,8 @@ const MAX_WAITING = 1_000;
 const ENTRY_BYTES = 512;
 /** Minimum number of small entries after which a checkpoint is written. */
 const MIN_ENTRIES = 100_000;
+/** The log of a growing state becomes at most this many times as large as the last checkpoint (Raft thesis §5.1.2). */
+const MAX_LOG_FACTOR = 4;
 /** Number of small entries that stay in memory beside a small state, and after which the log is shortened again. */
 const KEPT_ENTRIES = 10_000;
 /** Log in memory that a single member drops at once. */
@@ -78,12 +81,22 @@ export class Checkpoints {
     this.loggedBytes = Infinity;
   }
 
-  /** @param minBytes - Minimum size of the log for a checkpoint. */
-  isDue(minBytes: number): boolean {
-    // A checkpoint is written when the log has grown to the size of the state, on the disk or in memory.
-    const size = this.lastState?.length ?? 0;
-    const hasMany = this.loggedEntries >= Math.max(MIN_ENTRIES, size / ENTRY_BYTES);
-    return hasMany || this.loggedBytes >= Math.max(minBytes, size) || this.requests.length > 0;
+  /**
+   * A checkpoint is due when the log has grown to the size of the state, on the disk or in memory.
+   *
+   * @param minBytes - Minimum size of the log for a checkpoint.
+   */
+  isDue(minBytes: number, machine: Pick<StateMachine<unknown>, "sizeBytes"> = {}): boolean {
+    if (this.requests.length > 0) return true;
+    const lastBytes = this.lastState?.length ?? 0;
+    if (!this.hasLogged(minBytes, lastBytes)) return false;
+    // If the state has grown with the log, a checkpoint would be as large as what it replaces.
+    return this.hasLogged(minBytes, Math.min(machine.sizeBytes ?? 0, MAX_LOG_FACTOR * lastBytes));
+  }
+
+  private hasLogged(minBytes: number, bytes: number): boolean {
+    const hasMany = this.loggedEntries >= Math.max(MIN_ENTRIES, bytes / ENTRY_BYTES);
+    return hasMany || this.loggedBytes >= Math.max(minBytes, bytes);
   }
 
   /** Returns the requests that the current checkpoint answers, and clears the queue. */

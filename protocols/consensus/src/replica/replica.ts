@@ -259,7 +259,9 @@ export class Replica<L extends LogVocabulary, R>
     }
     // A checkpoint would replace the stored pieces of an incomplete snapshot (replica-S5).
     const isPossible = this.execution.next === undefined && !this.receiver.isReceiving;
-    if (isPossible && this.checkpoints.isDue(this.config.checkpointBytes)) this.checkpointNow(ctx);
+    const { checkpointBytes } = this.config;
+    if (isPossible && this.checkpoints.isDue(checkpointBytes, this.machine))
+      this.checkpointNow(ctx);
     if (index < (this.log.start ?? 0)) return;
     // Checkpoints are rare, so the log in memory is also shortened between them.
     const kept = this.checkpoints.shortenTo(this.log.configuration, this.config);
@@ -421,10 +423,9 @@ export class Replica<L extends LogVocabulary, R>
 
   /** Answers the requests behind an executed batch of this node. */
   private settle(ctx: Ctx<L, R>, sequence: number, outcomes: readonly Outcome<R>[]): void {
-    for (const [i, id] of (this.outbox.settle(sequence)?.ids ?? []).entries()) {
-      // Eagerly, because the entry is durable on a quorum.
-      ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" });
-    }
+    const ids = this.outbox.settle(sequence)?.ids ?? [];
+    // Eagerly, because the entry is durable on a quorum.
+    ids.forEach((id, i) => ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" }));
   }
 
   /** Rejects all waiting commands once the log has ended (replica-S8). */

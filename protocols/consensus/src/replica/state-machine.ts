@@ -23,6 +23,12 @@ export interface StateMachine<Result> {
   readonly results: Codec<Result>;
 
   /**
+   * Approximate size of the state in bytes; it may differ between replicas. With it, a growing state is checkpointed
+   * less often. Read once per turn while the log is long.
+   */
+  readonly sizeBytes?: number;
+
+  /**
    * Applies one command and returns its result. Never throws because of a command: an invalid command has an error as
    * its result, the same on every replica. May keep the command's bytes, but must not change them.
    */

@@ -222,6 +222,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     while (!this.sweep(SWEPT_PER_STEP)) yield;
   }
 
+  get sizeBytes(): number {
+    return this.sizes().total;
+  }
+
   sizes(): StoreSizes {
     const { tree, keys, leases, log, liveBytes } = this.keyspace;
     const heap = tree.footprint + leases.footprint;
