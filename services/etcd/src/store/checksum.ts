@@ -16,18 +16,24 @@ export function mix(seed: number, value: number): number {
   return hash ^ (hash >>> 13);
 }
 
+/** Bytes are copied here to be read as words, which costs less than a `DataView` for each value. */
+const BLOCK_BYTES = 4096;
+const block = new Uint8Array(BLOCK_BYTES);
+const blockWords = new DataView(block.buffer);
+
 /** A 32-bit hash of bytes. Not a standard checksum, but twice as fast as one. */
 export function hashBytes(bytes: Uint8Array): number {
   const { length } = bytes;
+  const isShort = length <= BLOCK_BYTES;
+  if (isShort) block.set(bytes);
+  const words = isShort ? blockWords : new DataView(bytes.buffer, bytes.byteOffset, length);
   // Two independent lanes, so that multiplications run in parallel.
   let even = length;
   let odd = 0x27d4eb2f;
   let at = 0;
   for (const last = length - 7; at < last; at += 8) {
-    even ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-    odd ^= bytes[at + 4]! | (bytes[at + 5]! << 8) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 24);
-    even = Math.imul(even, 0x9e3779b1);
-    odd = Math.imul(odd, 0x85ebca6b);
+    even = Math.imul(even ^ words.getInt32(at, true), 0x9e3779b1);
+    odd = Math.imul(odd ^ words.getInt32(at + 4, true), 0x85ebca6b);
     even ^= even >>> 15;
     odd ^= odd >>> 13;
   }

@@ -19,7 +19,7 @@ const PARTS = 64;
 const PART_BITS = 6;
 const FIRST_KEYS = 4;
 /** Different in each process, so that clients cannot prepare keys with equal hashes. */
-const SEED = randomInt(2 ** 32);
+const SEED = randomInt(2 ** 32) | 0;
 
 export class KeyTable {
   private readonly log: ChangeLog;
@@ -139,12 +139,12 @@ class Part {
   }
 }
 
-/** FNV-1a with a seed, and a last step that lets all characters change the low bits. */
+/** FNV-1a with a seed, and a last step that lets all characters change the low bits. 31 bits, so that V8 keeps it an integer. */
 function hashOf(key: Binary): number {
   let hash = SEED;
   for (let at = 0; at < key.length; at++) {
     hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
   }
   hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);
-  return (hash ^ (hash >>> 13)) >>> 0;
+  return (hash ^ (hash >>> 13)) & 0x7fff_ffff;
 }

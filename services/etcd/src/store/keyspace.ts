@@ -11,7 +11,7 @@ import { type KeyValue } from "../wire/kv.ts";
 import { AlarmTable } from "./alarms.ts";
 import { AuthTable } from "./auth/auth-table.ts";
 import { hashBytes, hashText, mix } from "./checksum.ts";
-import { KeyTable } from "./key-table.ts";
+import { type KeyId, KeyTable } from "./key-table.ts";
 import { LeaseTable } from "./leases.ts";
 import { ChangeLog, isPut, type Place } from "./log.ts";
 import { PreparedTable } from "./prepared.ts";
@@ -63,8 +63,7 @@ export class Keyspace {
 
   /** The newest change of a key, deletions included. */
   newest(key: Binary): Place | undefined {
-    const id = this.keys.find(key);
-    return id === undefined ? undefined : this.keys.newestOf(id);
+    return this.newestOf(this.keys.find(key));
   }
 
   /** The newest change of a key, if the key exists now. */
@@ -76,14 +75,16 @@ export class Keyspace {
   /** Puts a value. The lease, if any, must exist. */
   put(key: Binary, value: Uint8Array, lease: string): void {
     const revision = this.nextRevision;
-    const last = this.newest(key);
+    const id = this.keys.find(key);
+    const last = this.newestOf(id);
     let create = revision;
     let version = 1;
     if (last !== undefined) {
       version += last.segment.versionAt(last.slot);
       if (version > 1) create = last.segment.createAt(last.slot);
     }
-    this.append({ key, revision, sub: this.changes++, create, version, lease, value });
+    const change = { key, revision, sub: this.changes++, create, version, lease, value };
+    this.history = mix(this.history, this.recordAfter(change, id, last));
   }
 
   /** Deletes a key that exists now. */
@@ -102,26 +103,8 @@ export class Keyspace {
    * @returns the hash of the change.
    */
   record(change: Change): number {
-    const { key, version, create, lease } = change;
-    const id = this.keys.find(key);
-    const last = id === undefined ? undefined : this.keys.newestOf(id);
-    const hash = hashChange(change);
-    const wasLive = last !== undefined && isPut(last);
-    if (wasLive) this.noteGone(key, last);
-    const { segment, slot } = this.log.append(change, hash, last);
-    const sequence = segment.sequenceAt(slot);
-    const isLive = version > 0;
-    if (id === undefined) this.tree.insert(key, this.keys.add(key, sequence), isLive);
-    else {
-      this.keys.update(id, sequence);
-      if (isLive !== wasLive) this.tree.enliven(key, isLive ? 1 : -1);
-    }
-    if (isLive) {
-      this.liveHash = (this.liveHash + hash) | 0;
-      this.liveBytes += key.length + change.value.length;
-      if (lease !== "") this.leases.attach(lease, key, create);
-    }
-    return hash;
+    const id = this.keys.find(change.key);
+    return this.recordAfter(change, id, this.newestOf(id));
   }
 
   /** The key-value pair at a position of the log. */
@@ -155,6 +138,32 @@ export class Keyspace {
   forget(key: Binary): void {
     this.tree.remove(key);
     this.keys.remove(this.keys.find(key)!);
+  }
+
+  private newestOf(id: KeyId | undefined): Place | undefined {
+    return id === undefined ? undefined : this.keys.newestOf(id);
+  }
+
+  /** As {@link record}, with the id and the last change of the key, if it has any. */
+  private recordAfter(change: Change, id: KeyId | undefined, last: Place | undefined): number {
+    const { key, version, create, lease } = change;
+    const hash = hashChange(change);
+    const wasLive = last !== undefined && isPut(last);
+    if (wasLive) this.noteGone(key, last);
+    const { segment, slot } = this.log.append(change, hash, last);
+    const sequence = segment.sequenceAt(slot);
+    const isLive = version > 0;
+    if (id === undefined) this.tree.insert(key, this.keys.add(key, sequence), isLive);
+    else {
+      this.keys.update(id, sequence);
+      if (isLive !== wasLive) this.tree.enliven(key, isLive ? 1 : -1);
+    }
+    if (isLive) {
+      this.liveHash = (this.liveHash + hash) | 0;
+      this.liveBytes += key.length + change.value.length;
+      if (lease !== "") this.leases.attach(lease, key, create);
+    }
+    return hash;
   }
 
   private noteGone(key: Binary, { segment, slot }: Place): void {

@@ -9,19 +9,14 @@ import { type Writer } from "@quorate/kernel";
 /** A key, or the end of a range: one character per byte. */
 export type Binary = string;
 
-/** Up to this length a loop is faster than a call of Node's function. */
-const SHORT = 10;
+/** The function behind `toString("latin1")`, which Node's types omit. It takes any `Uint8Array`, so no `Buffer` is created. */
+const { latin1Slice } = Buffer.prototype as {
+  readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
+};
 
 /** The bytes `[start, end)` as a binary string. */
 export function binaryOf(bytes: Uint8Array, start: number = 0, end: number = bytes.length): Binary {
-  if (end - start <= SHORT) {
-    let short = "";
-    for (let at = start; at < end; at++) short += String.fromCharCode(bytes[at]!);
-    return short;
-  }
-  const { buffer, byteOffset, length } = bytes;
-  const source = bytes instanceof Buffer ? bytes : Buffer.from(buffer, byteOffset, length);
-  return source.toString("latin1", start, end);
+  return latin1Slice.call(bytes, start, end);
 }
 
 /** The bytes of a binary string. Characters above 255 are truncated to 8 bits. */
