@@ -79,7 +79,7 @@ class Call<Result> implements PendingCall {
 
   end(outcome: Outcome<Result>): void {
     const { reply } = this;
-    // V8 keeps deleted members of a set in memory until the next collection of all garbage.
+    // The group keeps an expired call until it has a response.
     this.reply = ignore;
     try {
       reply(outcome);
@@ -124,9 +124,10 @@ export class GroupCalls<Result> {
     const call = new Call(reply, this.group, this.onError);
     if (command.length > this.commandBytes)
       return call.end({ type: "refused", reason: "tooLarge" });
-    if (!this.begin(call)) return;
+    if (this.refuses(call)) return;
+    const place = this.pending.add(call);
     call.command = this.group.submit(command, (response) => {
-      this.finish(call, commandOutcome(response));
+      if (this.pending.settle(place)) call.end(commandOutcome(response));
     });
   }
 
@@ -137,8 +138,11 @@ export class GroupCalls<Result> {
    */
   read(level: ReadLevel, reply: Reply<void>): void {
     const call = new Call(reply, this.group, this.onError);
-    if (!this.begin(call)) return;
-    this.group.whenReadable(level, (response) => this.finish(call, readOutcome(response)));
+    if (this.refuses(call)) return;
+    const place = this.pending.add(call);
+    this.group.whenReadable(level, (response) => {
+      if (this.pending.settle(place)) call.end(readOutcome(response));
+    });
   }
 
   /**
@@ -148,10 +152,13 @@ export class GroupCalls<Result> {
   follow<T>(work: Promise<T>, reply: Reply<T>): void {
     const call = new Call(reply, this.group, this.onError);
     // The operation has begun, so it is added even if too many calls are pending.
-    this.pending.add(call);
+    const place = this.pending.add(call);
+    const finish = (outcome: Outcome<T>): void => {
+      if (this.pending.settle(place)) call.end(outcome);
+    };
     work.then(
-      (result) => this.finish(call, { type: "done", result }),
-      () => this.finish(call, { type: "unknown", reason: "leaderLost" }),
+      (result) => finish({ type: "done", result }),
+      () => finish({ type: "unknown", reason: "leaderLost" }),
     );
   }
 
@@ -166,19 +173,12 @@ export class GroupCalls<Result> {
     for (const call of this.pending.close()) call.end(STOPPED);
   }
 
-  private begin<T>(call: Call<T>): boolean {
+  /** Ends a call if no more are accepted, and returns whether it did. */
+  private refuses<T>(call: Call<T>): boolean {
     const isFull = this.pending.size >= this.pendingLimit;
-    if (isFull || this.closed) {
-      call.end({ type: "refused", reason: isFull ? "tooManyPending" : "stopped" });
-      return false;
-    }
-    this.pending.add(call);
+    if (!isFull && !this.closed) return false;
+    call.end({ type: "refused", reason: isFull ? "tooManyPending" : "stopped" });
     return true;
-  }
-
-  /** An outcome after the deadline is ignored. */
-  private finish<T>(call: Call<T>, outcome: Outcome<T>): void {
-    if (this.pending.settle(call)) call.end(outcome);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Timeouts for calls without one timer for each. Calls are grouped by age: a call waits for at
- * least the timeout and at most a third longer.
+ * Timeouts for calls without one timer for each. Calls are in a linked list in the order of their start, which costs a
+ * tenth of a `Set`. A call waits for at least the timeout and at most a third longer.
  */
 
 import type { Clock } from "./clock.ts";
@@ -10,49 +10,72 @@ export interface PendingCall {
   expire(): void;
 }
 
-const GENERATIONS = 4;
+/** The place of a call in the list. */
+export interface Place<Call> {
+  readonly call: Call;
+  /** Number of ticks before the call began. */
+  readonly tick: number;
+  isPending: boolean;
+  earlier: Place<Call> | undefined;
+  later: Place<Call> | undefined;
+}
+
+const TICKS_PER_TIMEOUT = 3;
 
 export class PendingCalls<Call extends PendingCall> {
-  /** From the youngest to the oldest. */
-  private readonly generations: Set<Call>[] = Array.from({ length: GENERATIONS }, () => new Set());
-  private readonly stopAging: () => void;
+  size = 0;
+  private oldest: Place<Call> | undefined;
+  private newest: Place<Call> | undefined;
+  private ticks = 0;
+  private readonly stopTicks: () => void;
 
   constructor(timeoutMs: number, clock: Clock) {
-    this.stopAging = clock.every(Math.ceil(timeoutMs / (GENERATIONS - 1)), () => this.age());
+    this.stopTicks = clock.every(Math.ceil(timeoutMs / TICKS_PER_TIMEOUT), () => this.onTick());
   }
 
-  get size(): number {
-    let size = 0;
-    for (const calls of this.generations) size += calls.size;
-    return size;
-  }
-
-  add(call: Call): void {
-    this.generations[0]!.add(call);
+  add(call: Call): Place<Call> {
+    const { newest: earlier, ticks: tick } = this;
+    const place = { call, tick, isPending: true, earlier, later: undefined };
+    if (earlier === undefined) this.oldest = place;
+    else earlier.later = place;
+    this.newest = place;
+    this.size++;
+    return place;
   }
 
   /** Removes a call that has ended. Returns false if it was removed before. */
-  settle(call: Call): boolean {
-    for (const calls of this.generations) if (calls.delete(call)) return true;
-    return false;
+  settle(place: Place<Call>): boolean {
+    if (!place.isPending) return false;
+    const { earlier, later } = place;
+    if (earlier === undefined) this.oldest = later;
+    else earlier.later = later;
+    if (later === undefined) this.newest = earlier;
+    else later.earlier = earlier;
+    place.isPending = false;
+    // Otherwise a place in the old generation would keep later ones alive until the next full collection.
+    place.earlier = undefined;
+    place.later = undefined;
+    this.size--;
+    return true;
   }
 
   /** Stops the timer and returns the calls that are still pending. */
   close(): readonly Call[] {
-    this.stopAging();
+    this.stopTicks();
     return this.take();
   }
 
-  /** Removes all calls and returns them. */
-  take(): readonly Call[] {
-    const left = this.generations.flatMap((calls) => [...calls]);
-    for (const calls of this.generations) calls.clear();
-    return left;
+  /** Removes the calls that began before a tick, by default all, and returns them. */
+  take(beforeTick: number = Infinity): readonly Call[] {
+    const calls: Call[] = [];
+    while (this.oldest !== undefined && this.oldest.tick < beforeTick) {
+      calls.push(this.oldest.call);
+      this.settle(this.oldest);
+    }
+    return calls;
   }
 
-  private age(): void {
-    const oldest = this.generations.pop()!;
-    this.generations.unshift(new Set());
-    for (const call of oldest) call.expire();
+  private onTick(): void {
+    for (const call of this.take(++this.ticks - TICKS_PER_TIMEOUT)) call.expire();
   }
 }
