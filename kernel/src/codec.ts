@@ -82,6 +82,8 @@ export class Writer {
 export class Reader {
   offset = 0;
   readonly bytes: Uint8Array;
+  /** The buffer of `bytes`, once it is needed. V8 takes as long to find it as to create a view. */
+  private buffer: ArrayBufferLike | undefined;
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
@@ -101,9 +103,9 @@ export class Reader {
   /** The next `length` bytes, as a view of the input. */
   take(length: number): Uint8Array {
     if (length > this.left) throw new MalformedInput("length beyond the end of the input");
-    const start = this.offset;
+    const start = this.bytes.byteOffset + this.offset;
     this.offset += length;
-    return this.bytes.subarray(start, this.offset);
+    return new Uint8Array((this.buffer ??= this.bytes.buffer), start, length);
   }
 }
 

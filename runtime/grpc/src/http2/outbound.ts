@@ -50,7 +50,7 @@ export interface OutboundHost {
 }
 
 /** Up to this size a loop copies faster than a call. */
-const loopBytes = 96;
+const loopBytes = 32;
 
 /** Writes frames to the output buffer and flushes it once per turn. */
 export class Outbound implements Flushable {
@@ -454,8 +454,7 @@ function layHeader(
 /** Writes a complete frame with the stream id filled in, and returns the position after it. */
 function layFrame(out: Uint8Array, at: number, frame: Uint8Array, id: number): number {
   const length = frame.length;
-  if (length > loopBytes) out.set(frame, at);
-  else for (let i = 0; i < length; i++) out[at + i] = frame[i]!;
+  out.set(frame, at);
   out[at + 5] = id >>> 24;
   out[at + 6] = id >>> 16;
   out[at + 7] = id >>> 8;
