@@ -68,7 +68,7 @@ export async function bundle() {
       minifyWhitespace: true,
       // See apps/cli/bin/bundle.mjs.
       banner: {
-        js: "(function (exports, require, module, __filename, __dirname, importModule) {",
+        js: "(function (exports, require, module, __filename, __dirname, importModule, Buffer, performance) {",
       },
       footer: { js: "})" },
       // It finds its compiled part by its own path.

@@ -31,7 +31,9 @@ export function loadBundle(name) {
   const file = path.join(directory, `${name}.cjs`);
   const loaded = { exports: {} };
   const require = createRequire(file);
-  script.runInThisContext()(loaded.exports, require, loaded, file, directory, importModule);
+  const commonJs = [loaded.exports, require, loaded, file, directory];
+  // Node defines these two globals by getters, which each use on a hot path would call.
+  script.runInThisContext()(...commonJs, importModule, Buffer, performance);
   if (process.env["QUORATE_SAVE_CODE"] === "1") {
     // At exit, so that the code cache contains all functions that were used.
     process.once("exit", () => {

@@ -22,8 +22,9 @@ export function collectSooner(): void {
   observer.observe({ entryTypes: ["gc"] });
 }
 
-/** Growth of a small heap and its buffers between two full collections. */
-const ROOM_BYTES = 32 << 20;
+/** Growth of a small heap and its buffers between two full collections: half of the buffers, within these limits. */
+const MIN_ROOM_BYTES = 32 << 20;
+const MAX_ROOM_BYTES = 96 << 20;
 /** Full collections at longer intervals than this cost little, so memory has priority. */
 const FREQUENT_MS = 5000;
 
@@ -38,7 +39,9 @@ export function collectLater(): void {
   let lastMs = -Infinity;
   const observer = new PerformanceObserver((list) => {
     if (!list.getEntries().some(isFullCollection)) return;
-    const percent = Math.round((100 * ROOM_BYTES) / getHeapStatistics().used_heap_size);
+    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+    const roomBytes = Math.max(MIN_ROOM_BYTES, Math.min(bufferBytes / 2, MAX_ROOM_BYTES));
+    const percent = Math.round((100 * roomBytes) / heapBytes);
     const isFrequent = performance.now() - lastMs < FREQUENT_MS;
     lastMs = performance.now();
     setFlagsFromString(`--heap-growing-percent=${isFrequent && percent >= 100 ? percent : 0}`);
