@@ -1,12 +1,12 @@
 /**
  * Puts and linearizable gets through gRPC on three processes with synced writes, for 1, 64 and 512
  * clients, compared with a real etcd on the same machine in the same run. Rounds alternate, so that
- * a busy machine affects both; the median of each counts, of two rounds the better one.
+ * a busy machine affects both; the median of each counts. Both are warmed up first.
  *
  *     npm run bench -w bench -- etcd [--beside DIR]
  *
  * With `--beside`, the peer is Quorate in another built checkout of this repository instead of etcd.
- * `QUORATE_BENCH_ROUNDS` is the number of rounds (default 2), `QUORATE_BENCH_MS` the length of one (4,000).
+ * `QUORATE_BENCH_ROUNDS` is the number of rounds (default 5), `QUORATE_BENCH_MS` the length of one (2,000).
  */
 
 import { OTHER_CHECKOUT } from "./beside.ts";
@@ -14,16 +14,17 @@ import { type Cluster, hasEtcd, startEtcd, startQuorate } from "./clusters.ts";
 import { measure, type Measured, type Operation, typical } from "./etcd-load.ts";
 import { report, type Row } from "./report.ts";
 
-const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 2);
-const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 4000);
-const WARM_UP_MS = 1500;
+const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
+const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
+/** On two busy cores, three processes take about this long to compile their hot paths. */
+const WARM_UP_MS = { put: 30_000, get: 5000 };
 const CLIENTS = [1, 64, 512];
 
 async function compare(clusters: readonly Cluster[]): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const cluster of clusters) {
     for (const operation of ["put", "get"] as const) {
-      await measure(cluster, operation, 64, WARM_UP_MS);
+      await measure(cluster, operation, 64, WARM_UP_MS[operation]);
     }
   }
   for (const operation of ["put", "get"] as const) {

@@ -51,6 +51,12 @@ const END_STREAM = 1;
 const END_HEADERS = 4;
 const HEADER_BYTES = 9;
 const EMPTY = new Uint8Array(0);
+// Parts of header blocks (RFC 7541 §6).
+const METHOD_AND_SCHEME = Buffer.of(0x83, 0x86);
+const LITERAL_PATH = Buffer.of(0x04);
+const LITERAL_TO_INDEX = Buffer.of(0x40);
+/** The three entries of the dynamic table, oldest first. */
+const INDEXED_FIELDS = Buffer.of(0xc0, 0xbf, 0xbe);
 
 /** Runs one load to its end. */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
@@ -80,18 +86,18 @@ class Run {
   startedAt = 0;
   readonly samples: Float64Array = new Float64Array(MAX_SAMPLES);
   /** The calls of each client, and the number of the next one. */
-  private readonly scripts: readonly { readonly calls: readonly Encoded[]; next: number }[];
+  private readonly scripts: readonly { readonly calls: readonly Buffer[]; next: number }[];
   private onSuccess: (() => void) | undefined;
 
   constructor(options: LoadOptions) {
-    const { clients, host, port } = options;
+    const { clients } = options;
     const callsOf = "callsOf" in options ? options.callsOf : () => [options];
     this.scripts = Array.from({ length: clients }, (_, client) => {
-      return { calls: callsOf(client).map((call) => encoded(call, `${host}:${port}`)), next: 0 };
+      return { calls: callsOf(client).map(framesOf), next: 0 };
     });
   }
 
-  nextCall(client: number): Encoded {
+  nextCall(client: number): Buffer {
     const script = this.scripts[client]!;
     return script.calls[script.next++ % script.calls.length]!;
   }
@@ -118,6 +124,7 @@ class Run {
 
 class Connection {
   private readonly socket: Socket;
+  private readonly authority: string;
   private readonly run: Run;
   private readonly clients: readonly number[];
   private nextStream = 1;
@@ -125,6 +132,8 @@ class Connection {
   private readonly open = new Map<number, { client: number; at: number; answered: boolean }>();
   private rest: Buffer = Buffer.alloc(0);
   private readonly out = new Writer();
+  /** When the last chunk has arrived, which also starts the next calls. */
+  private nowMs = 0;
 
   static async open(
     options: LoadOptions,
@@ -136,11 +145,12 @@ class Connection {
     await new Promise<void>((resolve, reject) => {
       socket.once("connect", resolve).once("error", reject);
     });
-    return new Connection(socket, clients, run);
+    return new Connection(socket, `${options.host}:${options.port}`, clients, run);
   }
 
-  private constructor(socket: Socket, clients: readonly number[], run: Run) {
+  private constructor(socket: Socket, authority: string, clients: readonly number[], run: Run) {
     this.socket = socket;
+    this.authority = authority;
     this.clients = clients;
     this.run = run;
     socket.on("error", () => socket.destroy());
@@ -148,11 +158,12 @@ class Connection {
     const window = Buffer.alloc(4);
     window.writeUInt32BE(0x7fff_ffff - 0xffff);
     socket.write(PREFACE);
-    this.send(SETTINGS, 0, 0);
-    this.send(WINDOW_UPDATE, 0, 0, window);
+    this.send(frame(SETTINGS, 0));
+    this.send(frame(WINDOW_UPDATE, 0, window));
   }
 
   start(): void {
+    this.nowMs = performance.now();
     for (const client of this.clients) this.call(client);
   }
 
@@ -163,30 +174,33 @@ class Connection {
   private call(client: number): void {
     const id = this.nextStream;
     this.nextStream += 2;
-    this.open.set(id, { client, at: performance.now(), answered: false });
-    const { headers, data } = this.run.nextCall(client);
-    this.send(HEADERS, END_HEADERS, id, headers);
-    this.send(DATA, END_STREAM, id, data);
+    this.open.set(id, { client, at: this.nowMs, answered: false });
+    const frames = this.run.nextCall(client);
+    const { out } = this;
+    const start = out.length;
+    this.send(id === 1 ? withFirstHeaders(frames, this.authority) : frames);
+    for (let at = start; at < out.length; at += HEADER_BYTES + lengthAt(out.bytes, at)) {
+      for (let i = 0; i < 4; i++) out.bytes[at + 8 - i] = id >>> (8 * i);
+    }
   }
 
-  private send(type: number, flags: number, stream: number, body: Uint8Array = EMPTY): void {
+  private send(frames: Uint8Array): void {
     const { out } = this;
-    if (out.length === 0) setImmediate(() => this.socket.write(out.detach()));
-    out.reserve(HEADER_BYTES + body.length);
-    out.byte(body.length >>> 16);
-    out.byte(body.length >>> 8);
-    out.byte(body.length);
-    out.byte(type);
-    out.byte(flags);
-    for (let shift = 24; shift >= 0; shift -= 8) out.byte(stream >>> shift);
-    out.raw(body);
+    if (out.length === 0) setImmediate(this.flush);
+    out.raw(frames);
   }
+
+  private readonly flush = (): void => {
+    this.socket.write(Buffer.from(this.out.view()));
+    this.out.length = 0;
+  };
 
   private read(chunk: Buffer): void {
     const bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
+    this.nowMs = performance.now();
     let at = 0;
     while (bytes.length - at >= HEADER_BYTES) {
-      const end = at + HEADER_BYTES + bytes.readUIntBE(at, 3);
+      const end = at + HEADER_BYTES + lengthAt(bytes, at);
       if (end > bytes.length) break;
       this.onFrame(bytes, at, end);
       at = end;
@@ -198,8 +212,8 @@ class Connection {
     const type = bytes[start + 3]!;
     const flags = bytes[start + 4]!;
     const body = start + HEADER_BYTES;
-    if (type === SETTINGS && (flags & ACK) === 0) this.send(SETTINGS, ACK, 0);
-    if (type === PING && (flags & ACK) === 0) this.send(PING, ACK, 0, bytes.subarray(body, end));
+    if (type === SETTINGS && (flags & ACK) === 0) this.send(frame(SETTINGS, ACK));
+    if (type === PING && (flags & ACK) === 0) this.send(frame(PING, ACK, bytes.subarray(body, end)));
     if (type === GOAWAY) this.socket.destroy();
     if (type > HEADERS && type !== RST_STREAM) return;
     this.onStream(type, flags, bytes.readUInt32BE(start + 5) & 0x7fff_ffff, end - body);
@@ -212,34 +226,42 @@ class Connection {
     if (type === DATA && length >= 5) stream.answered = true;
     if (type !== RST_STREAM && (flags & END_STREAM) === 0) return;
     this.open.delete(id);
-    this.run.done(performance.now() - stream.at, stream.answered);
+    this.run.done(this.nowMs - stream.at, stream.answered);
     if (!this.run.ended) this.call(stream.client);
   }
 }
 
-interface Encoded {
-  readonly headers: Buffer;
-  readonly data: Buffer;
-}
-
-function encoded({ path, request }: Call, authority: string): Encoded {
+/** The HEADERS and DATA frames of a call, without a stream id. Like h2load, it indexes all fields but the path. */
+function framesOf({ path, request }: Call): Buffer {
   const data = Buffer.alloc(5 + request.length);
   data.writeUInt32BE(request.length, 1);
   data.set(request, 5);
-  return { headers: headerBlock(path, authority), data };
+  const headers = Buffer.concat([METHOD_AND_SCHEME, LITERAL_PATH, text(path), INDEXED_FIELDS]);
+  return Buffer.concat([frame(HEADERS, END_HEADERS, headers), frame(DATA, END_STREAM, data)]);
 }
 
-/** Literal header fields without indexing: longer than necessary, but the same for every server. */
-function headerBlock(path: string, authority: string): Buffer {
-  const literal = (name: string, value: string): Buffer =>
-    Buffer.concat([Buffer.from([0, name.length]), Buffer.from(name), text(value)]);
-  return Buffer.concat([
-    Buffer.from([0x83, 0x86]),
-    literal(":path", path),
-    literal(":authority", authority),
-    literal("content-type", "application/grpc"),
-    literal("te", "trailers"),
+/** The frames of the first call of a connection, which adds the indexed fields to the dynamic table. */
+function withFirstHeaders(frames: Buffer, authority: string): Buffer {
+  const end = HEADER_BYTES + lengthAt(frames, 0);
+  const fields = [[":authority", authority], ["content-type", "application/grpc"], ["te", "trailers"]];
+  const headers = Buffer.concat([
+    frames.subarray(HEADER_BYTES, end - INDEXED_FIELDS.length),
+    ...fields.flatMap((field) => [LITERAL_TO_INDEX, ...field.map(text)]),
   ]);
+  return Buffer.concat([frame(HEADERS, END_HEADERS, headers), frames.subarray(end)]);
+}
+
+/** A frame of stream 0. */
+function frame(type: number, flags: number, body: Uint8Array = EMPTY): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.writeUIntBE(body.length, 0, 3);
+  header.set([type, flags], 3);
+  return Buffer.concat([header, body]);
+}
+
+/** The length of the body of the frame at `at`. */
+function lengthAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
 }
 
 function text(value: string): Buffer {
