@@ -243,10 +243,13 @@ function framesOf({ path, request }: Call): Buffer {
 /** The frames of the first call of a connection, which adds the indexed fields to the dynamic table. */
 function withFirstHeaders(frames: Buffer, authority: string): Buffer {
   const end = HEADER_BYTES + lengthAt(frames, 0);
-  const fields = [[":authority", authority], ["content-type", "application/grpc"], ["te", "trailers"]];
+  const field = (name: string, value: string): Buffer =>
+    Buffer.concat([LITERAL_TO_INDEX, text(name), text(value)]);
   const headers = Buffer.concat([
     frames.subarray(HEADER_BYTES, end - INDEXED_FIELDS.length),
-    ...fields.flatMap((field) => [LITERAL_TO_INDEX, ...field.map(text)]),
+    field(":authority", authority),
+    field("content-type", "application/grpc"),
+    field("te", "trailers"),
   ]);
   return Buffer.concat([frame(HEADERS, END_HEADERS, headers), frames.subarray(end)]);
 }
