@@ -259,12 +259,11 @@ export class Replica<L extends LogVocabulary, R>
     }
     // A checkpoint would replace the stored pieces of an incomplete snapshot (replica-S5).
     const isPossible = this.execution.next === undefined && !this.receiver.isReceiving;
-    const { checkpointBytes } = this.config;
-    if (isPossible && this.checkpoints.isDue(checkpointBytes, this.machine))
-      this.checkpointNow(ctx);
+    const { checkpoints, config, machine } = this;
+    if (isPossible && checkpoints.isDue(config.checkpointBytes, machine)) this.checkpointNow(ctx);
     if (index < (this.log.start ?? 0)) return;
     // Checkpoints are rare, so the log in memory is also shortened between them.
-    const kept = this.checkpoints.shortenTo(this.log.configuration, this.config);
+    const kept = checkpoints.shortenTo(this.log.configuration, config);
     if (kept === undefined) return;
     this.log.compact(this.log.snapshotMeta(index), kept, this.sender.oldestIndex);
   }
