@@ -40,9 +40,11 @@ export async function measure(
   const result: LoadResult = await runLoad(load);
   const syncs = (await cluster.syncs()) - syncsBefore;
   const cpu = cpuSeconds(cluster.pids()) - before;
+  // A store that has reached its quota rejects puts much faster than it executes them.
+  const succeeded = result.calls - result.errors;
   return {
-    perSecond: result.calls / result.seconds,
-    perCpuSecond: result.calls / cpu,
+    perSecond: succeeded / result.seconds,
+    perCpuSecond: succeeded / cpu,
     p50: percentile(result.latencies, 0.5),
     p99: percentile(result.latencies, 0.99),
     syncsPerCall: syncs / result.calls,
