@@ -186,7 +186,8 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   checkpointBytes: {
     argument: "<bytes>",
-    description: "size of the log at which the state is checkpointed and the log truncated",
+    description:
+      "size of the log at which a small state is checkpointed; a larger one has a longer log",
     ...wholeNumber("a whole number of bytes", 65_536, 68_719_476_736),
     fallback: 64 << 20,
     shared: true,
