@@ -13,8 +13,9 @@ test("a node that was down while the others truncated their logs catches up thro
     const [lagging, other] = cluster.others(leader);
     await works(cluster, lagging!);
     await cluster.process(lagging!).killed();
+    // More than the 16 MiB of log that a leader keeps in memory, also after a checkpoint.
     for (let round = 0; round < 3; round++) {
-      await fill(cluster, other!, 300, 2000, `round${round}/`);
+      await fill(cluster, other!, 300, 24_000, `round${round}/`);
     }
     await eventually("the leader has truncated the entries that the lagging node needs", () => {
       const checkpoints = walFiles(cluster.dataDir(leader), "checkpoint");
@@ -22,6 +23,8 @@ test("a node that was down while the others truncated their logs catches up thro
     });
     await cluster.start(lagging!);
     await agree(cluster);
+    const metrics = await fetch(`http://${cluster.http(lagging!)}/metrics`);
+    assert.match(await metrics.text(), /^quorate_events_total\{group="etcd",type="restored"\}/m);
     const [own, leading] = await Promise.all(
       [lagging!, leader].map(async (name) => (await cluster.status(name)).group),
     );
