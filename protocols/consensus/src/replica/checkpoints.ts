@@ -25,6 +25,8 @@ const KEPT_ENTRIES = 10_000;
 /** Log in memory that a single member drops at once. */
 const ALONE_BYTES = 1 << 20;
 
+type Sized = Pick<StateMachine<unknown>, "sizeBytes">;
+
 export class Checkpoints {
   /** Bytes of entries applied since the last checkpoint. */
   private loggedBytes = 0;
@@ -35,6 +37,8 @@ export class Checkpoints {
   private keptEntries = 0;
   /** The state in the last checkpoint, for its size. */
   private lastState: StateSource | undefined;
+  /** The state machine's own estimate of its size at that time. */
+  private lastSizeBytes = 0;
   private requests: RequestId[] = [];
 
   /** The number of requests that wait for the next checkpoint. */
@@ -86,12 +90,13 @@ export class Checkpoints {
    *
    * @param minBytes - Minimum size of the log for a checkpoint.
    */
-  isDue(minBytes: number, machine: Pick<StateMachine<unknown>, "sizeBytes"> = {}): boolean {
+  isDue(minBytes: number, machine: Sized = {}): boolean {
     if (this.requests.length > 0) return true;
     const lastBytes = this.lastState?.length ?? 0;
     if (!this.hasLogged(minBytes, lastBytes)) return false;
     // If the state has grown with the log, a checkpoint would be as large as what it replaces.
-    return this.hasLogged(minBytes, Math.min(machine.sizeBytes ?? 0, MAX_LOG_FACTOR * lastBytes));
+    const grownBytes = (machine.sizeBytes ?? 0) - this.lastSizeBytes;
+    return this.hasLogged(minBytes, Math.min(lastBytes + grownBytes, MAX_LOG_FACTOR * lastBytes));
   }
 
   private hasLogged(minBytes: number, bytes: number): boolean {
@@ -109,8 +114,9 @@ export class Checkpoints {
   }
 
   /** Sets the state that is written with the current checkpoint. */
-  offered(state: StateSource): void {
+  offered(state: StateSource, machine: Sized = {}): void {
     this.lastState = state;
+    this.lastSizeBytes = machine.sizeBytes ?? 0;
   }
 }
 

@@ -18,7 +18,7 @@ export interface ReplicaConfig {
   /**
    * Size of the log at which the state is checkpointed, or the size of the state if that is larger. Many small entries
    * cause a checkpoint earlier: 100,000, or one for each 512 bytes of the state if that is more. The size of the state
-   * is that of the last checkpoint, or up to four times as much if the state machine reports a larger `sizeBytes`.
+   * is that of the last checkpoint, and the growth of the state machine's `sizeBytes` since then.
    * A lower value means faster restarts and less disk space, a higher one fewer writes.
    */
   readonly checkpointBytes: number;

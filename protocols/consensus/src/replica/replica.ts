@@ -448,7 +448,7 @@ export class Replica<L extends LogVocabulary, R>
     if (this.applied > 0 || this.log.configuration.voters.length > 0) {
       const { meta, source } = this.openSnapshot(ctx);
       this.log.compact(meta, this.config.keepBytes, this.sender.oldestIndex);
-      this.checkpoints.offered(source);
+      this.checkpoints.offered(source, this.machine);
       ctx.note({ type: "checkpoint", index: meta.index });
       ctx.checkpoint(new CheckpointRecords<L>(this.epoch, source, this.log.image(meta)));
     }

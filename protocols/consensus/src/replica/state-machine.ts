@@ -23,9 +23,8 @@ export interface StateMachine<Result> {
   readonly results: Codec<Result>;
 
   /**
-   * Approximate size of the state in bytes; it may differ between replicas. The log may grow to this size before a
-   * checkpoint, up to four times the last one. So a state is checkpointed less often if it grows, or if this is more
-   * than the length of its snapshot. Read once per turn while the log is long.
+   * Approximate size of the state in bytes; it may differ between replicas. While it grows, the next checkpoint is
+   * delayed by as many bytes of log, until the log is four times the last one. Read once per turn while the log is long.
    */
   readonly sizeBytes?: number;
 
