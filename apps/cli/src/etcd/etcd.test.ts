@@ -182,7 +182,7 @@ test("the help lists the flags of etcd", async () => {
   ]) {
     const { status, stdout } = await ask(...argv);
     assert.equal(status, 0);
-    assert.match(stdout, /^Usage: quorate etcd .* --initial-cluster .*Examples:/s);
+    assert.match(stdout, /^Usage: quorate etcd .* --initial-cluster\s.*Examples:/s);
   }
 });
 
