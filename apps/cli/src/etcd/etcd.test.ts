@@ -10,11 +10,15 @@ import { saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
 
 import { ask, eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { membershipOf } from "./membership.ts";
 import { readEtcdOptions } from "./settings.ts";
 import { translate, type Translation } from "./translate.ts";
 
 async function translated(...args: readonly string[]): Promise<Translation> {
-  return translate(await readEtcdOptions(args, {}));
+  const options = await readEtcdOptions(args, {});
+  const translation = translate(options);
+  const { flags } = await membershipOf(translation, options);
+  return { ...translation, flags: { ...translation.flags, ...flags } };
 }
 
 function configFile(t: TestContext, text: string): string {

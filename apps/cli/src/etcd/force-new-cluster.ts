@@ -27,7 +27,7 @@ const STATUS_MS = 1500;
  * @throws CliError if another member has a leader; as {@link recover}.
  */
 export async function forceNewCluster(
-  { flags, name, dataDir, founded }: Translation,
+  { flags, name, dataDir, cluster }: Translation,
   terminal: Terminal,
 ): Promise<void> {
   const log = (line: string): void => terminal.complain(`quorate: --force-new-cluster ${line}`);
@@ -39,7 +39,7 @@ export async function forceNewCluster(
     );
   }
   const options = { dataDir, name, address: undefined, bumpRevision: 0 };
-  const listed = (readSavedCluster(dataDir) ?? founded)?.members ?? [];
+  const listed = readSavedCluster(dataDir)?.members ?? cluster;
   const kept = await recover(options, async (remains) => {
     if (remains === undefined) return true;
     // An empty cluster would stop the members that have the data.

@@ -10,6 +10,7 @@ import { EXIT, type ExitStatus } from "../errors.ts";
 import { serve } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { forceNewCluster, recordFlag } from "./force-new-cluster.ts";
+import { membershipOf } from "./membership.ts";
 import { readEtcdOptions } from "./settings.ts";
 import { help, translate } from "./translate.ts";
 
@@ -25,9 +26,10 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     return EXIT.fine;
   }
   const isForced = options.get("force-new-cluster") === "true";
-  if (isForced) await forceNewCluster(await translate(options), terminal);
-  // The translation depends on the cluster in the directory, which may be a new one now.
-  const { name, dataDir, flags, ignored, founded } = await translate(options);
+  const translation = translate(options);
+  const { name, dataDir, ignored } = translation;
+  if (isForced) await forceNewCluster(translation, terminal);
+  const { flags, founded } = await membershipOf(translation, options);
   if (ignored.length > 0) {
     terminal.complain(`quorate: these settings have no effect: ${ignored.join(", ")}`);
   }
@@ -38,7 +40,7 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
   }
   // Certificates that were made for etcd name no operator.
   const etcdClientsAreOperators = process.env["QUORATE_OPERATORS"] === undefined;
-  const settings: typeof flags = { ...flags, etcdClientsAreOperators };
+  const settings: typeof flags = { ...translation.flags, ...flags, etcdClientsAreOperators };
   const served = serve(settings, terminal, (addresses) => {
     if (founded !== undefined) saveCluster(dataDir, founded);
     recordFlag(dataDir, isForced);

@@ -1,10 +1,7 @@
 /** Translates the settings of etcd into those of a node with the etcd service. */
 
-import { clusterIdOf } from "@quorate/host";
 import { type Address, formatAddress, type ServerUrl, parseUrl } from "@quorate/net";
-import { hasNodeData, type SavedCluster } from "@quorate/server";
-import { readSavedCluster } from "@quorate/server/settings";
-import { DataDirectory } from "@quorate/storage";
+import type { SavedCluster } from "@quorate/server";
 
 import { parseDuration } from "../duration.ts";
 import { memberDirectory } from "./member-directory.ts";
@@ -14,12 +11,14 @@ export interface Translation {
   readonly name: string;
   /** The directory with the files of the member. */
   readonly dataDir: string;
-  /** Settings of `quorate serve`, by name. */
+  /** Settings of `quorate serve`, by name, without those that select the cluster. */
   readonly flags: Readonly<Record<string, string | boolean>>;
   /** Given settings without an effect, which is not what etcd would do. */
   readonly ignored: readonly string[];
-  /** What a founder stores at its first start. */
-  readonly founded: SavedCluster | undefined;
+  /** The members in `--initial-cluster`. */
+  readonly cluster: SavedCluster["members"];
+  /** Whether clients connect with TLS. */
+  readonly isSecure: boolean;
 }
 
 /**
@@ -61,7 +60,7 @@ const TRANSLATED = new Set([
   ...`name data-dir advertise-client-urls listen-client-urls listen-peer-urls
   initial-advertise-peer-urls initial-cluster initial-cluster-state initial-cluster-token
   client-cert-auth quota-backend-bytes log-level debug auth-token auto-compaction-mode
-  auto-compaction-retention watch-progress-notify-interval`.split(/\s+/),
+  auto-compaction-retention watch-progress-notify-interval force-new-cluster`.split(/\s+/),
 ]);
 
 /** Settings that ask for something else than a member with these data, with the reason and what to do. */
@@ -90,7 +89,7 @@ run one member with etcd's own flags, ETCD_* variables or configuration file
 
 Flags with the meaning that they have in etcd:
 ${list(["config-file", ...TRANSLATED])}
---force-new-cluster drops the other members, unless the previous start had it, too.
+Unlike in etcd, --force-new-cluster has no effect if the previous start had it, too.
 
 Flags that are refused with a message that names the alternative:
 ${list(Object.keys(IMPOSSIBLE))}
@@ -103,7 +102,7 @@ Examples:
 }
 
 /** @throws CliError for settings that Quorate cannot follow. */
-export async function translate(options: EtcdOptions): Promise<Translation> {
+export function translate(options: EtcdOptions): Translation {
   const given = (name: string, usual: string): string => options.get(name) ?? usual;
   for (const [name, instead] of Object.entries(IMPOSSIBLE)) {
     if (isOn(given(name, ""))) throw usage(`--${name} is not supported: ${instead}`);
@@ -116,8 +115,7 @@ export async function translate(options: EtcdOptions): Promise<Translation> {
   const [peer] = urlsIn("listen-peer-urls", given("listen-peer-urls", "http://localhost:2380"));
   const advertised = given("initial-advertise-peer-urls", "http://localhost:2380").split(",")[0]!;
   const cluster = clusterIn(given("initial-cluster", `${name}=${advertised}`));
-  const list = cluster.map((member) => `${member.name}=${formatAddress(member)}`).join(",");
-  const restoreFlags = `--name ${name} --cluster ${list}`;
+  const restoreFlags = `--name ${name} --cluster ${listOf(cluster)}`;
   const dataDir = memberDirectory(given("data-dir", `${name}.etcd`), restoreFlags);
   const flags: Record<string, string | boolean> = {
     name,
@@ -131,53 +129,20 @@ export async function translate(options: EtcdOptions): Promise<Translation> {
     insecure: true,
     ...settingsOf(options, clients, peer!),
   };
-  const saved = readSavedCluster(dataDir);
-  let founded: SavedCluster | undefined;
-  const clusterToken = given("initial-cluster-token", "etcd-cluster");
-  // A first start that fails leaves the directory, so a script chooses `existing` for the next one.
-  const isJoining =
-    options.get("initial-cluster-state") === "existing" &&
-    !(await isOfFounder(dataDir, name, cluster, clusterToken));
-  const others = cluster.filter((member) => member.name !== name);
-  if (saved !== undefined) {
-    // As in etcd, the members are those of the first start: ids are computed from their addresses. Restored data may have none.
-    const own = saved.founders.find((founder) => founder.name === name);
-    if (own?.port === 0) flags["cluster"] = list;
-  } else if (isJoining && others.length > 0) {
-    const scheme = clients[0]!.isSecure ? "https" : "http";
-    flags["join"] = others.map((other) => `${scheme}://${statusAddressOf(other)}`).join(",");
-  } else if (isJoining && !hasNodeData(dataDir)) {
-    throw usage(
-      `${dataDir} has no data, and --initial-cluster lists no other member to join: check --data-dir, or found an empty cluster with --initial-cluster-state new`,
-    );
-  } else {
-    flags["cluster"] = list;
-    flags["clusterToken"] = clusterToken;
-    const members = { founders: cluster, members: cluster };
-    founded = { clusterToken, ...members, services: ["etcd"], consensus: new Map() };
-  }
   const ignored = [...options.keys()].filter((option) => {
-    if (option === "force-new-cluster") return false;
     return !TRANSLATED.has(option) && !WITHOUT_MEANING.has(option) && isOn(options.get(option)!);
   });
-  return { name, dataDir, flags, ignored, founded };
+  return { name, dataDir, flags, ignored, cluster, isSecure: clients[0]!.isSecure };
+}
+
+/** The members as a value of `--cluster`. */
+export function listOf(cluster: Translation["cluster"]): string {
+  return cluster.map((member) => `${member.name}=${formatAddress(member)}`).join(",");
 }
 
 /** `host:port` for status and operations of the member with this peer address. */
 export function statusAddressOf({ host, port }: Address): string {
   return formatAddress({ host, port: port + HTTP_ABOVE_PEER });
-}
-
-/** Whether the directory was created by this founder of this cluster. */
-async function isOfFounder(
-  dataDir: string,
-  name: string,
-  founders: SavedCluster["founders"],
-  token: string,
-): Promise<boolean> {
-  const identity = await DataDirectory.identityOf(dataDir);
-  const names = founders.map((founder) => founder.name);
-  return identity?.nodeId === name && identity.clusterId === clusterIdOf(names, token);
 }
 
 function isOn(value: string): boolean {
