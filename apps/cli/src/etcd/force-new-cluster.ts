@@ -5,8 +5,10 @@
  */
 
 import fs from "node:fs";
+import net from "node:net";
 import path from "node:path";
 
+import type { Address } from "@quorate/net";
 import { hasNodeData, nodeSettings, recover, type Remains, requestTls } from "@quorate/server";
 import { fetchStatus } from "@quorate/server/client";
 import { readSavedCluster } from "@quorate/server/settings";
@@ -15,16 +17,16 @@ import { syncDirectorySync } from "@quorate/storage";
 import { survey } from "../backup/survey.ts";
 import { CliError } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { statusAddressOf, type Translation } from "./translate.ts";
+import { listOf, statusAddressOf, type Translation } from "./translate.ts";
 
 /** A file in the data directory. It exists if the latest start had the flag. */
 const MARKER = "force-new-cluster";
-/** Timeout for the status of another member. */
+/** Timeout for the status of another member, and for the test of its port for peers. */
 const STATUS_MS = 1500;
 
 /**
  * Makes the member the only one of a new cluster, or logs why the flag has no effect.
- * @throws CliError if another member has a leader; as {@link recover}.
+ * @throws CliError if another member has a leader, or runs and its status is unknown; as {@link recover}.
  */
 export async function forceNewCluster(
   { flags, name, dataDir, cluster }: Translation,
@@ -81,7 +83,38 @@ async function refuseSplit(peers: Remains["peers"], flags: Translation["flags"])
     if (result.type !== "report") return [];
     return result.report.groups.some(({ leader }) => leader !== null) ? [result.report.name] : [];
   });
-  if (serving.length === 0) return;
-  const reason = `--force-new-cluster is refused, since a cluster with a leader runs on ${serving.join(" and ")}: start without the flag, or stop the other members first`;
-  throw new CliError({ code: "passing", reason });
+  const remedy = "start without the flag, or stop the other members first";
+  if (serving.length > 0) {
+    throw refusal(`a cluster with a leader runs on ${serving.join(" and ")}: ${remedy}`);
+  }
+  // A firewall that was set up for etcd closes the port for status.
+  const unknown = peers.filter((_, index) => results[index]!.type !== "report");
+  await refuseRunning(unknown, remedy);
+}
+
+/** The port for peers shows whether a member runs, but not whether it has a leader. */
+async function refuseRunning(peers: Remains["peers"], remedy: string): Promise<void> {
+  const listens = await Promise.all(peers.map(isListening));
+  const running = peers.filter((_, index) => listens[index]);
+  if (running.length === 0) return;
+  throw refusal(`a cluster with a leader may run on ${listOf(running)}: ${remedy}`);
+}
+
+/** A member waits for the handshake. A proxy in front of a stopped member accepts the connection, too, but closes it. */
+function isListening({ host, port }: Address): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = net.connect({ host, port, timeout: STATUS_MS }).resume();
+    socket.on("timeout", () => {
+      resolve(!socket.connecting);
+      socket.destroy();
+    });
+    socket.on("error", () => {}).on("close", () => resolve(false));
+  });
+}
+
+function refusal(cause: string): CliError {
+  return new CliError({
+    code: "passing",
+    reason: `--force-new-cluster is refused, since ${cause}`,
+  });
 }

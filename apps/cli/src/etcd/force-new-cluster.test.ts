@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import net from "node:net";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import {
+  addressIn,
+  ask,
+  eventually,
+  run,
+  Running,
+  temporaryDirectory,
+} from "../harness.fixture.ts";
+
+const ANY = "http://127.0.0.1:0";
+
+/** Restores member a of two. Member b has only a port for peers, which passes its connections to `onConnection`. */
+async function survivor(t: TestContext, onConnection: (socket: net.Socket) => void) {
+  const peer = net.createServer(onConnection).listen(0, "127.0.0.1");
+  t.after(() => peer.close());
+  await once(peer, "listening");
+  const b = `127.0.0.1:${(peer.address() as net.AddressInfo).port}`;
+  const directory = temporaryDirectory(t);
+  const [file, member] = [path.join(directory, "backup"), path.join(directory, "member")];
+  const place = ["--data-dir", temporaryDirectory(t), "--port-base=0", "--services=etcd"];
+  const node = new Running(t, ["serve", "--name=a", ...place]);
+  const http = addressIn(await node.line((line) => line.includes(" serves ")), "http");
+  await eventually(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
+  await ask("restore", file, "--name=a", "--data-dir", member, `--cluster=a=127.0.0.1:0,b=${b}`);
+  const urls = [`--listen-client-urls=${ANY}`, `--listen-peer-urls=${ANY}`];
+  const cluster = `--initial-cluster=a=${ANY},b=http://${b}`;
+  const force = [
+    "etcd",
+    "--name=a",
+    "--data-dir",
+    directory,
+    ...urls,
+    cluster,
+    "--force-new-cluster",
+  ];
+  return { member, force };
+}
+
+test("a member is not forced while another one runs with a closed port for status", async (t) => {
+  let isStopped = false;
+  // A proxy closes the connections to a stopped member.
+  const { member, force } = await survivor(t, (socket) =>
+    isStopped ? socket.destroy() : socket.resume(),
+  );
+  const before = fs.readdirSync(member);
+  const { status, stderr } = await run(force);
+  assert.equal(status, 75);
+  assert.match(stderr, /is refused, since a cluster with a leader may run on b=/);
+  assert.deepEqual(fs.readdirSync(member), before);
+
+  isStopped = true;
+  const forced = new Running(t, force);
+  await forced.line((line) => line.includes(" serves "));
+  await eventually(async () => forced.stderr.includes("has made a the only member"));
+});
