@@ -60,3 +60,16 @@ test("a member is not forced while another one runs with a closed port for statu
   await forced.line((line) => line.includes(" serves "));
   await eventually(async () => forced.stderr.includes("has made a the only member"));
 });
+
+test("an interrupted forced start is not completed while another member runs", async (t) => {
+  const { member, force } = await survivor(t, (socket) => socket.resume());
+  // The new data is complete, and none of it is in its place yet.
+  fs.renameSync(member, `${member}.new`);
+  fs.mkdirSync(member);
+  fs.renameSync(`${member}.new`, path.join(member, "recovered"));
+  fs.mkdirSync(path.join(member, "before-recovery-0"));
+  const { status, stderr } = await run(force);
+  assert.equal(status, 75);
+  assert.match(stderr, /may run on b=\S+: stop the other members first, or wipe this one/);
+  assert.ok(!fs.existsSync(path.join(member, "FORMAT")));
+});

@@ -43,7 +43,13 @@ export async function forceNewCluster(
   const options = { dataDir, name, address: undefined, bumpRevision: 0 };
   const listed = readSavedCluster(dataDir)?.members ?? cluster;
   const kept = await recover(options, async (remains) => {
-    if (remains === undefined) return true;
+    if (remains === undefined) {
+      // The others may have returned since the interruption. Their addresses in the data may be moved away already.
+      const others = cluster.filter((each) => each.name !== name);
+      const remedy = "stop the other members first, or wipe this one and add it again";
+      await refuseRunning(others, remedy);
+      return true;
+    }
     // An empty cluster would stop the members that have the data.
     const isAlone = remains.others.length === 0 && listed.length === 1;
     if (remains.isEmpty || isAlone) {
