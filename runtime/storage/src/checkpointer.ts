@@ -45,6 +45,8 @@ export interface CheckpointSettings {
   readonly statistics: WalStatistics;
   /** Called with the error if a checkpoint fails. */
   onFailure(error: unknown): void;
+  /** Called if a checkpoint is abandoned, since it does not fit on the disk. */
+  onTooLarge(): void;
 }
 
 interface Job {
@@ -121,6 +123,7 @@ export class Checkpointer {
     } catch (error) {
       // The log may still have room. It stays complete without this checkpoint.
       if (!(error instanceof StorageError) || error.code !== "diskFull") throw error;
+      this.settings.onTooLarge();
       complete = false;
     } finally {
       await file.close();

@@ -16,6 +16,8 @@ export interface WalOptions {
   onFailure(error: StorageError): void;
   /** A batch has become durable after this many ms. */
   onSync?(durationMs: number, bytes: number): void;
+  /** A checkpoint was abandoned, since it does not fit on the disk. The log continues. */
+  onCheckpointTooLarge?(): void;
   /** Maximum bytes to preallocate per segment; default 64 MiB. The first has at most 4 MiB, each further one twice as many as the last. */
   readonly segmentBytes?: number;
   /** Maximum size of a batch; default 4 MiB. A single record may be longer. */

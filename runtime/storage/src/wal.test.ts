@@ -241,10 +241,11 @@ test("a failed write is final: it is reported once, and later appends are reject
   }
 });
 
-test("a checkpoint that does not fit on the disk is abandoned, and the log continues", async () => {
+test("a checkpoint that does not fit on the disk is abandoned and reported, and the log continues", async () => {
   const disk = new SimulatedDisk();
   const model = new Model();
-  const { wal, failures } = await open(disk, model);
+  let reports = 0;
+  const { wal, failures } = await open(disk, model, { onCheckpointTooLarge: () => reports++ });
   model.append(wal, 0, 300);
   await settle(wal);
   disk.fault = ({ type }) => (type === "write" ? "ENOSPC" : undefined);
@@ -253,7 +254,7 @@ test("a checkpoint that does not fit on the disk is abandoned, and the log conti
   disk.fault = () => undefined;
   model.append(wal, 0, 30);
   await settle(wal);
-  assert.deepEqual([failures, wal.statistics.checkpoints], [[], 0]);
+  assert.deepEqual([failures, wal.statistics.checkpoints, reports], [[], 0, 1]);
   await wal.close();
   await (await reopen(disk, model)).wal.close();
 });

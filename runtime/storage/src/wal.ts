@@ -161,6 +161,7 @@ export class Wal {
         return this.put(CONTROL_GROUP, manifest, shortEnough(manifest));
       },
       statistics: this.statistics,
+      onTooLarge: () => this.options.onCheckpointTooLarge?.(),
       onFailure: (error) => this.fail(error),
     });
   }
