@@ -1,4 +1,4 @@
-/** `quorate up` starts a node again once the fault that stopped it may have passed. */
+/** A node can start again once the fault that stopped it has passed, and `quorate up` does that. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -45,6 +45,29 @@ test("a node that stopped because of a full disk serves again when there is free
     await up.prints(/"restarted","name":"n2"/);
   } finally {
     await up.interrupt();
+    disk.unmount();
+    fs.rmSync(directory, { recursive: true, force: true });
+  }
+});
+
+test("a recovery that does not fit on the disk frees the space that it has used", async (t) => {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-restart-"));
+  // The first segment of a log has 4 MiB.
+  const disk = mountSmall(directory, 6 << 20);
+  if (disk === undefined) return t.skip("this user may not mount a small disk");
+  const start = (...args: readonly string[]): Conversation => {
+    return new Conversation(process.execPath, [COMMAND, ...args, "--data-dir", directory]);
+  };
+  const node = start("serve", "--name=n1", "--port-base=0", "--services=etcd");
+  try {
+    await node.prints(/ serves /);
+    await node.interrupt();
+    const recovery = start("recover", "--as=n1");
+    assert.equal(await recovery.ended(), 1);
+    assert.match(recovery.stderr, /no space left/);
+    assert.ok(!fs.existsSync(path.join(directory, "recovering")));
+  } finally {
+    node.kill();
     disk.unmount();
     fs.rmSync(directory, { recursive: true, force: true });
   }

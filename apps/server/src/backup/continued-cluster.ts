@@ -170,7 +170,13 @@ export async function recover(
     if (!(await confirm(remains))) return undefined;
     const groups = bumpRevisions(survivor.groups, keySpaces, bumpRevision);
     const fresh = freshDirectory(dataDir);
-    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups);
+    await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups).catch(
+      (error: unknown) => {
+        // On a full disk, the incomplete copy would take the space that the node needs with its old data.
+        fs.rmSync(fresh, { recursive: true, force: true });
+        throw error;
+      },
+    );
     const rows = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
     saveCluster(fresh, {
