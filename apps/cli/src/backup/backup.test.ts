@@ -61,6 +61,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
     const place = ["--data-dir", path.join(fresh, name), "--name", name, "--cluster", cluster];
     const restored = await ask("restore", file, ...place);
     assert.equal(restored.status, 0, restored.stderr);
+    assert.match(restored.stdout, /^Stop all members of the old cluster/m);
     const again = await ask("restore", file, ...place);
     assert.match(again.stderr, /^quorate: \S+ contains "\S+": restore into an empty or a new/);
   }

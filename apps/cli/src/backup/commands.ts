@@ -125,6 +125,7 @@ export async function restore(
       bumpRevision,
       "restore every member again, into an empty directory,",
     ),
+    "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
     `Start it, with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`,
   ];
   terminal.write(`${lines.join("\n")}\n`);
