@@ -10,11 +10,8 @@
 import type { TxId } from "@quorate/commit";
 
 import type { Ledger } from "../ledger/ledger.ts";
-import type { Participant } from "../participants/participant.ts";
+import { committedAt, type Participant } from "../participants/participant.ts";
 import { mayBeForgotten } from "../tx-id.ts";
-
-/** Number of commits that are checked after a loss. The ledger keeps each lost one until it is acknowledged. */
-const CHECKED = 1000;
 
 /**
  * Those of the latest confirmed commits that are neither committed nor prepared at the participant. Call it before
@@ -25,11 +22,11 @@ export async function lostCommits(
   name: string,
   participant: Participant,
 ): Promise<readonly TxId[]> {
-  const latest = ledger.latestConfirmedAt(name);
+  const confirmed = ledger.confirmedAt(name);
+  const latest = confirmed.at(-1);
   if (latest === undefined || mayBeForgotten(latest)) return [];
   if ((await participant.committed([latest])).has(latest)) return [];
-  const confirmed = ledger.confirmedAt(name).slice(-CHECKED);
-  const committed = await participant.committed(confirmed);
+  const committed = await committedAt(participant, confirmed);
   const prepared = new Set(await participant.inDoubt(ledger.name));
   return confirmed.filter((tx) => !committed.has(tx) && !prepared.has(tx) && !mayBeForgotten(tx));
 }

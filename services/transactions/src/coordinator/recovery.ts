@@ -13,7 +13,12 @@ import type { Outcome, TxId } from "@quorate/commit";
 import type { BranchReport } from "../ledger/commands.ts";
 import { KEYSPACE } from "../ledger/ledger.ts";
 import type { Decision } from "../ledger/records.ts";
-import { messageOf, type Participant, type Recoverable } from "../participants/participant.ts";
+import {
+  committedAt,
+  messageOf,
+  type Participant,
+  type Recoverable,
+} from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { TimeLimit, within } from "../time.ts";
 import { parseTxId } from "../tx-id.ts";
@@ -291,19 +296,6 @@ export class Recovery {
       await participant.forget(finished, MARKER_MS);
     }
   }
-}
-
-/** After a long outage, one query for all transactions could exceed the packet limit of the database. */
-async function committedAt(
-  participant: Participant,
-  txs: readonly TxId[],
-): Promise<ReadonlySet<TxId>> {
-  const committed = new Set<TxId>();
-  for (let start = 0; start < txs.length; start += BATCH) {
-    const some = await participant.committed(txs.slice(start, start + BATCH));
-    for (const tx of some) committed.add(tx);
-  }
-  return committed;
 }
 
 function newPollState(): PollState {

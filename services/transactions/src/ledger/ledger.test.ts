@@ -140,6 +140,18 @@ test("a heuristic outcome stays until an administrator acknowledges it", () => {
   assert.equal(home.ledger.unfinished.size, 0);
 });
 
+test("the confirmed commits are the latest 10,000 by the time of their decisions", () => {
+  const home = new TestLedger();
+  const txs = Array.from({ length: 21_000 }, (_, index) => tx(String(index), 60_000));
+  for (const each of txs) {
+    home.timeMs++;
+    home.commit(each);
+  }
+  const branches = txs.map((each) => ({ tx: each, participant: "a", state: "done" }) as const);
+  home.do({ type: "report", branches: branches.toReversed() });
+  assert.deepEqual(home.ledger.confirmedAt("a"), txs.slice(-10_000));
+});
+
 test("a snapshot restores everything", () => {
   const home = new TestLedger();
   for (let i = 0; i < 5000; i++) home.commit(tx(String(i)), `key ${i}`);
@@ -157,4 +169,5 @@ test("a snapshot restores everything", () => {
   assert.deepEqual([...copy.participants], [...home.ledger.participants]);
   assert.deepEqual([copy.state(tx("7")), copy.state(tx("later"))], ["committed", "undecided"]);
   assert.equal(copy.committedWith("key 9"), tx("9"));
+  assert.deepEqual(copy.confirmedAt("a"), [tx("7")]);
 });

@@ -52,6 +52,8 @@ const REMEMBERED_MS = 86_400_000;
 const REMEMBERED = 1_000_000;
 /** Number of decisions that {@link sweep} examines after each command. */
 const SWEPT = 4;
+/** Number of confirmed commits that are checked after a loss. The ledger keeps each lost one until it is acknowledged. */
+const CHECKED = 10_000;
 
 const DONE: LedgerResult = { type: "done" };
 
@@ -69,8 +71,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   private younger: Iterator<Decision, undefined> | undefined;
   /** Committed transactions by idempotency key. */
   private readonly keys: Map<string, TxId> = new Map();
-  /** For each participant, the latest decision to commit that it has confirmed. Not a part of snapshots. */
-  private readonly confirmed: Map<string, Pick<Decision, "tx" | "timeMs">> = new Map();
+  /** For each participant, a superset of {@link confirmedAt}, of at most twice its limit. Not a part of snapshots. */
+  private readonly confirmed: Map<string, Set<TxId>> = new Map();
   /** The latest deadline of a decision that was dropped. */
   private forgottenMs = 0;
   /** The time of the last command. It never decreases, even if a clock was ahead once. */
@@ -96,19 +98,14 @@ export class Ledger implements StateMachine<LedgerResult> {
     return this.keys.get(key);
   }
 
-  /** The transactions with a confirmed commit at a participant, in the order of their decisions. Reads all decisions. */
+  /** The latest transactions with a confirmed commit at a database or service, in the order of their decisions. */
   confirmedAt(name: string): readonly TxId[] {
-    const decisions = [...this.finished.values(), ...this.unfinished.values()];
-    return decisions
+    return Array.from(this.confirmed.get(name) ?? [], (tx) => this.decision(tx))
+      .filter((decision) => decision !== undefined)
       .filter((decision) => isConfirmedAt(decision, name))
       .toSorted((a, b) => a.timeMs - b.timeMs)
+      .slice(-CHECKED)
       .map(({ tx }) => tx);
-  }
-
-  /** The last of {@link confirmedAt}. Undefined from the report of its loss until the next confirmed commit. */
-  latestConfirmedAt(name: string): TxId | undefined {
-    const decision = this.decision(this.confirmed.get(name)?.tx ?? "");
-    return decision !== undefined && isConfirmedAt(decision, name) ? decision.tx : undefined;
   }
 
   state(tx: TxId): TxState {
@@ -142,6 +139,13 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.timeMs = header.timeMs;
     for (const each of header.participants) this.participants.set(each.name, each);
     for (const each of decisions) this.record(each);
+    // The order of the snapshot is nearly that of the decisions.
+    for (const { tx, branches } of decisions.toReversed()) {
+      for (const { participant, state } of branches) {
+        const txs = this.candidatesAt(participant);
+        if (state === "done" && txs.size < 2 * CHECKED) txs.add(tx);
+      }
+    }
   }
 
   digest(): number {
@@ -240,6 +244,15 @@ export class Ledger implements StateMachine<LedgerResult> {
     }
     const others = decision.branches.filter((each) => each.participant !== participant);
     this.record({ ...decision, branches: [...others, { participant, state }] });
+    if (state !== "done" || participant.startsWith(KEYSPACE)) return;
+    const txs = this.candidatesAt(participant).add(tx);
+    if (txs.size > 2 * CHECKED)
+      this.confirmed.set(participant, new Set(this.confirmedAt(participant)));
+  }
+
+  private candidatesAt(name: string): Set<TxId> {
+    if (!this.confirmed.has(name)) this.confirmed.set(name, new Set());
+    return this.confirmed.get(name)!;
   }
 
   private acknowledge(tx: TxId): LedgerResult {
@@ -258,15 +271,11 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   private record(decision: Decision): void {
-    const { tx, key, outcome, timeMs, branches } = decision;
+    const { tx, key, outcome } = decision;
     this.unfinished.delete(tx);
     this.finished.delete(tx);
     (isFinished(decision) ? this.finished : this.unfinished).set(tx, decision);
     if (key !== "" && outcome === "committed") this.keys.set(key, tx);
-    for (const { participant, state } of branches) {
-      if (state !== "done" || timeMs < (this.confirmed.get(participant)?.timeMs ?? 0)) continue;
-      this.confirmed.set(participant, decision);
-    }
   }
 
   /** Drops finished decisions. Their deadlines have passed, so that they cannot be decided again. */

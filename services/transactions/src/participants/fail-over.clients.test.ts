@@ -70,6 +70,25 @@ test("confirmed commits that a fail-over has lost are listed as contrary", async
   assert.deepEqual((await manager.server.list()).transactions, []);
 });
 
+test("lost commits are listed again after the address has led to the former primary", async () => {
+  const listed = async (): Promise<string> => {
+    return (await manager.server.list()).transactions.map(({ tx }) => tx).join();
+  };
+  const old = await order();
+  alice.done.delete(old);
+  await until("the loss is listed", async () => (await listed()) === old);
+  const recent = await order();
+  // The former primary has only the old commit, and its successor only the recent one.
+  for (const [present, missing] of [
+    [old, recent],
+    [recent, old],
+  ] as const) {
+    alice.done.add(present).delete(missing);
+    await until("the missing commit is listed", async () => (await listed()) === missing);
+  }
+  assert.equal(await manager.server.acknowledge(old), "");
+});
+
 test("a transaction that a database decides is shown with its outcome and its lost branches", async () => {
   const shown = async (tx: string): Promise<readonly string[]> => {
     const { state, branches } = (await manager.server.show(tx))!;

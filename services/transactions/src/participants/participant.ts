@@ -84,6 +84,22 @@ export class ParticipantError extends Error {
   }
 }
 
+/** Maximum number of transactions in one query. */
+const BATCH = 1000;
+
+/** {@link Participant.committed} in batches: one query for all transactions could exceed the packet limit of the database. */
+export async function committedAt(
+  participant: Participant,
+  txs: readonly TxId[],
+): Promise<ReadonlySet<TxId>> {
+  const committed = new Set<TxId>();
+  for (let start = 0; start < txs.length; start += BATCH) {
+    const some = await participant.committed(txs.slice(start, start + BATCH));
+    for (const tx of some) committed.add(tx);
+  }
+  return committed;
+}
+
 /** The address of a database with its password. */
 export function withPassword(url: string, password: string | undefined): string {
   const target = new URL(url);
