@@ -28,5 +28,9 @@ export async function lostCommits(
   if ((await participant.committed([latest])).has(latest)) return [];
   const committed = await committedAt(participant, confirmed);
   const prepared = new Set(await participant.inDoubt(ledger.name));
-  return confirmed.filter((tx) => !committed.has(tx) && !prepared.has(tx) && !mayBeForgotten(tx));
+  const lost = confirmed.filter(
+    (tx) => !committed.has(tx) && !prepared.has(tx) && !mayBeForgotten(tx),
+  );
+  if (lost.length > 0) await participant.checkPrimary?.();
+  return lost;
 }

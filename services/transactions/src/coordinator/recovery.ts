@@ -141,7 +141,9 @@ export class Recovery {
     const { coordinator, participants, graceMs } = this.options;
     const { ledger, keyspaces } = coordinator;
     const isKeyspace = name.startsWith(KEYSPACE);
-    const registered = isKeyspace ? undefined : await participants.get(name);
+    const registered: Participant | undefined = isKeyspace
+      ? undefined
+      : await participants.get(name);
     const participant: Recoverable | undefined = isKeyspace
       ? keyspaces.get(name.slice(KEYSPACE.length))
       : registered;
@@ -189,6 +191,8 @@ export class Recovery {
         const isNews = state !== undefined && state !== known?.state;
         return isNews ? [{ tx, participant: name, state }] : [];
       });
+      const isLost = ({ tx, state }: BranchReport) => state === "contrary" && missing.has(tx);
+      if (reports.some(isLost)) await registered?.checkPrimary?.();
       await this.report(reports);
       poll.missing = missing;
     }

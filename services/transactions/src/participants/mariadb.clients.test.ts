@@ -364,6 +364,30 @@ test("a connection to a read-only server is not reused, since the address may le
   assert.notDeepEqual(await session(), await session());
 });
 
+test("recovery reports no lost commits on a replica, and does not stay connected to it", async (t) => {
+  const { tx } = await transactions.run(async (work) => {
+    await work.http("alice").add(-1);
+    await work.mariadb("stock").query("SELECT 1");
+  });
+  await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
+  await admin.query("SET GLOBAL read_only = 1");
+  t.after(() => admin.query("SET GLOBAL read_only = 0"));
+  const connections = async (): Promise<number> => {
+    return Number((await rows("SHOW GLOBAL STATUS LIKE 'Connections'"))[0]!["Value"]);
+  };
+  // A replica that has not received the commit yet.
+  await admin.query("DELETE FROM quorate_branches WHERE branch = ?", [`${tx}.stock`]);
+  const first = await connections();
+  await until(
+    "recovery has polled on new connections",
+    async () => (await connections()) > first + 12,
+  );
+  assert.deepEqual((await manager.server.list()).transactions, []);
+  await admin.query("SET GLOBAL read_only = 0");
+  await until("the loss is reported", () => manager.ledger.unfinished.has(tx));
+  assert.equal(await manager.server.acknowledge(tx), "");
+});
+
 test("a user that may not create tables can be registered if it may write the existing table", async () => {
   const { url, password } = server;
   await admin.query(`CREATE USER teller IDENTIFIED BY '${password}'`);

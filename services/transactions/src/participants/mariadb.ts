@@ -40,6 +40,7 @@ const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM informat
 /** Changes nothing, and fails unless the user may write marker rows. */
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
+const READ_ONLY = "SELECT @@global.read_only AS setting";
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of marker rows that are removed together. */
 const SWEPT = 1000;
@@ -121,6 +122,13 @@ export class MariaDbParticipant implements Participant {
       const branch = branchId(name.slice(0, length), name.slice(length));
       return txOfBranch(branch, this.name, ledger) ?? [];
     });
+  }
+
+  async checkPrimary(): Promise<void> {
+    if (!isReadOnly(await this.rows(READ_ONLY))) return;
+    const reason =
+      "the server is read-only and lacks commits: the address must lead to the primary";
+    throw new ParticipantError(this.name, reason);
   }
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
@@ -279,8 +287,11 @@ export class MariaDbParticipant implements Participant {
       await connection.query("SET SESSION autocommit = 1");
       // READ UNCOMMITTED would show the marker rows of prepared branches.
       await connection.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+      const [mode] = await connection.query<RowDataPacket[]>(READ_ONLY);
       const [rows] = await connection.query<Row[]>(text, [...values]);
-      connection.release();
+      // Reads succeed on a replica, so recovery would stay there after the address leads to the primary again.
+      if (isReadOnly(mode)) connection.destroy();
+      else connection.release();
       return rows;
     } catch (error) {
       // The server may be a former primary, and a new connection may reach its successor.
@@ -424,6 +435,11 @@ export class MariaDbBranch implements Branch {
 /** Names have no character that needs quoting. */
 function xid(tx: TxId, participant: string): string {
   return `'${tx}','${participant}'`;
+}
+
+/** @param rows - The result of {@link READ_ONLY}. */
+function isReadOnly([row]: readonly RowDataPacket[]): boolean {
+  return !["0", "OFF"].includes(String(row?.["setting"]));
 }
 
 function endOf(outcome: Outcome): string {

@@ -23,6 +23,11 @@ export interface Participant extends Recoverable {
    * @throws ParticipantError with the setting to change
    */
   check(): Promise<void>;
+  /**
+   * For databases with replicas that respond to {@link inDoubt}. A commit that a replica lacks may only be late.
+   * @throws ParticipantError if the server may be a replica
+   */
+  checkPrimary?(): Promise<void>;
   /** Returns those of `txs` that have committed here. */
   committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>>;
   /** Transactions that committed here more than `ageMs` ago and still have a marker row. The list may be incomplete. */
