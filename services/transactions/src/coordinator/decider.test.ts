@@ -21,3 +21,12 @@ test("a missing row means an abort only for as long as the database keeps rows",
   assert.equal(await outcomeAfter(HOUR_MS), "aborted");
   assert.equal(await outcomeAfter(24 * HOUR_MS), undefined);
 });
+
+test("a visible commit is not the outcome until a write has reached the replica", async () => {
+  const restarted = {
+    committed: (txs: readonly string[]) => Promise.resolve(new Set(txs)),
+    decide: () => Promise.reject(new Error("no replica")),
+  } as Partial<Participant> as Participant;
+  const tx = branchId(txIdOf({ ledger: "l", deadlineMs: Date.now() + HOUR_MS }, "1"), "orders");
+  await assert.rejects(outcomeAt({ get: () => Promise.resolve(restarted) }, tx), /no replica/);
+});

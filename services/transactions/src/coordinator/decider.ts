@@ -22,5 +22,7 @@ export async function outcomeAt(
   const decider = await participants.get(branch.participant);
   if (isOver && !mayBeForgotten(tx)) return decider?.decide?.(branch.tx);
   const committed = await decider?.committed([branch.tx]);
-  return committed?.has(branch.tx) === true ? "committed" : undefined;
+  if (committed?.has(branch.tx) !== true) return undefined;
+  // After a restart a database shows commits that its synchronous replica lacks. `decide` waits for the replica.
+  return mayBeForgotten(tx) ? "committed" : decider?.decide?.(branch.tx);
 }

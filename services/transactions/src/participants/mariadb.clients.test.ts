@@ -388,6 +388,14 @@ test("recovery reports no lost commits on a replica, and does not stay connected
   assert.equal(await manager.server.acknowledge(tx), "");
 });
 
+test("each request for a decision writes a row, so that it waits for a semi-synchronous replica", async () => {
+  const tx = manager.newTx();
+  await (await participant.begin(tx, limits)).commit();
+  const { length } = await rows("SELECT branch FROM quorate_branches");
+  assert.equal(await participant.decide(tx), "committed");
+  assert.equal((await rows("SELECT branch FROM quorate_branches")).length, length + 1);
+});
+
 test("a user that may not create tables can be registered if it may write the existing table", async () => {
   const { url, password } = server;
   await admin.query(`CREATE USER teller IDENTIFIED BY '${password}'`);

@@ -6,6 +6,8 @@
  * the marker row do.
  */
 
+import { randomUUID } from "node:crypto";
+
 import type { Outcome, TxId } from "@quorate/commit";
 import {
   createPool,
@@ -191,9 +193,10 @@ export class MariaDbParticipant implements Participant {
 
   async decide(tx: TxId): Promise<Outcome> {
     const branch = branchId(tx, this.name);
-    // Waits for the row lock of a branch that is committing.
-    const refuse = "INSERT IGNORE INTO quorate_branches (branch, state) VALUES (?, 'refused')";
-    await this.rows(refuse, [branch]);
+    // Waits for the row lock of a branch that is committing. The second row is new, so it also waits for a replica.
+    const refuse = `INSERT IGNORE INTO quorate_branches (branch, state)
+      VALUES (?, 'refused'), (?, 'refused')`;
+    await this.rows(refuse, [branch, randomUUID()]);
     const [row] = await this.rows<{ state: string } & RowDataPacket>(
       "SELECT state FROM quorate_branches WHERE branch = ?",
       [branch],

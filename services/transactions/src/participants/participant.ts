@@ -35,8 +35,8 @@ export interface Participant extends Recoverable {
   /** Removes the marker rows of the transactions, and decisions of this participant that are older than `ageMs`. */
   forget(txs: readonly TxId[], ageMs: number): Promise<void>;
   /**
-   * The outcome of a transaction that this participant decides. Aborts it if it has not committed yet. Only for
-   * participants with {@link Branch.commit}.
+   * The outcome of a transaction that this participant decides. Aborts it if it has not committed yet. It always
+   * writes, and so waits until a synchronous replica has the outcome. Only for participants with {@link Branch.commit}.
    */
   decide?(tx: TxId): Promise<Outcome>;
   close(): Promise<void>;
