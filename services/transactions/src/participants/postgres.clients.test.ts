@@ -146,6 +146,30 @@ test("a prepared transaction that waits for a missing standby cannot be rolled b
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
 });
 
+test("a prepare or commit succeeds with a warning if its wait for the standby is cancelled", async (t) => {
+  const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+  const cancelled = async <T>(waiting: Promise<T>): Promise<T> => {
+    let hasEnded = false;
+    void Promise.allSettled([waiting]).then(() => (hasEnded = true));
+    await until("the wait ends", () => query(cancel).then(() => hasEnded));
+    return waiting;
+  };
+  const reload = "SELECT pg_reload_conf()";
+  const reset = () => query("ALTER SYSTEM RESET synchronous_standby_names", reload);
+  t.after(reset);
+  await query("ALTER SYSTEM SET synchronous_standby_names = 's1'", reload);
+  await until("the setting applies, and a commit is unknown", async () => {
+    const decider = await participant.begin(manager.newTx(), limits);
+    const outcome = await cancelled(decider.commit());
+    decider.abandon();
+    return outcome === "unknown";
+  });
+  const follower = await participant.begin(manager.newTx(), limits);
+  await assert.rejects(cancelled(follower.prepare()), /standby was cancelled/);
+  await reset();
+  await follower.settle("aborted");
+});
+
 test("a serializable reader fails after a restart until recovery has ended the transaction", async () => {
   const tx = manager.newTx(4000);
   const branch = await participant.begin(tx, limits);

@@ -216,6 +216,8 @@ export class PostgresBranch implements Branch {
   /** Undefined once the connection was released or destroyed. */
   private client: pg.PoolClient | undefined;
   private isPrepared = false;
+  /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
+  private isOnlyLocal = false;
   private readonly branch: string;
   private readonly explain: (error: unknown) => Error;
 
@@ -250,6 +252,7 @@ export class PostgresBranch implements Branch {
   async prepare(): Promise<void> {
     await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`);
     this.isPrepared = true;
+    if (this.isOnlyLocal) throw this.explain(new Error("the wait for the standby was cancelled"));
   }
 
   async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
@@ -262,6 +265,7 @@ export class PostgresBranch implements Branch {
       if (isAnswer || error instanceof ParticipantError) throw error;
       return "unknown";
     }
+    if (this.isOnlyLocal) return "unknown";
     this.client = undefined;
     void giveBack(client);
     return "committed";
@@ -278,13 +282,20 @@ export class PostgresBranch implements Branch {
     const rows = names.map((name) => `(${name}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
     const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
+    const client = this.connection();
+    // The server only warns of a cancelled wait. The text of the warning depends on its language.
+    const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
+      this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
+    };
     let result: pg.QueryResult;
     try {
-      result = await lastResult(this.connection(), text);
+      result = await lastResult(client.on("notice", onNotice), text);
     } catch (error) {
       const isEnded =
         error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
       throw isEnded ? this.explain(new Error(ENDED)) : error;
+    } finally {
+      client.off("notice", onNotice);
     }
     // If the transaction has failed, PostgreSQL reports no error here, only the command ROLLBACK.
     if (result.command !== statement.split(" ")[0])
