@@ -323,6 +323,7 @@ test("neither COMMIT nor a query after ROLLBACK commits a part of a transaction"
   const insert = "INSERT INTO items VALUES ('lamp', 1)";
   await assert.rejects(run("BEGIN", insert, "/* a library */ commit"), /COMMIT is refused/);
   await assert.rejects(run("ROLLBACK", insert), /the application has ended the transaction/);
+  await assert.rejects(run(insert, "RESET ALL"), /has used RESET ALL/);
   assert.deepEqual([await countItems(), alice.balance], [0, 100]);
   await run("SAVEPOINT s", insert, "ROLLBACK TO s", insert);
   assert.deepEqual([await countItems(), alice.balance], [1, 99]);

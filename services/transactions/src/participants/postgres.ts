@@ -277,7 +277,7 @@ export class PostgresBranch implements Branch {
     statement: string,
     markers: readonly string[] = [],
   ): Promise<void> {
-    // After the end of the transaction the setting is empty, and a constraint of the table rejects the row.
+    // After the end of the transaction or `RESET ALL` the setting is empty, and a constraint of the table rejects the row.
     const names = ["current_setting('quorate.branch')", ...markers.map((name) => `'${name}'`)];
     const rows = names.map((name) => `(${name}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
@@ -293,7 +293,7 @@ export class PostgresBranch implements Branch {
     } catch (error) {
       const isEnded =
         error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
-      throw isEnded ? this.explain(new Error(ENDED)) : error;
+      throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
     } finally {
       client.off("notice", onNotice);
     }
