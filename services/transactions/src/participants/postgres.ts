@@ -77,6 +77,8 @@ export class PostgresParticipant implements Participant {
       Client: class extends pg.Client {
         constructor(config?: pg.ClientConfig) {
           super({ ...config, connectionString: withPassword(url, options.password) });
+          // An error can arrive with the end of the login, before `connect` of the pool has resolved.
+          this.on("error", ignore);
         }
       },
       max: connections,
@@ -107,11 +109,9 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.pool.connect();
-      client.on("error", ignore);
       const { rows } = await client.query<{ standby: boolean; gids: string[] }>(PREPARED);
       const { standby, gids } = rows[0]!;
       if (standby) throw new Error(REMEDIES["25006"]);
-      client.off("error", ignore);
       client.release();
       return gids.flatMap((gid) => txOfBranch(gid, this.name, ledger) ?? []);
     } catch (error) {
@@ -180,7 +180,6 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.pool.connect();
-      client.on("error", ignore);
       await client.query(["BEGIN", ...set].join("; "));
     } catch (error) {
       client?.release(true);
@@ -332,7 +331,6 @@ async function giveBack(client: pg.PoolClient): Promise<void> {
   } catch {
     return client.release(true);
   }
-  client.off("error", ignore);
   client.release();
 }
 
