@@ -2,88 +2,33 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { after, before, beforeEach, test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import mysql, { type RowDataPacket } from "mysql2/promise";
+import mysql from "mysql2/promise";
 
 import { type Transaction, Transactions } from "../client/index.ts";
-import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { until } from "../services.fixture.ts";
 import { MariaDbServer } from "../testing/index.ts";
-import { MariaDbParticipant } from "./mariadb.ts";
+import {
+  admin,
+  alice,
+  connectAdmin,
+  countItems,
+  limits,
+  manager,
+  participant,
+  prepared,
+  rows,
+  server,
+  transactions,
+  untilNothingIsInDoubt,
+  withOneConnection,
+} from "./mariadb.fixture.ts";
 
-const server = new MariaDbServer();
 const { isMySql } = MariaDbServer;
 const onlyMariaDb = { skip: isMySql && "MySQL behaves differently" };
 const onlyMySql = { skip: !isMySql && "MariaDB behaves differently" };
-const alice = new Account(100);
-const limits = { lockMs: 1000, idleMs: 2000 };
-let manager: Manager;
-let transactions: Transactions;
-let participant: MariaDbParticipant;
-let admin: mysql.Connection;
-
-before(async () => {
-  await server.start();
-  manager = await startManager();
-  await alice.start();
-  const { register } = manager;
-  const { url, password } = server;
-  assert.equal(await register({ name: "stock", type: "mariadb", url }, password), "");
-  assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  transactions = new Transactions({ endpoints: [manager.endpoint] });
-  participant = new MariaDbParticipant({ name: "stock", url, password, connections: 4 });
-  await connectAdmin();
-  await admin.query("CREATE TABLE items (name varchar(20) PRIMARY KEY, count int) ENGINE=InnoDB");
-});
-
-beforeEach(async () => {
-  await admin.query("DELETE FROM items");
-  alice.balance = 100;
-});
-
-after(async () => {
-  await admin.end();
-  await participant.close();
-  await transactions.close();
-  await manager.stop();
-  await alice.stop();
-  await server.remove();
-});
-
-async function rows(text: string): Promise<readonly RowDataPacket[]> {
-  return (await admin.query<RowDataPacket[]>(text))[0];
-}
-
-async function countItems(): Promise<number> {
-  return (await rows("SELECT * FROM items")).length;
-}
-
-function withOneConnection(t: TestContext): MariaDbParticipant {
-  const { url, password } = server;
-  const single = new MariaDbParticipant({ name: "stock", url, password, connections: 1 });
-  t.after(() => single.close());
-  return single;
-}
-
-/** A prepared branch that inserts an item. */
-async function prepared(tx: string) {
-  const branch = await participant.begin(tx, limits);
-  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
-  await branch.prepare();
-  return branch;
-}
-
-function untilNothingIsInDoubt(): Promise<void> {
-  return until("nothing is in doubt", async () => {
-    return (await manager.server.list()).transactions.length === 0;
-  });
-}
-
-async function connectAdmin(): Promise<void> {
-  const { adminUrl, password } = server;
-  admin = await mysql.createConnection(adminUrl.replace("@", `:${password}@`));
-}
 
 test(
   "a session that was reset answers OK to XA COMMIT and commits nothing until the server restarts",

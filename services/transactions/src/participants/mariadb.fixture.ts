@@ -1,0 +1,82 @@
+/** A MariaDB or MySQL server that is registered as `stock` and a service `alice`, for all tests of the importing file. */
+
+import assert from "node:assert/strict";
+import { after, before, beforeEach, type TestContext } from "node:test";
+
+import mysql, { type RowDataPacket } from "mysql2/promise";
+
+import { Transactions } from "../client/index.ts";
+import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { MariaDbServer } from "../testing/index.ts";
+import { type MariaDbBranch, MariaDbParticipant } from "./mariadb.ts";
+import type { BranchLimits } from "./participant.ts";
+
+export const server: MariaDbServer = new MariaDbServer();
+export const alice: Account = new Account(100);
+export const limits: BranchLimits = { lockMs: 1000, idleMs: 2000 };
+export let manager: Manager;
+export let transactions: Transactions;
+export let participant: MariaDbParticipant;
+export let admin: mysql.Connection;
+
+before(async () => {
+  await server.start();
+  manager = await startManager();
+  await alice.start();
+  const { register } = manager;
+  const { url, password } = server;
+  assert.equal(await register({ name: "stock", type: "mariadb", url }, password), "");
+  assert.equal(await register({ name: "alice", type: "http", url: alice.url }, ""), "");
+  transactions = new Transactions({ endpoints: [manager.endpoint] });
+  participant = new MariaDbParticipant({ name: "stock", url, password, connections: 4 });
+  await connectAdmin();
+  await admin.query("CREATE TABLE items (name varchar(20) PRIMARY KEY, count int) ENGINE=InnoDB");
+});
+
+beforeEach(async () => {
+  await admin.query("DELETE FROM items");
+  alice.balance = 100;
+});
+
+after(async () => {
+  await admin.end();
+  await participant.close();
+  await transactions.close();
+  await manager.stop();
+  await alice.stop();
+  await server.remove();
+});
+
+export async function rows(text: string): Promise<readonly RowDataPacket[]> {
+  return (await admin.query<RowDataPacket[]>(text))[0];
+}
+
+export async function countItems(): Promise<number> {
+  return (await rows("SELECT * FROM items")).length;
+}
+
+export function withOneConnection(t: TestContext): MariaDbParticipant {
+  const { url, password } = server;
+  const single = new MariaDbParticipant({ name: "stock", url, password, connections: 1 });
+  t.after(() => single.close());
+  return single;
+}
+
+/** A prepared branch that inserts an item. */
+export async function prepared(tx: string): Promise<MariaDbBranch> {
+  const branch = await participant.begin(tx, limits);
+  await branch.query("INSERT INTO items VALUES ('lamp', 1)");
+  await branch.prepare();
+  return branch;
+}
+
+export function untilNothingIsInDoubt(): Promise<void> {
+  return until("nothing is in doubt", async () => {
+    return (await manager.server.list()).transactions.length === 0;
+  });
+}
+
+export async function connectAdmin(): Promise<void> {
+  const { adminUrl, password } = server;
+  admin = await mysql.createConnection(adminUrl.replace("@", `:${password}@`));
+}
