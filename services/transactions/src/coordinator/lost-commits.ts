@@ -22,10 +22,10 @@ export async function lostCommits(
   name: string,
   participant: Participant,
 ): Promise<readonly TxId[]> {
-  const confirmed = ledger.confirmedAt(name);
-  const latest = confirmed.at(-1);
+  const latest = ledger.latestConfirmedAt(name);
   if (latest === undefined || mayBeForgotten(latest)) return [];
   if ((await participant.committed([latest])).has(latest)) return [];
+  const confirmed = ledger.confirmedAt(name);
   const committed = await committedAt(participant, confirmed);
   const prepared = new Set(await participant.inDoubt(ledger.name));
   const lost = confirmed.filter(

@@ -24,7 +24,7 @@ test("a database keeps its decisions while another participant does not answer",
       return Promise.reject(new Error("connection refused"));
     },
   } as Partial<Participants> as Participants;
-  const ledger = { name: "l", unfinished: new Map(), confirmedAt: () => [] };
+  const ledger = { name: "l", unfinished: new Map(), latestConfirmedAt: () => undefined };
   const coordinator = { isLeader: true, ledger, keyspaces: new Map() } as unknown as Coordinator;
   const options = { coordinator, participants, onEvent: () => {}, intervalMs: 4, graceMs: 0 };
   const recovery = new Recovery({ ...options, sweepMs: 20 });
@@ -51,7 +51,7 @@ test("all old marker rows are removed, and those of heuristic outcomes are repor
   const ledger = {
     name: "l",
     unfinished: new Map([[contrary, { tx: contrary, timeMs: 0, branches: [] }]]),
-    confirmedAt: () => [],
+    latestConfirmedAt: () => undefined,
     state: (tx: string) => (tx === contrary ? "aborted" : "committed"),
   };
   const coordinator = {

@@ -150,6 +150,9 @@ test("the confirmed commits are the latest 10,000 by the time of their decisions
   const branches = txs.map((each) => ({ tx: each, participant: "a", state: "done" }) as const);
   home.do({ type: "report", branches: branches.toReversed() });
   assert.deepEqual(home.ledger.confirmedAt("a"), txs.slice(-10_000));
+  assert.equal(home.ledger.latestConfirmedAt("a"), txs.at(-1));
+  home.do({ type: "report", branches: [{ tx: txs.at(-1)!, participant: "a", state: "contrary" }] });
+  assert.equal(home.ledger.latestConfirmedAt("a"), txs.at(-2), "the one before a lost commit");
 });
 
 test("a snapshot restores everything", () => {

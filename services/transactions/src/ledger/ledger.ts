@@ -73,6 +73,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   private readonly keys: Map<string, TxId> = new Map();
   /** For each participant, a superset of {@link confirmedAt}, of at most twice its limit. Not a part of snapshots. */
   private readonly confirmed: Map<string, Set<TxId>> = new Map();
+  /** For each participant, the latest decision that it has ever confirmed. Not a part of snapshots. */
+  private readonly latest: Map<string, Pick<Decision, "tx" | "timeMs">> = new Map();
   /** The latest deadline of a decision that was dropped. */
   private forgottenMs = 0;
   /** The time of the last command. It never decreases, even if a clock was ahead once. */
@@ -108,6 +110,13 @@ export class Ledger implements StateMachine<LedgerResult> {
       .map(({ tx }) => tx);
   }
 
+  /** The last of {@link confirmedAt}, in constant time unless the participant has lost its latest commit. */
+  latestConfirmedAt(name: string): TxId | undefined {
+    const decision = this.decision(this.latest.get(name)?.tx ?? "");
+    if (decision === undefined) return undefined;
+    return isConfirmedAt(decision, name) ? decision.tx : this.confirmedAt(name).at(-1);
+  }
+
   state(tx: TxId): TxState {
     const decision = this.decision(tx);
     if (decision !== undefined) return decision.outcome;
@@ -133,6 +142,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     const { header, decisions }: LedgerImage = (state as ImageSink<LedgerReader>).rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
     this.confirmed.clear();
+    this.latest.clear();
     this.oldest = undefined;
     this.name = header.name;
     this.forgottenMs = header.forgottenMs;
@@ -271,11 +281,15 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   private record(decision: Decision): void {
-    const { tx, key, outcome } = decision;
+    const { tx, key, outcome, timeMs, branches } = decision;
     this.unfinished.delete(tx);
     this.finished.delete(tx);
     (isFinished(decision) ? this.finished : this.unfinished).set(tx, decision);
     if (key !== "" && outcome === "committed") this.keys.set(key, tx);
+    for (const { participant, state } of branches) {
+      if (state !== "done" || timeMs < (this.latest.get(participant)?.timeMs ?? 0)) continue;
+      this.latest.set(participant, decision);
+    }
   }
 
   /** Drops finished decisions. Their deadlines have passed, so that they cannot be decided again. */
