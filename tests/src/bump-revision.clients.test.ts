@@ -38,13 +38,23 @@ function restore(cluster: Cluster, name: NodeName, file: string, more: readonly 
   return operate("restore", file, ...place, ...more);
 }
 
-/** Starts a watch of `key`, and waits until it has received a write that the next cluster lacks. */
+/**
+ * Starts a watch of `key`, waits until it has received a write that the next cluster lacks, and pauses it. etcdctl requires
+ * a leader, so it would exit if it reconnected before the election.
+ */
 async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Conversation> {
   const watch = etcdctl.talk("watch", "key", "--rev=1");
   t.after(() => watch.kill());
   await etcdctl.do(["put", "key", "lost"]);
   await watch.prints(/lost/);
+  watch.pause();
   return watch;
+}
+
+async function assertCompacted(watch: Conversation): Promise<void> {
+  watch.resume();
+  await watch.ended();
+  assert.match(watch.stderr, COMPACTED);
 }
 
 async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
@@ -76,8 +86,7 @@ test("after a restore with --bump-revision, resumed watches get an error", { ski
           assert.match(printed, /revision of etcd, keyspace-stock is raised by 5000000000/);
         }
         await cluster.start(...NAMES);
-        for (const watch of watches)
-          await eventually("etcdctl reports the compaction", () => COMPACTED.test(watch.stderr));
+        for (const watch of watches) await assertCompacted(watch);
         assert.match(
           String(await within("npm etcd3 reports an error", failed)),
           /Watcher canceled/,
@@ -113,7 +122,7 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", { s
     assert.match(await operate(...recover, "--dry-run"), /miss changes .* --bump-revision/);
     await operate(...recover, ...BUMP);
     await cluster.start("n1");
-    await eventually("etcdctl reports the compaction", () => COMPACTED.test(watch.stderr));
+    await assertCompacted(watch);
     const survivor = new Etcdctl(cluster.etcd("n1"));
     await assertKept(survivor, 2 + AMOUNT);
 
