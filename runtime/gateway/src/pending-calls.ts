@@ -1,6 +1,6 @@
 /**
- * Timeouts for calls without one timer for each. Calls are in a linked list in the order of their start, which costs a
- * tenth of a `Set`. A call waits for at least the timeout and at most a third longer.
+ * Timeouts for calls without one timer for each. Calls are in a linked list in the order of their start, so that none
+ * is hashed. A call waits for at least the timeout and at most a third longer.
  */
 
 import type { Clock } from "./clock.ts";

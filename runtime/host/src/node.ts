@@ -314,7 +314,7 @@ export class Node {
           ...(options.segmentBytes !== undefined && { segmentBytes: options.segmentBytes }),
           onDurable: (place) => this.onDurable(place),
           onFailure: (error) => this.fail(error),
-          onCheckpointTooLarge: () => this.logger.warn("no space for a checkpoint on the disk"),
+          onCheckpointTooLarge: () => this.logger.warn("no space for a checkpoint: free some"),
           onSync: (durationMs) => this.metrics.synced(durationMs / 1000),
         },
         (group, record) => this.recover(group, record),
