@@ -18,7 +18,7 @@ import type { Registration } from "./ledger/records.ts";
 import { TransactionMetrics } from "./metrics.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import { openParticipant } from "./participants/open.ts";
-import { messageOf } from "./participants/participant.ts";
+import { answerOf, messageOf, shutDown } from "./participants/participant.ts";
 import { mayBeForgotten, PARTICIPANT_NAME, parseTxId } from "./tx-id.ts";
 
 export interface TransactionServerOptions {
@@ -37,6 +37,8 @@ export interface TransactionServerOptions {
 
 /** Maximum number of connections to each participant for recovery and administrators. */
 const RECOVERY_CONNECTIONS = 4;
+/** Time for the check of a new participant: more than for a connection, less than the command line waits. */
+const CHECK_MS = 10_000;
 
 /** The reason why a command was refused, or "" if it was executed. */
 export type Refusal = string;
@@ -111,9 +113,9 @@ export class TransactionServer {
     try {
       const participant = await openParticipant(registration, 1);
       try {
-        await participant.check();
+        await answerOf(name, participant.check(), CHECK_MS);
       } finally {
-        await participant.close();
+        await shutDown(participant);
       }
     } catch (error) {
       return messageOf(error);
@@ -153,7 +155,7 @@ export class TransactionServer {
   /** Aborts at the database that decides. Recovery applies the outcome at the other participants. */
   private async abortAt(decider: string, tx: TxId): Promise<TxView | Refusal> {
     try {
-      const outcome = await outcomeAt(this.participants, tx, true);
+      const outcome = await answerOf(decider, outcomeAt(this.participants, tx, true));
       if (outcome === undefined) {
         return mayBeForgotten(tx)
           ? `${decider} decided ${tx} more than a day ago, and has forgotten it: end the branches by hand`

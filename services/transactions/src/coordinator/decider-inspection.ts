@@ -5,7 +5,9 @@
 
 import type { TxId } from "@quorate/commit";
 
+import { ANSWER_MS, answerOf } from "../participants/participant.ts";
 import type { Participants } from "../participants/participants.ts";
+import { within } from "../time.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../tx-id.ts";
 import { outcomeAt } from "./decider.ts";
 import type { BranchView, TxView } from "./inspection.ts";
@@ -19,16 +21,22 @@ export async function inspectAtDecider(
 ): Promise<Pick<TxView, "state" | "branches">> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const others = participants.names.filter((name) => name !== decider);
+  const endMs = performance.now() + ANSWER_MS;
   // The order of the queries follows the protocol, so that a running transaction does not appear as lost.
-  const outcome = await outcomeAt(participants, tx).catch(() => undefined);
+  const outcome = await within(endMs, outcomeAt(participants, tx)).catch(() => undefined);
   const isOld = mayBeForgotten(tx);
   const markers = outcome === "committed" && !isOld ? others.map((name) => branchId(id, name)) : [];
-  const recorded = await participants
-    .get(decider)
-    .then((database) => database?.committed(markers))
-    .catch(() => undefined);
+  const recorded =
+    markers.length === 0
+      ? undefined
+      : await within(
+          endMs,
+          participants.get(decider).then((database) => database?.committed(markers)),
+        ).catch(() => undefined);
   const views = others.map(async (participant): Promise<readonly BranchView[]> => {
-    const found = await find(participants, participant, tx).catch((): Found => "unreachable");
+    const found = await answerOf(participant, find(participants, participant, tx)).catch(
+      (): Found => "unreachable",
+    );
     if (found === "prepared") return [{ participant, state: found }];
     if (found === "committed") {
       return [{ participant, state: outcome === "aborted" ? "contrary" : "done" }];

@@ -5,7 +5,7 @@ import type { TxId } from "@quorate/commit";
 import type { TxState } from "../ledger/commands.ts";
 import { KEYSPACE } from "../ledger/ledger.ts";
 import type { BranchState } from "../ledger/records.ts";
-import { messageOf } from "../participants/participant.ts";
+import { answerOf, messageOf } from "../participants/participant.ts";
 import { parseTxId } from "../tx-id.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { Participants } from "../participants/participants.ts";
@@ -58,7 +58,8 @@ export async function inspect(
       const participant = name.startsWith(KEYSPACE)
         ? keyspaces.get(name.slice(KEYSPACE.length))
         : await participants.get(name);
-      const prepared = (await participant?.inDoubt(ledger.name)) ?? [];
+      const prepared =
+        participant === undefined ? [] : await answerOf(name, participant.inDoubt(ledger.name));
       for (const tx of prepared) add(tx, name, "prepared");
     } catch (error) {
       problems[name] = messageOf(error);

@@ -23,7 +23,7 @@ import { isTemporary } from "../participants/temporary.ts";
 import { TimeLimit, within } from "../time.ts";
 import { parseTxId } from "../tx-id.ts";
 import type { Coordinator } from "./coordinator.ts";
-import { outcomeAt } from "./decider.ts";
+import { DeciderQueries } from "./decider-queries.ts";
 import { lostCommits } from "./lost-commits.ts";
 import type { Participants } from "../participants/participants.ts";
 
@@ -75,6 +75,7 @@ interface PollState {
    * outcome was heuristic.
    */
   missing: ReadonlySet<TxId>;
+  readonly deciders: DeciderQueries;
 }
 
 export class Recovery {
@@ -157,9 +158,9 @@ export class Recovery {
     if (listed.size > 0 && !(await coordinator.refresh())) return;
     const undecided = new Set<TxId>();
     let failure: Error | undefined;
-    const outcomes = new Map<TxId, Outcome>();
+    const outcomes = new Map(await this.outcomesAtDeciders([...listed], poll));
     for (const tx of listed) {
-      const outcome = await this.outcome(tx, graceEndMs, poll.undecided.has(tx));
+      const outcome = await this.outcome(tx, graceEndMs);
       if (ledger.state(tx) !== "committed") undecided.add(tx);
       if (outcome !== undefined) outcomes.set(tx, outcome);
     }
@@ -214,13 +215,24 @@ export class Recovery {
     return state === "aborted" && isCommitted ? "contrary" : undefined;
   }
 
-  /** The outcome to apply to a prepared branch now; undefined if it is too early, or the outcome is unknown. */
-  private async outcome(
-    tx: TxId,
-    graceEndMs: number,
-    wasUndecided: boolean,
-  ): Promise<Outcome | undefined> {
-    const { coordinator, participants } = this.options;
+  /** Known outcomes of those of `txs` that a database decides. Until the second poll the client may be about to end them. */
+  private outcomesAtDeciders(
+    txs: readonly TxId[],
+    poll: PollState,
+  ): Promise<ReadonlyMap<TxId, Outcome>> {
+    const { coordinator, participants, intervalMs } = this.options;
+    const { ledger, nowMs } = coordinator;
+    const due = txs.filter((tx) => {
+      const { deadlineMs, decider } = parseTxId(tx)!;
+      if (decider === undefined || ledger.state(tx) !== "undecided") return false;
+      return poll.undecided.has(tx) || deadlineMs < nowMs;
+    });
+    return poll.deciders.outcomes(participants, due, nowMs, intervalMs / 4);
+  }
+
+  /** The ledger's outcome to apply to a prepared branch now; undefined if it is too early, or the outcome is unknown. */
+  private async outcome(tx: TxId, graceEndMs: number): Promise<Outcome | undefined> {
+    const { coordinator } = this.options;
     const { ledger } = coordinator;
     const state = ledger.state(tx);
     if (state === "forgotten") return undefined;
@@ -231,14 +243,7 @@ export class Recovery {
       return timeMs > graceEndMs ? undefined : state;
     }
     const { deadlineMs, decider } = parseTxId(tx)!;
-    if (decider !== undefined) {
-      // If the decider is unreachable, its own poll reports that.
-      const isOver = deadlineMs < coordinator.nowMs;
-      return wasUndecided || isOver
-        ? outcomeAt(participants, tx, isOver).catch(() => undefined)
-        : undefined;
-    }
-    if (deadlineMs > coordinator.nowMs) return undefined;
+    if (decider !== undefined || deadlineMs > coordinator.nowMs) return undefined;
     const { outcome } = await coordinator.abort(tx);
     return outcome === "committed" || outcome === "aborted" ? outcome : undefined;
   }
@@ -311,6 +316,7 @@ function newPollState(): PollState {
     sweptMs: performance.now(),
     undecided: new Set(),
     missing: new Set(),
+    deciders: new DeciderQueries(),
   };
 }
 

@@ -1,12 +1,15 @@
-/** A fail-over of PostgreSQL to a replica that lacks the end of the log. */
+/** A fail-over of PostgreSQL to a replica that lacks the end of the log, a missing standby, and connections that hang. */
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+
+import pg from "pg";
 
 import { type RunOptions, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
 import { branchId, txIdOf } from "../tx-id.ts";
+import { startProxy } from "./proxy.fixture.ts";
 
 const server = new PostgresServer();
 const alice = new Account(100);
@@ -109,4 +112,54 @@ test("a transaction that a database decides is shown with its outcome and its lo
   );
   alice.done.add(lost);
   assert.deepEqual(await shown(lost), ["aborted", "alice contrary"]);
+});
+
+test("a deciding database without its standby does not delay the recovery of other transactions", async (t) => {
+  const admin = new pg.Client(server.url.replace("@", `:${server.password}@`));
+  await admin.connect();
+  t.after(() => admin.end());
+  const requireStandby = async (name: string): Promise<void> => {
+    await admin.query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`);
+    await admin.query("SELECT pg_reload_conf()");
+  };
+  await requireStandby("s1");
+  try {
+    await until("a decision waits for the standby", async () => {
+      // Decisions succeed until the setting applies.
+      if (alice.prepared.size === 0) alice.prepared.set(branchId(manager.newTx(-1), "orders"), 0);
+      const waiting = "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+      return (await admin.query(waiting)).rowCount !== 0;
+    });
+    const other = manager.newTx();
+    alice.prepared.set(other, 0);
+    await manager.commit(other, "alice");
+    await until("the other transaction has committed", () => alice.done.has(other));
+    assert.equal(alice.prepared.size, 1);
+  } finally {
+    await requireStandby("");
+  }
+  await until("the decision is applied", () => alice.prepared.size === 0);
+});
+
+test("connections that hang block neither commands nor the shutdown, and are replaced", async (t) => {
+  const proxy = await startProxy(t, server.url);
+  const own = await startManager();
+  try {
+    const registration = { name: "orders", type: "postgres", url: proxy.url } as const;
+    assert.equal(await own.register(registration, server.password), "");
+    const fillPool = () => Promise.all(Array.from({ length: 8 }, () => own.server.list()));
+    await fillPool();
+    proxy.hang();
+    const tx = branchId(own.newTx(), "orders");
+    const commands = [own.server.list(), own.server.show(tx), own.server.abort(tx)] as const;
+    const [listed, shown, resolved] = await Promise.all(commands);
+    assert.deepEqual([Object.keys(listed.problems), shown?.state], [["orders"], "undecided"]);
+    assert.equal(typeof resolved, "string");
+    await until("a new connection answers", async () => {
+      return (await own.server.list()).problems["orders"] === undefined;
+    });
+  } finally {
+    // The queries of `show` and `abort` are still running.
+    await own.stop();
+  }
 });

@@ -25,6 +25,8 @@ import {
   untilNothingIsInDoubt,
   withOneConnection,
 } from "./mariadb.fixture.ts";
+import { MariaDbParticipant } from "./mariadb.ts";
+import { startProxy } from "./proxy.fixture.ts";
 
 const { isMySql } = MariaDbServer;
 const onlyMariaDb = { skip: isMySql && "MySQL behaves differently" };
@@ -473,3 +475,14 @@ test(
     assert.equal(await register(`${plain}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`), "");
   },
 );
+
+test("destroy ends the calls on a connection that hangs", async (t) => {
+  const { url, hang } = await startProxy(t, server.url);
+  const { password } = server;
+  const single = new MariaDbParticipant({ name: "stock", url, password, connections: 1 });
+  const branch = await single.begin(manager.newTx(), limits);
+  hang();
+  const ended = Promise.allSettled([branch.query("SELECT 1"), single.close()]);
+  single.destroy();
+  assert.equal((await ended)[0].status, "rejected");
+});

@@ -7,6 +7,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import type { Socket } from "node:net";
 
 import type { Outcome, TxId } from "@quorate/commit";
 import {
@@ -21,6 +22,7 @@ import {
 import { branchId, txOfBranch } from "../tx-id.ts";
 import { mariaDbKeyword } from "./keywords.ts";
 import {
+  ANSWER_MS,
   type Branch,
   type BranchLimits,
   codeOf,
@@ -85,6 +87,8 @@ export class MariaDbParticipant implements Participant {
   private readonly name: string;
   private readonly url: URL;
   private readonly pool: Pool;
+  /** The open sockets. The driver closes only its own direction, and waits for the server. */
+  private readonly sockets = new Set<Socket>();
   /** Whether the storage engines of the tables were checked. */
   private isChecked = false;
 
@@ -100,6 +104,10 @@ export class MariaDbParticipant implements Participant {
       resetOnRelease: true,
       // The driver would capture a stack trace for each query, also if it succeeds.
       trace: false,
+    });
+    this.pool.pool.on("connection", (connection) => {
+      const socket = socketOf(connection);
+      this.sockets.add(socket.once("close", () => this.sockets.delete(socket)));
     });
     if (password === undefined) return;
     // The driver accepts no function for the password. Its types omit the settings of a pool's new connections.
@@ -210,6 +218,10 @@ export class MariaDbParticipant implements Participant {
     return this.pool.end();
   }
 
+  destroy(): void {
+    for (const socket of this.sockets) socket.destroy();
+  }
+
   /** Begins a branch. @throws ParticipantError */
   async begin(tx: TxId, { lockMs, idleMs }: BranchLimits): Promise<MariaDbBranch> {
     if (!this.isChecked) await this.checkEngines();
@@ -260,7 +272,8 @@ export class MariaDbParticipant implements Participant {
   /** Those of the whole server. */
   private async preparedBranches(): Promise<readonly PreparedRow[]> {
     try {
-      return await this.query<PreparedRow>("XA RECOVER");
+      // Only this query has a limit: others may wait for a lock or a replica, and each repetition would add a session.
+      return await this.query<PreparedRow>("XA RECOVER", [], ANSWER_MS);
     } catch (error) {
       // MySQL reports the missing privilege as a fatal error in a branch.
       if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
@@ -280,12 +293,19 @@ export class MariaDbParticipant implements Participant {
     }
   }
 
-  /** Runs a statement as a transaction of its own, whatever the server's defaults are. @throws the driver's error */
+  /**
+   * Runs a statement as a transaction of its own, whatever the server's defaults are.
+   * @param limitMs - The connection is closed after this time.
+   * @throws the driver's error
+   */
   private async query<Row extends RowDataPacket>(
     text: string,
     values: readonly unknown[] = [],
+    limitMs?: number,
   ): Promise<readonly Row[]> {
     const connection = await this.pool.getConnection();
+    const giveUp = () => socketOf(connection.connection).destroy(new Error("no answer in time"));
+    const timer = limitMs === undefined ? undefined : setTimeout(giveUp, limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");
       // READ UNCOMMITTED would show the marker rows of prepared branches.
@@ -300,6 +320,8 @@ export class MariaDbParticipant implements Participant {
       // The server may be a former primary, and a new connection may reach its successor.
       connection.destroy();
       throw error;
+    } finally {
+      clearTimeout(timer);
     }
   }
 
@@ -433,6 +455,11 @@ export class MariaDbBranch implements Branch {
     if (this.held === undefined) throw this.explain(new Error("the transaction has ended"));
     return this.held;
   }
+}
+
+function socketOf(connection: object): Socket {
+  // The types of the driver omit it.
+  return (connection as { readonly stream: Socket }).stream;
 }
 
 /** Names have no character that needs quoting. */

@@ -2,6 +2,8 @@
 
 import type { Outcome, TxId } from "@quorate/commit";
 
+import { TimeLimit, within } from "../time.ts";
+
 /** The part of a participant that recovery uses for databases and key spaces. */
 export interface Recoverable {
   /** Transactions of the ledger with a prepared branch here. */
@@ -39,7 +41,10 @@ export interface Participant extends Recoverable {
    * writes, and so waits until a synchronous replica has the outcome. Only for participants with {@link Branch.commit}.
    */
   decide?(tx: TxId): Promise<Outcome>;
+  /** Waits for running calls, and closes the connections. */
   close(): Promise<void>;
+  /** Closes the sockets of all connections at once. Running calls fail. */
+  destroy?(): void;
 }
 
 /** The work of one transaction at one participant, on a connection of its own. */
@@ -87,6 +92,32 @@ export class ParticipantError extends Error {
   constructor(participant: string, reason: string, cause?: unknown) {
     super(`${participant}: ${reason}`, { cause });
   }
+}
+
+/** Time for a participant to list its branches, or to answer a command of an administrator. */
+export const ANSWER_MS = 5000;
+/** Time for running calls when the connections are closed. */
+const CLOSE_MS = 1000;
+
+/** Limits the wait for a call, which itself goes on. @throws ParticipantError after `limitMs` */
+export async function answerOf<T>(
+  name: string,
+  call: Promise<T>,
+  limitMs: number = ANSWER_MS,
+): Promise<T> {
+  try {
+    return await within(performance.now() + limitMs, call);
+  } catch (error) {
+    if (!(error instanceof TimeLimit)) throw error;
+    const reason = `no answer within ${limitMs / 1000} s: it may hang, or wait for a lock or a synchronous standby`;
+    throw new ParticipantError(name, reason);
+  }
+}
+
+/** Closes the connections of a participant, also if it does not answer. */
+export async function shutDown(participant: Participant): Promise<void> {
+  await within(performance.now() + CLOSE_MS, participant.close()).catch(() => {});
+  participant.destroy?.();
 }
 
 /** Maximum number of transactions in one query. */

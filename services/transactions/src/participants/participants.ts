@@ -5,6 +5,7 @@
 
 import type { Registration } from "../ledger/records.ts";
 import { type OpenParticipant, openParticipant } from "./open.ts";
+import { ParticipantError, shutDown } from "./participant.ts";
 
 export class Participants {
   private readonly registered: ReadonlyMap<string, Registration>;
@@ -13,6 +14,7 @@ export class Participants {
     string,
     { readonly registration: Registration; readonly participant: Promise<OpenParticipant> }
   >();
+  private isClosed = false;
 
   /** @param connections - Maximum number for each participant. */
   constructor(registered: ReadonlyMap<string, Registration>, connections: number) {
@@ -26,6 +28,7 @@ export class Participants {
 
   /** Undefined if no participant has that name. @throws ParticipantError */
   async get(name: string): Promise<OpenParticipant | undefined> {
+    if (this.isClosed) throw new ParticipantError(name, "its connections are closed");
     const registration = this.registered.get(name);
     const known = this.open.get(name);
     if (known !== undefined && known.registration === registration) return known.participant;
@@ -41,8 +44,9 @@ export class Participants {
   }
 
   async close(): Promise<void> {
+    this.isClosed = true;
     const open = [...this.open.values()];
     this.open.clear();
-    await Promise.allSettled(open.map(async ({ participant }) => (await participant).close()));
+    await Promise.allSettled(open.map(async ({ participant }) => shutDown(await participant)));
   }
 }

@@ -12,6 +12,7 @@ import pg from "pg";
 import { branchId, txOfBranch } from "../tx-id.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
 import {
+  answerOf,
   type Branch,
   type BranchLimits,
   codeOf,
@@ -68,9 +69,12 @@ export class PostgresParticipant implements Participant {
   readonly type = "postgres";
   private readonly name: string;
   private readonly pool: pg.Pool;
+  /** Connections with an open socket, also those that the pool has removed. */
+  private readonly clients = new Set<pg.Client>();
 
   constructor(options: ParticipantOptions) {
     const { name, url, connections } = options;
+    const { clients } = this;
     this.name = name;
     this.pool = new pg.Pool({
       // The driver ignores a function for the password if it is given a URL.
@@ -79,6 +83,7 @@ export class PostgresParticipant implements Participant {
           super({ ...config, connectionString: withPassword(url, options.password) });
           // An error can arrive with the end of the login, before `connect` of the pool has resolved.
           this.on("error", ignore);
+          clients.add(this.once("end", () => clients.delete(this)));
         }
       },
       max: connections,
@@ -109,7 +114,10 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.pool.connect();
-      const { rows } = await client.query<{ standby: boolean; gids: string[] }>(PREPARED);
+      // Only this query is given up with its connection. Others may wait for a lock or a standby, and the server keeps
+      // a waiting session after its connection is closed, so each repetition would add one.
+      const query = client.query<{ standby: boolean; gids: string[] }>(PREPARED);
+      const { rows } = await answerOf(this.name, query);
       const { standby, gids } = rows[0]!;
       if (standby) throw new Error(REMEDIES["25006"]);
       client.release();
@@ -117,7 +125,7 @@ export class PostgresParticipant implements Participant {
     } catch (error) {
       // A new connection may reach the primary.
       client?.release(true);
-      throw this.explain(error);
+      throw error instanceof ParticipantError ? error : this.explain(error);
     }
   }
 
@@ -165,6 +173,10 @@ export class PostgresParticipant implements Participant {
 
   close(): Promise<void> {
     return this.pool.end();
+  }
+
+  destroy(): void {
+    for (const client of this.clients) client.connection.stream.destroy();
   }
 
   /** Begins a branch. @throws ParticipantError */
