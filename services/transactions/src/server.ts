@@ -18,7 +18,7 @@ import type { Registration } from "./ledger/records.ts";
 import { TransactionMetrics } from "./metrics.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import { openParticipant } from "./participants/open.ts";
-import { answerOf, messageOf, shutDown } from "./participants/participant.ts";
+import { answerOf, messageOf, type Participant, shutDown } from "./participants/participant.ts";
 import { mayBeForgotten, PARTICIPANT_NAME, parseTxId } from "./tx-id.ts";
 
 export interface TransactionServerOptions {
@@ -104,16 +104,23 @@ export class TransactionServer {
     return found ?? view(this.coordinator, tx);
   }
 
-  /** Checks a participant and registers it. Replaces one of the same name. */
-  async register(registration: Registration): Promise<Refusal> {
+  /**
+   * Checks a participant and registers it. Replaces one of the same name.
+   * @param onWarning - Called for each setting with which the participant may lose branches.
+   */
+  async register(
+    registration: Registration,
+    onWarning?: (warning: string) => void,
+  ): Promise<Refusal> {
     const { name } = registration;
     if (!PARTICIPANT_NAME.test(name)) {
       return `${name} is not a valid name for a participant: use at most 32 lower-case letters, digits, - and _`;
     }
     try {
-      const participant = await openParticipant(registration, 1);
+      const participant: Participant = await openParticipant(registration, 1);
       try {
-        await answerOf(name, participant.check(), CHECK_MS);
+        const checked = participant.check().then(() => participant.warnings?.() ?? []);
+        for (const warning of await answerOf(name, checked, CHECK_MS)) onWarning?.(warning);
       } finally {
         await shutDown(participant);
       }

@@ -137,6 +137,7 @@ export interface Manager {
   readonly register: (
     registration: Omit<Registration, "secret">,
     password: string,
+    onWarning?: (warning: string) => void,
   ) => Promise<string>;
   /** A name for a new transaction. Default timeout: a minute. */
   readonly newTx: (timeoutMs?: number) => string;
@@ -176,10 +177,10 @@ export async function startManager(
     ledger,
     deny: (reason) => (denial = reason),
     endpoint: formatAddress(address),
-    register: (registration, password) => {
+    register: (registration, password, onWarning) => {
       const file = path.join(dataDir, registration.name);
       fs.writeFileSync(file, password);
-      return server.register({ ...registration, secret: `file:${file}` });
+      return server.register({ ...registration, secret: `file:${file}` }, onWarning);
     },
     newTx: (timeoutMs = 60_000) => {
       const name = { ledger: ledger.name, deadlineMs: Date.now() + timeoutMs };

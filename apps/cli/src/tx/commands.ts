@@ -37,6 +37,8 @@ const participantsSchema = v.object({
     v.object({ name: v.string(), type: v.string(), url: v.string(), secret: v.string() }),
   ),
 });
+/** Nodes of earlier releases send no warnings. */
+const addedSchema = v.object({ warnings: v.optional(v.array(v.string()), []) });
 
 /** What a state of a branch means for an administrator. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -116,7 +118,8 @@ export async function add(
   const file = passwordFile === undefined ? "" : `file:${passwordFile}`;
   const secret = passwordEnv === undefined ? file : `env:${passwordEnv}`;
   const body = { name, type: typeOf(url), url, secret };
-  await ask(flags, "/transactions/register", body, v.unknown());
+  const { warnings } = await ask(flags, "/transactions/register", body, addedSchema);
+  for (const warning of warnings) terminal.complain(`warning: ${name}: ${warning}`);
   terminal.write(flags.json === true ? `${JSON.stringify(body)}\n` : `${name} takes part now\n`);
   return EXIT.fine;
 }

@@ -37,7 +37,11 @@ export function transactionOperations(server: TransactionServer): readonly Opera
       answer(server.abandon(body.tx, body.participant)),
     ),
     operation("/transactions/acknowledge", tx, (body) => answer(server.acknowledge(body.tx))),
-    operation("/transactions/register", registration, (body) => answer(server.register(body))),
+    operation("/transactions/register", registration, async (body) => {
+      const warnings: string[] = [];
+      const reason = await server.register(body, (warning) => warnings.push(warning));
+      return reason === "" ? done({ warnings }) : refused(409, "refused", reason);
+    }),
     operation("/transactions/participants", v.strictObject({}), () =>
       Promise.resolve(done({ participants: server.registrations })),
     ),

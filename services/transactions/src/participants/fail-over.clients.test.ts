@@ -1,7 +1,7 @@
 /** A fail-over of PostgreSQL to a replica that lacks the end of the log, a missing standby, and connections that hang. */
 
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { after, before, test, type TestContext } from "node:test";
 
 import pg from "pg";
 
@@ -42,6 +42,13 @@ async function order(options: RunOptions = {}): Promise<string> {
   }, options);
   await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
   return tx;
+}
+
+async function connect(t: TestContext): Promise<pg.Client> {
+  const client = new pg.Client(server.url.replace("@", `:${server.password}@`));
+  await client.connect();
+  t.after(() => client.end());
+  return client;
 }
 
 /** Runs `lost`, and then replaces the database by one without its changes. */
@@ -115,9 +122,7 @@ test("a transaction that a database decides is shown with its outcome and its lo
 });
 
 test("a deciding database without its standby does not delay the recovery of other transactions", async (t) => {
-  const admin = new pg.Client(server.url.replace("@", `:${server.password}@`));
-  await admin.connect();
-  t.after(() => admin.end());
+  const admin = await connect(t);
   const requireStandby = async (name: string): Promise<void> => {
     await admin.query(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`);
     await admin.query("SELECT pg_reload_conf()");
@@ -162,4 +167,22 @@ test("connections that hang block neither commands nor the shutdown, and are rep
     // The queries of `show` and `abort` are still running.
     await own.stop();
   }
+});
+
+test("a server with fsync=off is registered with a warning", async (t) => {
+  const warnings: string[] = [];
+  const register = async (): Promise<boolean> => {
+    const orders = { name: "orders", type: "postgres", url: server.url } as const;
+    assert.equal(
+      await manager.register(orders, server.password, (text) => warnings.push(text)),
+      "",
+    );
+    return warnings.length > 0;
+  };
+  assert.equal(await register(), false);
+  const admin = await connect(t);
+  await admin.query("ALTER SYSTEM SET fsync = off");
+  await admin.query("SELECT pg_reload_conf()");
+  await until("the setting applies", register);
+  assert.match(warnings.join(), /^with fsync=off a crash .*: set fsync=on$/);
 });

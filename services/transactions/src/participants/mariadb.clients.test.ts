@@ -486,3 +486,10 @@ test("destroy ends the calls on a connection that hangs", async (t) => {
   single.destroy();
   assert.equal((await ended)[0].status, "rejected");
 });
+
+test("a server that does not sync its commits causes a warning", async (t) => {
+  assert.deepEqual(await participant.warnings(), []);
+  t.after(() => admin.query("SET GLOBAL innodb_flush_log_at_trx_commit = 1"));
+  await admin.query("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
+  assert.match((await participant.warnings()).join(), /set innodb_flush_log_at_trx_commit=1$/);
+});

@@ -20,6 +20,7 @@ import {
 } from "mysql2/promise";
 
 import { branchId, txOfBranch } from "../tx-id.ts";
+import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
 import { mariaDbKeyword } from "./keywords.ts";
 import {
   ANSWER_MS,
@@ -123,6 +124,13 @@ export class MariaDbParticipant implements Participant {
     const tables = await this.rows("SHOW TABLES LIKE 'quorate\\_branches'");
     if (tables.length === 0) await this.rows(TABLE);
     await this.rows(WRITABLE);
+  }
+
+  async warnings(): Promise<readonly string[]> {
+    const rows = await this.rows<{ Variable_name: string; Value: string } & RowDataPacket>(
+      MARIADB_VARIABLES,
+    );
+    return mariaDbWarnings(new Map(rows.map((row) => [row.Variable_name, row.Value])));
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {

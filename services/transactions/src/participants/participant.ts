@@ -25,6 +25,8 @@ export interface Participant extends Recoverable {
    * @throws ParticipantError with the setting to change
    */
   check(): Promise<void>;
+  /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
+  warnings?(): Promise<readonly string[]>;
   /**
    * For databases with replicas that respond to {@link inDoubt}. A commit that a replica lacks may only be late.
    * @throws ParticipantError if the server may be a replica

@@ -10,6 +10,7 @@ import type { Outcome, TxId } from "@quorate/commit";
 import pg from "pg";
 
 import { branchId, txOfBranch } from "../tx-id.ts";
+import { lossWarning } from "./durability.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
 import {
   answerOf,
@@ -108,6 +109,11 @@ export class PostgresParticipant implements Participant {
     // `IF NOT EXISTS` needs the privilege to create tables even if the table exists.
     if (row?.missing === true) await this.rows(TABLE);
     await this.rows(WRITABLE);
+  }
+
+  async warnings(): Promise<readonly string[]> {
+    const [row] = await this.rows<{ fsync: string }>("SHOW fsync");
+    return row?.fsync === "off" ? [lossWarning("fsync=off", "crash", "fsync=on")] : [];
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { mariaDbWarnings } from "./durability.ts";
+
+function remedies(variables: Readonly<Record<string, string>>): readonly string[] {
+  return mariaDbWarnings(new Map(Object.entries(variables))).map((text) => text.split(": ")[1]!);
+}
+
+test("variables that are absent or without effect cause no warning", () => {
+  assert.deepEqual(remedies({}), []);
+  assert.deepEqual(remedies({ log_bin: "OFF", sync_binlog: "0" }), []);
+  assert.deepEqual(remedies({ rpl_semi_sync_master_wait_point: "AFTER_COMMIT" }), []);
+});
+
+test("a warning names the variable as the server does", () => {
+  assert.deepEqual(remedies({ log_bin: "ON", sync_binlog: "100" }), ["set sync_binlog=1"]);
+  for (const prefix of ["rpl_semi_sync_master", "rpl_semi_sync_source"]) {
+    const variables = { [`${prefix}_enabled`]: "ON", [`${prefix}_wait_point`]: "AFTER_COMMIT" };
+    assert.deepEqual(remedies(variables), [`set ${prefix}_wait_point=AFTER_SYNC`]);
+  }
+});

@@ -1,0 +1,29 @@
+/** Settings with which a database may lose branches in a crash or fail-over. */
+
+/** The variables of MariaDB and MySQL for {@link mariaDbWarnings}. A server lists only those that it has. */
+export const MARIADB_VARIABLES = `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'rpl_semi_sync%'
+  OR Variable_name IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog')`;
+
+/** A warning with the remedy for each unsafe value. */
+export function mariaDbWarnings(variables: ReadonlyMap<string, string>): readonly string[] {
+  const warnings: string[] = [];
+  const expect = (name: string, event: "crash" | "fail-over", ...safe: readonly string[]): void => {
+    const value = variables.get(name);
+    if (value === undefined || safe.includes(value)) return;
+    warnings.push(lossWarning(`${name}=${value}`, event, `${name}=${safe[0]}`));
+  };
+  // With 3, MariaDB syncs at least as often as with 1.
+  expect("innodb_flush_log_at_trx_commit", "crash", "1", "3");
+  if (variables.get("log_bin") === "ON") expect("sync_binlog", "crash", "1");
+  // MySQL has one of the two names, depending on its plugin.
+  for (const prefix of ["rpl_semi_sync_master", "rpl_semi_sync_source"]) {
+    if (variables.get(`${prefix}_enabled`) !== "ON") continue;
+    expect(`${prefix}_wait_point`, "fail-over", "AFTER_SYNC");
+  }
+  return warnings;
+}
+
+/** The text of a warning. `actual` and `safe` have the form `name=value`. */
+export function lossWarning(actual: string, event: "crash" | "fail-over", safe: string): string {
+  return `with ${actual} a ${event} may lose prepared or committed branches: set ${safe}`;
+}
