@@ -15,7 +15,7 @@ import { mayBeForgotten } from "../tx-id.ts";
 
 /**
  * Those of the latest confirmed commits that are neither committed nor prepared at the participant. Call it before
- * recovery commits a branch there, which might restore the latest marker row.
+ * recovery confirms a commit there, or commits the latest confirmed one again, which would restore its marker row.
  */
 export async function lostCommits(
   ledger: Ledger,

@@ -152,8 +152,11 @@ export class Recovery {
     const graceEndMs = coordinator.nowMs - graceMs;
     const decided = pendingAt(ledger.unfinished.values(), name, graceEndMs);
     const listed = new Set(await participant.inDoubt(ledger.name));
-    const lost = registered === undefined ? [] : await lostCommits(ledger, name, registered);
-    await this.report(lost.map((tx) => ({ tx, participant: name, state: "contrary" })));
+    // Marker rows are read last if possible: a read may queue behind a table lock that waits for a prepared branch.
+    // If the server may be a replica, the check also keeps recovery from ending branches there while it lags.
+    const checksFirst =
+      registered?.checkPrimary !== undefined || listed.has(ledger.latestConfirmedAt(name) ?? "");
+    if (checksFirst) await this.reportLost(name, registered);
     // Another node may have recorded a decision that this one has not applied yet.
     if (listed.size > 0 && !(await coordinator.refresh())) return;
     const undecided = new Set<TxId>();
@@ -177,6 +180,7 @@ export class Recovery {
       }
       this.options.onEvent({ type: "settled", participant: name, tx, outcome });
     }
+    if (!checksFirst) await this.reportLost(name, registered);
     const ended = [...decided, ...poll.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
       // Only coordinators end branches in key spaces, always as decided.
@@ -200,6 +204,12 @@ export class Recovery {
     poll.undecided = undecided;
     if (failure !== undefined) throw failure;
     if (registered !== undefined) await this.sweep(name, registered, poll);
+  }
+
+  private async reportLost(name: string, participant: Participant | undefined): Promise<void> {
+    if (participant === undefined) return;
+    const lost = await lostCommits(this.options.coordinator.ledger, name, participant);
+    await this.report(lost.map((tx) => ({ tx, participant: name, state: "contrary" })));
   }
 
   /** The state of a branch that is no longer prepared; undefined if it is not certain yet. */

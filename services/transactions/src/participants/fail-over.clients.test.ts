@@ -9,6 +9,7 @@ import { type RunOptions, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
 import { branchId, txIdOf } from "../tx-id.ts";
+import { PostgresParticipant } from "./postgres.ts";
 import { startProxy } from "./proxy.fixture.ts";
 
 const server = new PostgresServer();
@@ -167,6 +168,25 @@ test("connections that hang block neither commands nor the shutdown, and are rep
     // The queries of `show` and `abort` are still running.
     await own.stop();
   }
+});
+
+test("recovery ends a branch for which VACUUM FULL waits, although the marker rows cannot be read", async (t) => {
+  await order();
+  const { url, password } = server;
+  const orders = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
+  t.after(() => orders.close());
+  const tx = manager.newTx();
+  const branch = await orders.begin(tx, { lockMs: 1000, idleMs: 60_000 });
+  await branch.prepare();
+  branch.abandon();
+  const [admin, observer] = [await connect(t), await connect(t)];
+  const vacuum = admin.query("VACUUM FULL quorate_branches");
+  await until("VACUUM waits", async () => {
+    return (await observer.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount !== 0;
+  });
+  await manager.commit(tx, "orders");
+  await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
+  await vacuum;
 });
 
 test("a server with fsync=off is registered with a warning", async (t) => {

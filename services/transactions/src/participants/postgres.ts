@@ -49,6 +49,8 @@ const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
 /** Changes nothing, and fails unless the user may write marker rows. */
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
+/** A read may queue behind `VACUUM FULL`, which waits until recovery has ended the prepared branches. */
+const LOCK_LIMIT = "SET LOCAL lock_timeout = '2s'";
 const OLDER_THAN = "at < now() - interval '1 ms' *";
 const CONNECT_MS = 5000;
 /** Statements that would make a branch durable without the others. */
@@ -136,12 +138,16 @@ export class PostgresParticipant implements Participant {
   }
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
-    const branches = txs.map((tx) => branchId(tx, this.name));
-    const rows = await this.rows<{ branch: string }>(
-      "SELECT branch FROM quorate_branches WHERE branch = ANY($1) AND state <> 'refused'",
-      [branches],
-    );
-    return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
+    // A query of several statements has no parameters.
+    const branches = txs.map((tx) => pg.escapeLiteral(branchId(tx, this.name))).join(", ");
+    const text = `${LOCK_LIMIT}; SELECT branch FROM quorate_branches
+      WHERE branch = ANY(ARRAY[${branches}]::text[]) AND state <> 'refused'`;
+    try {
+      const { rows } = await lastResult<{ branch: string }>(this.pool, text);
+      return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
+    } catch (error) {
+      throw this.explain(error);
+    }
   }
 
   async settle(tx: TxId, outcome: Outcome): Promise<void> {
@@ -353,9 +359,12 @@ async function giveBack(client: pg.PoolClient): Promise<void> {
 }
 
 /** Runs several statements in one round trip. */
-async function lastResult(client: pg.PoolClient, statements: string): Promise<pg.QueryResult> {
+async function lastResult<Row extends pg.QueryResultRow>(
+  client: pg.PoolClient | pg.Pool,
+  statements: string,
+): Promise<pg.QueryResult<Row>> {
   // For several statements the driver returns an array, which its types do not declare.
-  return ((await client.query(statements)) as unknown as readonly pg.QueryResult[]).at(-1)!;
+  return ((await client.query(statements)) as unknown as readonly pg.QueryResult<Row>[]).at(-1)!;
 }
 
 /** The name of a prepared transaction cannot be a parameter. It has no character that needs quoting. */
