@@ -106,28 +106,29 @@ export class TransactionServer {
 
   /**
    * Checks a participant and registers it. Replaces one of the same name.
-   * @param onWarning - Called for each setting with which the participant may lose branches.
+   * @returns A warning for each setting with which the participant may lose branches, unless it was refused.
    */
   async register(
     registration: Registration,
-    onWarning?: (warning: string) => void,
-  ): Promise<Refusal> {
+  ): Promise<{ readonly warnings: readonly string[] } | Refusal> {
     const { name } = registration;
     if (!PARTICIPANT_NAME.test(name)) {
       return `${name} is not a valid name for a participant: use at most 32 lower-case letters, digits, - and _`;
     }
+    let warnings: readonly string[];
     try {
       const participant: Participant = await openParticipant(registration, 1);
       try {
         const checked = participant.check().then(() => participant.warnings?.() ?? []);
-        for (const warning of await answerOf(name, checked, CHECK_MS)) onWarning?.(warning);
+        warnings = await answerOf(name, checked, CHECK_MS);
       } finally {
         await shutDown(participant);
       }
     } catch (error) {
       return messageOf(error);
     }
-    return this.execute({ type: "register", registration });
+    const refusal = await this.execute({ type: "register", registration });
+    return refusal === "" ? { warnings } : refusal;
   }
 
   /** Removes a participant. Rejected while it decides an open transaction, or still holds locks of one. */

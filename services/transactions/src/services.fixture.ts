@@ -133,11 +133,10 @@ export interface Manager {
   readonly deny: (reason: string | undefined) => void;
   /** `host:port` for clients. */
   readonly endpoint: string;
-  /** Registers a database with a password. Returns the reason if it is refused. */
+  /** Registers a database with a password. Returns the reason if it is refused, and otherwise its warnings. */
   readonly register: (
     registration: Omit<Registration, "secret">,
     password: string,
-    onWarning?: (warning: string) => void,
   ) => Promise<string>;
   /** A name for a new transaction. Default timeout: a minute. */
   readonly newTx: (timeoutMs?: number) => string;
@@ -177,10 +176,11 @@ export async function startManager(
     ledger,
     deny: (reason) => (denial = reason),
     endpoint: formatAddress(address),
-    register: (registration, password, onWarning) => {
+    register: async (registration, password) => {
       const file = path.join(dataDir, registration.name);
       fs.writeFileSync(file, password);
-      return server.register({ ...registration, secret: `file:${file}` }, onWarning);
+      const result = await server.register({ ...registration, secret: `file:${file}` });
+      return typeof result === "string" ? result : result.warnings.join("\n");
     },
     newTx: (timeoutMs = 60_000) => {
       const name = { ledger: ledger.name, deadlineMs: Date.now() + timeoutMs };

@@ -38,9 +38,8 @@ export function transactionOperations(server: TransactionServer): readonly Opera
     ),
     operation("/transactions/acknowledge", tx, (body) => answer(server.acknowledge(body.tx))),
     operation("/transactions/register", registration, async (body) => {
-      const warnings: string[] = [];
-      const reason = await server.register(body, (warning) => warnings.push(warning));
-      return reason === "" ? done({ warnings }) : refused(409, "refused", reason);
+      const result = await server.register(body);
+      return typeof result === "string" ? refused(409, "refused", result) : done(result);
     }),
     operation("/transactions/participants", v.strictObject({}), () =>
       Promise.resolve(done({ participants: server.registrations })),

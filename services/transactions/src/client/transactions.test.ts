@@ -15,7 +15,7 @@ before(async () => {
   for (const [name, account] of Object.entries({ alice, bob })) {
     await account.start();
     const registration = { name, type: "http", url: account.url, secret: "" } as const;
-    assert.equal(await manager.server.register(registration), "");
+    assert.deepEqual(await manager.server.register(registration), { warnings: [] });
   }
   transactions = new Transactions({ endpoints: [manager.endpoint] });
 });

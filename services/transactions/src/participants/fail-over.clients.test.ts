@@ -190,19 +190,12 @@ test("recovery ends a branch for which VACUUM FULL waits, although the marker ro
 });
 
 test("a server with fsync=off is registered with a warning", async (t) => {
-  const warnings: string[] = [];
-  const register = async (): Promise<boolean> => {
-    const orders = { name: "orders", type: "postgres", url: server.url } as const;
-    assert.equal(
-      await manager.register(orders, server.password, (text) => warnings.push(text)),
-      "",
-    );
-    return warnings.length > 0;
-  };
-  assert.equal(await register(), false);
+  const register = () =>
+    manager.register({ name: "orders", type: "postgres", url: server.url }, server.password);
+  assert.equal(await register(), "");
   const admin = await connect(t);
   await admin.query("ALTER SYSTEM SET fsync = off");
   await admin.query("SELECT pg_reload_conf()");
-  await until("the setting applies", register);
-  assert.match(warnings.join(), /^with fsync=off a crash .*: set fsync=on$/);
+  await until("the setting applies", async () => (await register()) !== "");
+  assert.match(await register(), /^with fsync=off a crash .*: set fsync=on$/);
 });
