@@ -133,9 +133,9 @@ function describe(fault: StorageFault): string {
     case "closed":
       return `${fault.path} is closed: open it again to write`;
     case "diskFull":
-      return `no space left to ${fault.operation} ${fault.path}: free some and restart this node`;
+      return `no space left to ${fault.operation} ${fault.path}: free some and start again`;
     case "io":
-      return `cannot ${fault.operation} ${fault.path} (${reasonOf(fault.cause)}): check the disk and its permissions, then restart this node`;
+      return `cannot ${fault.operation} ${fault.path} (${reasonOf(fault.cause)}): check the disk and its permissions, then start again`;
     default:
       return unreachable(fault);
   }

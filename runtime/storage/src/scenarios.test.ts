@@ -162,7 +162,7 @@ test("disk-full: the node stops with an instruction, and no acknowledged record 
       await turns(12);
     }
     assert.equal(failures.length, 1, type);
-    assert.match(failures[0]?.message ?? "", /^no space left to .*: free some and restart/);
+    assert.match(failures[0]?.message ?? "", /^no space left to .*: free some and start again/);
     await wal.close();
     const again = await open(disk.restart(true), model);
     model.accept(again.recovered);
