@@ -72,13 +72,11 @@ function* keyRows(
       const mod = segment.modAt(slot);
       if (mod > revision) return;
       if (++rows % ROWS_PER_STEP === 0) yield undefined;
-      const isDeletion = segment.versionAt(slot) === 0;
-      // etcd does not keep the deletions at the compacted revision.
+      // Deletions at the compacted revision are readable: a watch may start there. etcd keeps them since 3.5.16.
       if (!isReadable(segment, slot, compactRevision)) continue;
-      if (isDeletion && mod === compactRevision) continue;
       writer.length = 0;
       writeRevision(writer, mod, segment.subAt(slot));
-      if (isDeletion) writer.byte(TOMBSTONE);
+      if (segment.versionAt(slot) === 0) writer.byte(TOMBSTONE);
       const keyLength = writer.length;
       writeStoredPair(writer, keyspace.keyValueAt({ segment, slot }));
       const { bytes, length } = writer;

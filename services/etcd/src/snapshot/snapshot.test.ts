@@ -7,8 +7,9 @@ import fc from "fast-check";
 import type { AuthChange } from "../store/auth/auth-changes.ts";
 import { authCommand } from "../store/commands.ts";
 import type { Keyspace } from "../store/keyspace.ts";
-import { compact, grant, put, remove, run } from "../store/requests.fixture.ts";
+import { compact, grant, listed, op, put, remove, run, txn } from "../store/requests.fixture.ts";
 import { EtcdStore, type LeaseInfo } from "../store/store.ts";
+import { keyValueMessage } from "../wire/kv-messages.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type Row } from "./bolt-writer.ts";
 import { readDatabase } from "./etcd-buckets.ts";
@@ -105,6 +106,29 @@ test("a store is the same after it was a database of etcd, with its history and 
     run(store, put("k1", "later"));
     assert.deepEqual(copy.hashKv(), store.hashKv());
   }
+});
+
+test("a database contains the deletions at the compacted revision, and no earlier ones", () => {
+  const store = new EtcdStore();
+  run(store, put("a"), put("b"), put("c"), put("d"), remove("a"), remove("b", "d"), compact(7));
+  const rows = new BoltReader(sourceOf(databaseOf(store))).rows("key");
+  const changes = Array.from(rows, ({ key, value }) => {
+    const name = Buffer.from(keyValueMessage.decode(value).key).toString();
+    return `${key.at(-1) === "t".charCodeAt(0) ? "delete" : "put"} ${name}`;
+  });
+  assert.deepEqual(changes, ["put d", "delete b", "delete c"]);
+});
+
+test("a key that was put and deleted at the compacted revision stays deleted", () => {
+  const store = new EtcdStore();
+  // As in etcd, a deletion without an end may follow a put of one of its keys.
+  const both = txn({ success: [op.put("z"), op.remove("b", "\0")] });
+  assert.equal(run(store, put("a", "1"), both).type, "txn");
+  run(store, compact(store.revision));
+  const copy = new EtcdStore();
+  copy.load(sourceOf(databaseOf(store)), "secret");
+  assert.deepEqual(listed(copy), ["a=1"]);
+  assert.deepEqual(copy.hashKv(), store.hashKv());
 });
 
 test("users and roles are kept, and a store without any has none afterwards", () => {
