@@ -36,7 +36,7 @@ function neutral({ status, stdout, stderr }: Ran, lease: string): string {
     .replaceAll(/127(?:\.\d+){3}:\d+/g, "ENDPOINT")
     .replaceAll(/"(cluster_id|member_id|raft_term)":\d+/g, '"$1":0')
     .replaceAll(/"(ClusterID|MemberID|RaftTerm)" : \d+/g, '"$1" : 0')
-    .replaceAll(/took = [\d.]+\w*s/g, "took = TIME")
+    .replaceAll(/took (?:= )?[\d.]+[mµ]?s/g, "took TIME")
     .replaceAll(/remaining\(\d+s\)/g, "remaining(N)")
     .replaceAll(/"ts":"[^"]*"/g, '"ts":""')
     .replaceAll(/"(target|caller)":"[^"]*"/g, '"$1":""')

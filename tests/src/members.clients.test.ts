@@ -40,7 +40,7 @@ async function script(endpoint: string): Promise<readonly string[]> {
   const place = "http://127.0.0.1:9001";
   const output = [];
   const added = await etcdctl.do(["member", "add", "x", `--peer-urls=${place}`, "--learner"]);
-  const [, id = ""] = /Member +(\w+) added to cluster/.exec(added) ?? [];
+  const [, id = ""] = /Member +(\w+) added (?:as learner )?to cluster/.exec(added) ?? [];
   output.push(withoutIds(added));
   const shown = (await list(etcdctl)).find(([each]) => each === id);
   output.push((shown ?? []).slice(1).join(", "));
