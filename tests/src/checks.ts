@@ -29,6 +29,19 @@ export async function fill(
   }
 }
 
+/** Writes more than the 16 MiB of log that a node keeps in memory, so that a node without them needs a snapshot. */
+export function outgrowLog(cluster: Cluster, name: NodeName): Promise<void> {
+  return fill(cluster, name, 800, 24_000);
+}
+
+/** Asserts that the node with this HTTP address installs a snapshot, or has installed one since its start. */
+export async function installsSnapshot(http: string): Promise<void> {
+  await eventually(`${http} installs a snapshot`, async () => {
+    const metrics = await fetch(`http://${http}/metrics`);
+    return /^quorate_events_total\{group="etcd",type="restored"\}/m.test(await metrics.text());
+  });
+}
+
 /** Asserts that a node serves writes and reads. The first write is retried until there is a leader. */
 export async function works(cluster: Cluster, name: NodeName): Promise<void> {
   const client = connect(cluster.etcd(name));

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { installsSnapshot, outgrowLog } from "./checks.ts";
 import { testOnEngines, withCluster } from "./cluster.ts";
 import { Load } from "./load.ts";
 import { change, members, withAddedNodes } from "./added-nodes.ts";
@@ -40,8 +41,10 @@ testOnEngines(
         // Requested from the new member: any member accepts changes.
         await change(addedNodes.http("n4"), "remove", leader);
         await change(addedNodes.http("n4"), "add", "n5", "--address", addedNodes.peer("n5"));
+        await outgrowLog(cluster, other!);
         addedNodes.launch("n5", addedNodes.peer("n4"));
         await addedNodes.takesPart("n5", "voters");
+        await installsSnapshot(addedNodes.http("n5"));
         await load.moves(50);
 
         // A new member starts again without --join.

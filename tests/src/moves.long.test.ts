@@ -16,7 +16,7 @@ import {
   type NodeName,
   withCluster,
 } from "./cluster.ts";
-import { agree, works } from "./checks.ts";
+import { agree, installsSnapshot, outgrowLog, works } from "./checks.ts";
 import { Load } from "./load.ts";
 import { change, type AddedNode, withAddedNodes } from "./added-nodes.ts";
 import { eventually } from "./wait.ts";
@@ -154,6 +154,7 @@ test("after a move a node joins and votes, and one that was down catches up", (t
           return (await cluster.status(contact!)).group.engine === to;
         });
         await load.moves(50);
+        await outgrowLog(cluster, contact!);
         const http = cluster.http(contact!);
         await change(http, "add", addedNode, "--address", addedNodes.peer(addedNode));
         addedNodes.launch(addedNode, cluster.peer(contact!));
@@ -165,6 +166,8 @@ test("after a move a node joins and votes, and one that was down catches up", (t
         );
         await cluster.start(away);
         await everyoneOn(cluster, to, generation);
+        await installsSnapshot(addedNodes.http(addedNode));
+        await installsSnapshot(cluster.http(away));
         await load.moves(50);
       };
       await round("zab", 2, "n3", "n4");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { agree, fill, works } from "./checks.ts";
+import { agree, fill, installsSnapshot, works } from "./checks.ts";
 import { connect } from "./client.ts";
 import { withCluster } from "./cluster.ts";
 import { walFiles } from "./disk.ts";
@@ -23,8 +23,7 @@ test("a node that was down while the others truncated their logs catches up thro
     });
     await cluster.start(lagging!);
     await agree(cluster);
-    const metrics = await fetch(`http://${cluster.http(lagging!)}/metrics`);
-    assert.match(await metrics.text(), /^quorate_events_total\{group="etcd",type="restored"\}/m);
+    await installsSnapshot(cluster.http(lagging!));
     const [own, leading] = await Promise.all(
       [lagging!, leader].map(async (name) => (await cluster.status(name)).group),
     );
