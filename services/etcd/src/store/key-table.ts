@@ -18,20 +18,19 @@ export type KeyId = number;
 const PARTS = 64;
 const PART_BITS = 6;
 const FIRST_KEYS = 4;
+/** A part has this many bytes for each key that fits into it: a sequence number, a hash, and two places in its table. */
+const KEY_BYTES = 8 + 4 + 2 * 4;
 /** Different in each process, so that clients cannot prepare keys with equal hashes. */
 const SEED = randomInt(2 ** 32) | 0;
 
 export class KeyTable {
   private readonly log: ChangeLog;
   private readonly parts: readonly Part[] = Array.from({ length: PARTS }, () => new Part());
+  /** Memory used in bytes. */
+  footprint: number = PARTS * FIRST_KEYS * KEY_BYTES;
 
   constructor(log: ChangeLog) {
     this.log = log;
-  }
-
-  /** Memory used in bytes. */
-  get footprint(): number {
-    return this.parts.reduce((sum, { footprint }) => sum + footprint, 0);
   }
 
   find(key: Binary): KeyId | undefined {
@@ -53,7 +52,11 @@ export class KeyTable {
   /** Adds a key that is not in the table, with the sequence number of its newest change. */
   add(key: Binary, sequence: number): KeyId {
     const hash = hashOf(key);
-    return this.parts[hash % PARTS]!.add(hash, sequence) * PARTS + (hash % PARTS);
+    const part = this.parts[hash % PARTS]!;
+    const capacity = part.newest.length;
+    const number = part.add(hash, sequence);
+    this.footprint += (part.newest.length - capacity) * KEY_BYTES;
+    return number * PARTS + (hash % PARTS);
   }
 
   update(id: KeyId, sequence: number): void {
@@ -76,10 +79,6 @@ class Part {
   /** How many numbers were ever in use at the same time. */
   private used = 0;
   private readonly free: number[] = [];
-
-  get footprint(): number {
-    return this.newest.byteLength + this.hashes.byteLength + this.table.byteLength;
-  }
 
   /** The number of a key, or -1. */
   find(hash: number, key: Binary, log: ChangeLog): number {
