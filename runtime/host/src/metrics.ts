@@ -1,9 +1,9 @@
 /** Prometheus metrics of a node. */
 
 import type { PeerWarnings } from "@quorate/net";
-import { type Report, SampledMetrics } from "@quorate/net/metrics";
+import { Buckets, type Report, SampledMetrics } from "@quorate/net/metrics";
 import type { Wal, WalStatistics } from "@quorate/storage";
-import { collectDefaultMetrics, Counter, Histogram, Registry } from "prom-client";
+import { collectDefaultMetrics, Counter, Registry } from "prom-client";
 
 import type { Group, GroupStatus } from "./group.ts";
 import { RoundTrips } from "./round-trips.ts";
@@ -56,6 +56,8 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
   ],
 ];
 
+const SYNC_BOUNDS = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5];
+
 /** Interval of measuring the delay of the event loop. The default, 10 ms, wakes an idle node a hundred times a second. */
 const SAMPLE_MS = 100;
 
@@ -66,7 +68,8 @@ export function addProcessMetrics(registry: Registry): void {
 
 export class NodeMetrics {
   readonly registry: Registry = new Registry();
-  readonly syncSeconds: Histogram;
+  /** Durations of the durable writes of the log. */
+  readonly syncSeconds: Buckets = new Buckets(SYNC_BOUNDS);
   /** Called with the seconds of each durable write, for services with metrics of their own. */
   readonly syncListeners: Set<(seconds: number) => void> = new Set();
   /** Round-trip times to peers, for the same services. */
@@ -80,12 +83,11 @@ export class NodeMetrics {
   constructor() {
     const { registry } = this;
     addProcessMetrics(registry);
-    this.syncSeconds = new Histogram({
-      name: "quorate_log_sync_duration_seconds",
-      help: "Duration of one durable write of the write-ahead log.",
-      buckets: [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5],
-      registers: [registry],
-    });
+    this.sampled.histogram(
+      "quorate_log_sync_duration_seconds",
+      "Duration of one durable write of the write-ahead log.",
+      () => [{ labels: {}, buckets: this.syncSeconds }],
+    );
     this.notes = new Counter({
       name: "quorate_events_total",
       help: "Notable events of the protocols: elections, snapshots, truncations.",

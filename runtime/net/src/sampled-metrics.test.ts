@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { Registry } from "prom-client";
 
-import { SampledMetrics } from "./sampled-metrics.ts";
+import { Buckets, SampledMetrics } from "./sampled-metrics.ts";
 
 test("values are read at each scrape, and removed labels disappear", async () => {
   const registry = new Registry();
@@ -49,9 +49,11 @@ test("a summary reports quantiles, sum and count", async () => {
 
 test("a histogram reports cumulative buckets, sum and count", async () => {
   const registry = new Registry();
-  new SampledMetrics(registry).histogram("wait", "Waiting.", [1, 2], () => {
-    return [{ labels: { to: "a" }, counts: [3, 0, 1], sum: 9 }];
-  });
+  const buckets = new Buckets([1, 2]);
+  new SampledMetrics(registry).histogram("wait", "Waiting.", () => [
+    { labels: { to: "a" }, buckets },
+  ]);
+  for (const value of [0, 1, 1, 7]) buckets.observe(value);
   assert.deepEqual((await registry.metrics()).trim().split("\n").slice(1), [
     "# TYPE wait histogram",
     'wait_bucket{to="a",le="1"} 3',

@@ -19,9 +19,31 @@ export interface Observed {
 /** Observations so far with the same labels. */
 interface Distribution {
   readonly labels: Readonly<Record<string, string>>;
+  readonly buckets: Buckets;
+}
+
+/** The counters of a histogram. prom-client's own convert bounds to strings for each observation. */
+export class Buckets {
+  /** Upper bounds, in ascending order. */
+  readonly bounds: readonly number[];
   /** For each bound, the observations above the previous bound and up to this one; then those above all bounds. */
-  readonly counts: readonly number[];
-  readonly sum: number;
+  readonly counts: number[];
+  count = 0;
+  sum = 0;
+
+  constructor(bounds: readonly number[]) {
+    this.bounds = bounds;
+    this.counts = [...bounds.map(() => 0), 0];
+  }
+
+  observe(value: number): void {
+    const { bounds } = this;
+    let bucket = 0;
+    while (bucket < bounds.length && value > bounds[bucket]!) bucket++;
+    this.counts[bucket]!++;
+    this.count++;
+    this.sum += value;
+  }
 }
 
 export class SampledMetrics {
@@ -68,17 +90,12 @@ export class SampledMetrics {
     this.register(name, new SampledSummary(name, help, read));
   }
 
-  /** A histogram with the upper `bounds` of its buckets, in ascending order. */
-  histogram(
-    name: string,
-    help: string,
-    bounds: readonly number[],
-    read: () => readonly Distribution[],
-  ): void {
+  /** A histogram, with buckets for each combination of labels. */
+  histogram(name: string, help: string, read: () => readonly Distribution[]): void {
     const histogram = new Histogram({ name, help, registers: [] });
     const empty = histogram.get();
     const get: Histogram["get"] = async () => {
-      const values = read().flatMap((each) => seriesOf(name, bounds, each));
+      const values = read().flatMap((each) => seriesOf(name, each));
       return { ...(await empty), values };
     };
     // The text format is made from the second method.
@@ -120,15 +137,16 @@ class SampledSummary extends Summary {
   }
 }
 
-function seriesOf(name: string, bounds: readonly number[], { labels, counts, sum }: Distribution) {
+function seriesOf(name: string, { labels, buckets }: Distribution) {
+  const { bounds, counts, sum } = buckets;
   let total = 0;
-  const buckets = counts.map((count, at) => {
+  const series = counts.map((count, at) => {
     total += count;
     const le = bounds[at] ?? "+Inf";
     return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: total };
   });
   return [
-    ...buckets,
+    ...series,
     { metricName: `${name}_sum`, labels, value: sum },
     { metricName: `${name}_count`, labels, value: total },
   ];

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Histogram } from "prom-client";
+import { Buckets } from "@quorate/net/metrics";
 
 import { History, parseHistory } from "./history.ts";
 
-test("a node remembers fifteen minutes of figures and a hundred events", async (t) => {
+test("a node remembers fifteen minutes of figures and a hundred events", (t) => {
   t.mock.timers.enable({ apis: ["setInterval", "Date"], now: 1_000_000 });
-  const syncSeconds = new Histogram({ name: "syncs", help: "syncs", registers: [] });
+  const syncSeconds = new Buckets([]);
   const group = { appliedIndex: 100, latencies: { take: () => [4, 1, 3] } };
   const history = new History({ name: "n1", groups: [group], metrics: { syncSeconds } });
   history.start();
@@ -18,7 +18,6 @@ test("a node remembers fifteen minutes of figures and a hundred events", async (
     history.note({ group: "etcd", note: elected });
     history.note({ group: "etcd", note: { type: "campaigning" } });
     t.mock.timers.tick(5000);
-    await new Promise(setImmediate);
   }
   history.stop();
   const read = parseHistory(JSON.parse(JSON.stringify(history.read())));

@@ -93,8 +93,7 @@ export class History {
 
   start(): void {
     this.add("", "started");
-    const sample = (): void => void this.sample();
-    this.timer = setInterval(sample, INTERVAL_MS);
+    this.timer = setInterval(() => this.sample(), INTERVAL_MS);
     this.timer.unref();
   }
 
@@ -121,9 +120,9 @@ export class History {
     if (this.events.length > EVENTS) this.events.shift();
   }
 
-  private async sample(): Promise<void> {
+  private sample(): void {
     const { groups } = this.node;
-    const now = await this.totals();
+    const now = this.totals();
     const { last } = this;
     this.last = now;
     const latencies = groups.flatMap((group) => group.latencies.take()).toSorted((a, b) => a - b);
@@ -141,17 +140,13 @@ export class History {
     if (this.samples.length > SAMPLES) this.samples.shift();
   }
 
-  private async totals(): Promise<Totals> {
+  private totals(): Totals {
     const { groups, metrics } = this.node;
-    const { values } = await metrics.syncSeconds.get();
-    const of = (suffix: string): number => {
-      return values.find(({ metricName }) => metricName?.endsWith(suffix))?.value ?? 0;
-    };
     return {
       atMs: Date.now(),
       entries: groups.reduce((sum, { appliedIndex }) => sum + appliedIndex, 0),
-      syncs: of("_count"),
-      syncSeconds: of("_sum"),
+      syncs: metrics.syncSeconds.count,
+      syncSeconds: metrics.syncSeconds.sum,
     };
   }
 }

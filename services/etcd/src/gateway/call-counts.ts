@@ -1,6 +1,7 @@
 /** Counts calls by method, status and duration. */
 
 import { type CallObserver, type StatusCode } from "@quorate/grpc";
+import { Buckets } from "@quorate/net/metrics";
 
 import { type MethodType, STREAMS } from "./method-types.ts";
 
@@ -12,16 +13,12 @@ export interface MethodCounts {
   started: number;
   /** Calls that have ended, by status code. */
   readonly handled: number[];
-  /** The same calls by the first of {@link DURATION_BOUNDS} that they did not exceed, then all longer ones. */
-  readonly durations: number[];
-  /** Sum of their durations. */
-  seconds: number;
+  /** The same calls by their duration in seconds. */
+  readonly durations: Buckets;
 }
 
 /** Upper bounds in seconds, as in etcd. */
-export const DURATION_BOUNDS: readonly number[] = [
-  0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
-];
+const DURATION_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /** Names of status codes by number, as in gRPC for Go and in etcd's metrics. */
 export const CODE_NAMES: readonly string[] = [
@@ -66,11 +63,7 @@ export class CallCounts implements CallObserver {
   onHandled(path: string, code: StatusCode, durationMs: number): void {
     const counts = this.byPath.get(path) ?? this.meet(path);
     counts.handled[code]!++;
-    const seconds = durationMs / 1000;
-    let bucket = 0;
-    while (bucket < DURATION_BOUNDS.length && seconds > DURATION_BOUNDS[bucket]!) bucket++;
-    counts.durations[bucket]!++;
-    counts.seconds += seconds;
+    counts.durations.observe(durationMs / 1000);
     this.next?.onHandled(path, code, durationMs);
   }
 
@@ -78,8 +71,8 @@ export class CallCounts implements CallObserver {
     const [, service = "", method = ""] = path.split("/");
     const type = STREAMS.get(path) ?? "unary";
     const handled = CODE_NAMES.map(() => 0);
-    const durations = [...DURATION_BOUNDS.map(() => 0), 0];
-    const counts = { service, method, type, started: 0, handled, durations, seconds: 0 };
+    const durations = new Buckets(DURATION_BOUNDS);
+    const counts = { service, method, type, started: 0, handled, durations };
     this.byPath.set(path, counts);
     return counts;
   }

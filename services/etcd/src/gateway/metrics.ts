@@ -10,7 +10,7 @@ import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../store/results.ts";
 import { type EtcdStore } from "../store/store.ts";
-import { type CallCounts, CODE_NAMES, DURATION_BOUNDS, type MethodCounts } from "./call-counts.ts";
+import { type CallCounts, CODE_NAMES, type MethodCounts } from "./call-counts.ts";
 import { observeNode } from "./node-metrics.ts";
 
 export interface MetricSources {
@@ -174,10 +174,10 @@ export class GatewayMetrics {
       "grpc_code",
     ]);
     const help = "Duration of unary calls.";
-    this.metrics.histogram("grpc_server_handling_seconds", help, DURATION_BOUNDS, () => {
+    this.metrics.histogram("grpc_server_handling_seconds", help, () => {
       return [...counts.methods]
         .filter(({ type, method }) => type === "unary" && !WAITING_METHODS.has(method))
-        .map((call) => ({ labels: labelsOf(call), counts: call.durations, sum: call.seconds }));
+        .map((call) => ({ labels: labelsOf(call), buckets: call.durations }));
     });
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { type Node } from "@quorate/host";
-import { type Report, type SampledMetrics } from "@quorate/net/metrics";
+import { Buckets, type Report, type SampledMetrics } from "@quorate/net/metrics";
 import { Histogram, type Registry } from "prom-client";
 
 type Measured = Node["metrics"];
@@ -19,18 +19,17 @@ const ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds";
 /** Those of etcd: from 0.1 ms, doubled 15 times. */
 const ROUND_TRIP_BUCKETS = Array.from({ length: 16 }, (_, exponent) => 2 ** exponent / 10_000);
 
-/** Returns a function that removes the metrics. */
+/** Returns a function that ends the measurements, and removes the metric that is not in `sampled`. */
 export function observeNode(
   registry: Registry,
   sampled: SampledMetrics,
   node: Pick<Measured, "syncListeners" | "traffic" | "roundTrips">,
 ): () => void {
-  const histograms = DURATIONS.map(([name, help]) => {
-    return new Histogram({ name, help, buckets: BUCKETS, registers: [registry] });
-  });
-  const observe = (seconds: number): void => {
-    for (const histogram of histograms) histogram.observe(seconds);
-  };
+  const buckets = new Buckets(BUCKETS);
+  for (const [name, help] of DURATIONS) {
+    sampled.histogram(name, help, () => [{ labels: {}, buckets }]);
+  }
+  const observe = (seconds: number): void => buckets.observe(seconds);
   node.syncListeners.add(observe);
   observePeers(sampled, node);
   const roundTrips = new Histogram({
@@ -45,7 +44,6 @@ export function observeNode(
     stopProbes();
     registry.removeSingleMetric(ROUND_TRIP);
     node.syncListeners.delete(observe);
-    for (const [name] of DURATIONS) registry.removeSingleMetric(name);
   };
 }
 
