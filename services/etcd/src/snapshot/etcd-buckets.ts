@@ -67,13 +67,15 @@ function* keyRows(
 ): Generator<Row | undefined, void> {
   const writer = new Writer();
   let rows = 0;
+  let lastRevision = 0;
   for (const segment of keyspace.log.segments) {
     for (let slot = 0; slot < segment.count; slot++) {
       const mod = segment.modAt(slot);
-      if (mod > revision) return;
+      if (mod > revision) break;
       if (++rows % ROWS_PER_STEP === 0) yield undefined;
       // Deletions at the compacted revision are readable: a watch may start there. etcd keeps them since 3.5.16.
       if (!isReadable(segment, slot, compactRevision)) continue;
+      lastRevision = mod;
       writer.length = 0;
       writeRevision(writer, mod, segment.subAt(slot));
       if (segment.versionAt(slot) === 0) writer.byte(TOMBSTONE);
@@ -83,6 +85,18 @@ function* keyRows(
       yield { key: bytes.subarray(0, keyLength), value: bytes.subarray(keyLength, length) };
     }
   }
+  if (lastRevision < compactRevision) yield markerRow(compactRevision);
+}
+
+/**
+ * A row for a compacted revision without a change, as after `--bump-revision`: etcdutl takes the revision of a snapshot
+ * from its last row. It is a deletion of the empty key, which no watch covers. HashKV omits it, in 3.4.23 only if a key exists.
+ */
+function markerRow(revision: number): Row {
+  const key = new Writer();
+  writeRevision(key, revision, 0);
+  key.byte(TOMBSTONE);
+  return { key: key.view(), value: new Uint8Array(0) };
 }
 
 function* leaseRows(leases: readonly Lease[]): Generator<Row, void> {
@@ -153,7 +167,7 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
       at.revision > last.revision || (at.revision === last.revision && at.sub > last.sub);
     demand(isLater, "the changes are in order");
     last = at;
-    // `etcdutl snapshot restore --bump-revision` adds an empty row at a revision that it marks as compacted.
+    // `etcdutl snapshot restore --bump-revision` and `markerRow` add an empty row at a compacted revision.
     if (row.value.length === 0 && at.revision <= keyspace.compactRevision) continue;
     const isDeletion = row.key[REVISION_BYTES] === TOMBSTONE;
     const pair = keyValueMessage.decode(row.value);

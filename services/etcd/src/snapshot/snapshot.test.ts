@@ -178,6 +178,28 @@ test("the database of an etcd that was restored with a higher revision is read",
   assert.throws(() => readWith([]), MalformedInput);
 });
 
+test("the last row of a database has the raised revision, also if a key changes while it is written", () => {
+  const store = new EtcdStore();
+  run(store, put("a", "1"));
+  store.bumpRevision(1000);
+  const hash = store.hashKv();
+  const writer = store.database();
+  run(store, put("b", "2"));
+  const file = sourceOf(fileOf(writer));
+  writer.close();
+  const rowsOf = (source: BoltSource): readonly string[] =>
+    Array.from(new BoltReader(source).rows("key"), ({ key }) => {
+      const bytes = Buffer.from(key);
+      return `${bytes.readBigUInt64BE()}${bytes.toString("latin1", 17)}`;
+    });
+  assert.deepEqual(rowsOf(file), ["2", "1002t"]);
+  assert.deepEqual(rowsOf(sourceOf(databaseOf(store))), ["2", "1003"]);
+  const copy = new EtcdStore();
+  copy.load(file, "secret");
+  assert.deepEqual([listed(copy), copy.hashKv()], [["a=1"], hash]);
+  assert.deepEqual(rowsOf(sourceOf(databaseOf(copy))), ["2", "1002t"]);
+});
+
 test("a damaged database is rejected, and never read forever", () => {
   const good = databaseOf(busy());
   fc.assert(
