@@ -21,7 +21,7 @@ import {
 } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { TimeLimit, within } from "../time.ts";
-import { parseTxId } from "../tx-id.ts";
+import { mayBeForgotten, parseTxId } from "../tx-id.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { DeciderQueries } from "./decider-queries.ts";
 import { lostCommits } from "./lost-commits.ts";
@@ -68,7 +68,7 @@ interface PollState {
   failures: number;
   busy: boolean;
   sweptMs: number;
-  /** Transactions that were prepared there at the last poll, and that the ledger had not committed. */
+  /** Transactions that were prepared there at the last complete poll or later, and that the ledger had not committed. */
   undecided: ReadonlySet<TxId>;
   /**
    * Committed transactions with neither a prepared branch nor a marker row there. If the next poll finds neither, the
@@ -149,24 +149,21 @@ export class Recovery {
       ? keyspaces.get(name.slice(KEYSPACE.length))
       : registered;
     if (participant === undefined) return;
-    const graceEndMs = coordinator.nowMs - graceMs;
-    const decided = pendingAt(ledger.unfinished.values(), name, graceEndMs);
+    const decided = pendingAt(ledger.unfinished.values(), name, coordinator.nowMs - graceMs);
     const listed = new Set(await participant.inDoubt(ledger.name));
-    // Marker rows are read last if possible: a read may queue behind a table lock that waits for a prepared branch.
-    // If the server may be a replica, the check also keeps recovery from ending branches there while it lags.
-    const checksFirst =
-      registered?.checkPrimary !== undefined || listed.has(ledger.latestConfirmedAt(name) ?? "");
-    if (checksFirst) await this.reportLost(name, registered);
+    const checkFailure = registered && (await this.reportLost(name, registered, listed));
     // Another node may have recorded a decision that this one has not applied yet.
     if (listed.size > 0 && !(await coordinator.refresh())) return;
     const undecided = new Set<TxId>();
     let failure: Error | undefined;
     const outcomes = new Map(await this.outcomesAtDeciders([...listed], poll));
     for (const tx of listed) {
-      const outcome = await this.outcome(tx, graceEndMs);
+      const outcome = await this.outcome(tx);
       if (ledger.state(tx) !== "committed") undecided.add(tx);
       if (outcome !== undefined) outcomes.set(tx, outcome);
     }
+    // If this poll fails, the next one needs the transactions of both.
+    poll.undecided = new Set([...poll.undecided, ...undecided]);
     const disputed = isKeyspace ? new Set() : await this.disputed(name, [...outcomes.keys()]);
     for (const [tx, outcome] of outcomes) {
       if (disputed.has(tx)) continue;
@@ -180,7 +177,8 @@ export class Recovery {
       }
       this.options.onEvent({ type: "settled", participant: name, tx, outcome });
     }
-    if (!checksFirst) await this.reportLost(name, registered);
+    // A confirmed commit would hide earlier losses from the next check.
+    if (checkFailure !== undefined) throw checkFailure;
     const ended = [...decided, ...poll.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
       // Only coordinators end branches in key spaces, always as decided.
@@ -206,10 +204,27 @@ export class Recovery {
     if (registered !== undefined) await this.sweep(name, registered, poll);
   }
 
-  private async reportLost(name: string, participant: Participant | undefined): Promise<void> {
-    if (participant === undefined) return;
-    const lost = await lostCommits(this.options.coordinator.ledger, name, participant);
-    await this.report(lost.map((tx) => ({ tx, participant: name, state: "contrary" })));
+  /**
+   * Reports lost commits. If the check fails, returns the error, so that the poll still ends the `prepared` branches:
+   * the read of marker rows may have queued behind a table lock that waits for one of them.
+   *
+   * @throws if a commit would restore the marker row that the check needs, or if the server may be a lagging replica
+   */
+  private async reportLost(
+    name: string,
+    participant: Participant,
+    prepared: ReadonlySet<TxId>,
+  ): Promise<Error | undefined> {
+    const { ledger } = this.options.coordinator;
+    try {
+      const lost = await lostCommits(ledger, name, participant);
+      await this.report(lost.map((tx) => ({ tx, participant: name, state: "contrary" })));
+      return undefined;
+    } catch (error) {
+      if (prepared.size === 0 || prepared.has(ledger.latestConfirmedAt(name) ?? "")) throw error;
+      await participant.checkPrimary?.();
+      return new Error(messageOf(error), { cause: error });
+    }
   }
 
   /** The state of a branch that is no longer prepared; undefined if it is not certain yet. */
@@ -241,8 +256,8 @@ export class Recovery {
   }
 
   /** The ledger's outcome to apply to a prepared branch now; undefined if it is too early, or the outcome is unknown. */
-  private async outcome(tx: TxId, graceEndMs: number): Promise<Outcome | undefined> {
-    const { coordinator } = this.options;
+  private async outcome(tx: TxId): Promise<Outcome | undefined> {
+    const { coordinator, graceMs } = this.options;
     const { ledger } = coordinator;
     const state = ledger.state(tx);
     if (state === "forgotten") return undefined;
@@ -250,7 +265,7 @@ export class Recovery {
     if (state === "committed") {
       // The client may be about to end it.
       const timeMs = ledger.decision(tx)?.timeMs ?? 0;
-      return timeMs > graceEndMs ? undefined : state;
+      return timeMs > coordinator.nowMs - graceMs ? undefined : state;
     }
     const { deadlineMs, decider } = parseTxId(tx)!;
     if (decider !== undefined || deadlineMs > coordinator.nowMs) return undefined;
@@ -303,7 +318,7 @@ export class Recovery {
     const { coordinator, sweepMs = SWEEP_MS } = this.options;
     if (performance.now() < poll.sweptMs + sweepMs) return;
     // Unreachable participants may still need decisions that are recorded in these rows.
-    if (this.problems.size > 0) return;
+    if (this.problems.size > 0 || this.hasNeededDecision(name)) return;
     poll.sweptMs = performance.now();
     const { ledger } = coordinator;
     for (let finished: readonly TxId[] | undefined; finished?.length !== 0;) {
@@ -314,6 +329,13 @@ export class Recovery {
       finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));
       await participant.forget(finished, MARKER_MS);
     }
+  }
+
+  /** Whether a prepared branch needs a decision of the database that is old enough for removal. Its query may be running. */
+  private hasNeededDecision(decider: string): boolean {
+    return this.options.participants.names
+      .flatMap((name) => [...(this.polls.get(name)?.undecided ?? [])])
+      .some((tx) => parseTxId(tx)!.decider === decider && mayBeForgotten(tx));
   }
 }
 
