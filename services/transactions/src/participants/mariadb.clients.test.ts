@@ -9,14 +9,16 @@ import mysql from "mysql2/promise";
 
 import { type Transaction, Transactions } from "../client/index.ts";
 import { until } from "../services.fixture.ts";
-import { MariaDbServer } from "../testing/index.ts";
 import {
   admin,
   alice,
   connectAdmin,
   countItems,
+  isMySql,
   limits,
   manager,
+  onlyMariaDb,
+  onlyMySql,
   participant,
   prepared,
   rows,
@@ -27,10 +29,6 @@ import {
 } from "./mariadb.fixture.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 import { startProxy } from "./proxy.fixture.ts";
-
-const { isMySql } = MariaDbServer;
-const onlyMariaDb = { skip: isMySql && "MySQL behaves differently" };
-const onlyMySql = { skip: !isMySql && "MariaDB behaves differently" };
 
 test(
   "a session that was reset answers OK to XA COMMIT and commits nothing until the server restarts",
@@ -492,4 +490,10 @@ test("a server that does not sync its commits causes a warning", async (t) => {
   t.after(() => admin.query("SET GLOBAL innodb_flush_log_at_trx_commit = 1"));
   await admin.query("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
   assert.match((await participant.warnings()).join(), /set innodb_flush_log_at_trx_commit=1$/);
+});
+
+test("a read of marker rows stops waiting for a table lock", onlyMariaDb, async (t) => {
+  await admin.query("LOCK TABLES quorate_branches WRITE");
+  t.after(() => admin.query("UNLOCK TABLES"));
+  await assert.rejects(participant.committed([manager.newTx()]), /Lock wait timeout/);
 });

@@ -1,7 +1,7 @@
 /** A MariaDB or MySQL server that is registered as `stock` and a service `alice`, for all tests of the importing file. */
 
 import assert from "node:assert/strict";
-import { after, before, beforeEach, type TestContext } from "node:test";
+import { after, before, beforeEach, type TestContext, type TestOptions } from "node:test";
 
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
@@ -11,6 +11,9 @@ import { MariaDbServer } from "../testing/index.ts";
 import { type MariaDbBranch, MariaDbParticipant } from "./mariadb.ts";
 import type { BranchLimits } from "./participant.ts";
 
+export const isMySql: boolean = MariaDbServer.isMySql;
+export const onlyMariaDb: TestOptions = { skip: isMySql && "MySQL behaves differently" };
+export const onlyMySql: TestOptions = { skip: !isMySql && "MariaDB behaves differently" };
 export const server: MariaDbServer = new MariaDbServer();
 export const alice: Account = new Account(100);
 export const limits: BranchLimits = { lockMs: 1000, idleMs: 2000 };

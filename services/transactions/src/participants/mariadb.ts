@@ -46,6 +46,12 @@ const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM informat
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
 const READ_ONLY = "SELECT @@global.read_only AS setting";
+/**
+ * A read may queue behind `ALTER TABLE` or `OPTIMIZE TABLE`, which wait until recovery has ended the prepared branches.
+ * The first comment limits the wait in MariaDB, the second in MySQL.
+ */
+const LIMITED_SELECT =
+  "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of marker rows that are removed together. */
 const SWEPT = 1000;
@@ -152,7 +158,7 @@ export class MariaDbParticipant implements Participant {
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
     if (txs.length === 0) return new Set();
     const rows = await this.rows<{ branch: string } & RowDataPacket>(
-      "SELECT branch FROM quorate_branches WHERE branch IN (?) AND state <> 'refused'",
+      `${LIMITED_SELECT} branch FROM quorate_branches WHERE branch IN (?) AND state <> 'refused'`,
       [txs.map((tx) => branchId(tx, this.name))],
     );
     return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
