@@ -29,7 +29,7 @@ export async function fill(
   }
 }
 
-/** Writes more than the 16 MiB of log that a node keeps in memory, so that a node without them needs a snapshot. */
+/** Writes more than the 16 MiB of log that a node keeps in memory, so that a node that misses these writes needs a snapshot. */
 export function outgrowLog(cluster: Cluster, name: NodeName): Promise<void> {
   return fill(cluster, name, 800, 24_000);
 }

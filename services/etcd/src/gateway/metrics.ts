@@ -50,7 +50,7 @@ export class GatewayMetrics {
       if (output.leader !== undefined && output.leader !== this.leader) this.leaderChanges++;
       this.leader = output.leader;
     });
-    this.forgetNode = observeNode(registry, this.metrics, sources.node);
+    this.forgetNode = observeNode(this.metrics, sources.node);
     this.observeGroup(sources);
     this.observeStore(sources);
     this.observeClients(sources);

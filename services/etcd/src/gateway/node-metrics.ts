@@ -5,7 +5,6 @@
 
 import { type Node } from "@quorate/host";
 import { Buckets, type Report, type SampledMetrics } from "@quorate/net/metrics";
-import { Histogram, type Registry } from "prom-client";
 
 type Measured = Node["metrics"];
 
@@ -19,30 +18,28 @@ const ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds";
 /** Those of etcd: from 0.1 ms, doubled 15 times. */
 const ROUND_TRIP_BUCKETS = Array.from({ length: 16 }, (_, exponent) => 2 ** exponent / 10_000);
 
-/** Returns a function that ends the measurements, and removes the metric that is not in `sampled`. */
+/** Returns a function that ends the measurements. */
 export function observeNode(
-  registry: Registry,
   sampled: SampledMetrics,
   node: Pick<Measured, "syncListeners" | "traffic" | "roundTrips">,
 ): () => void {
-  const buckets = new Buckets(BUCKETS);
+  const syncs = new Buckets(BUCKETS);
   for (const [name, help] of DURATIONS) {
-    sampled.histogram(name, help, () => [{ labels: {}, buckets }]);
+    sampled.histogram(name, help, () => [{ labels: {}, buckets: syncs }]);
   }
-  const observe = (seconds: number): void => buckets.observe(seconds);
+  const observe = (seconds: number): void => syncs.observe(seconds);
   node.syncListeners.add(observe);
   observePeers(sampled, node);
-  const roundTrips = new Histogram({
-    name: ROUND_TRIP,
-    help: "Round-trip time of a probe to a peer.",
-    labelNames: ["To"],
-    buckets: ROUND_TRIP_BUCKETS,
-    registers: [registry],
+  const roundTrips = new Map<string, Buckets>();
+  sampled.histogram(ROUND_TRIP, "Round-trip time of a probe to a peer.", () => {
+    return Array.from(roundTrips, ([To, buckets]) => ({ labels: { To }, buckets }));
   });
-  const stopProbes = node.roundTrips.listen((To, seconds) => roundTrips.observe({ To }, seconds));
+  const stopProbes = node.roundTrips.listen((peer, seconds) => {
+    if (!roundTrips.has(peer)) roundTrips.set(peer, new Buckets(ROUND_TRIP_BUCKETS));
+    roundTrips.get(peer)!.observe(seconds);
+  });
   return () => {
     stopProbes();
-    registry.removeSingleMetric(ROUND_TRIP);
     node.syncListeners.delete(observe);
   };
 }

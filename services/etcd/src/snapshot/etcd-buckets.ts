@@ -85,14 +85,14 @@ function* keyRows(
       yield { key: bytes.subarray(0, keyLength), value: bytes.subarray(keyLength, length) };
     }
   }
-  if (lastRevision < compactRevision) yield markerRow(compactRevision);
+  if (lastRevision < compactRevision) yield revisionRow(compactRevision);
 }
 
 /**
  * A row for a compacted revision without a change, as after `--bump-revision`: etcdutl takes the revision of a snapshot
  * from its last row. It is a deletion of the empty key, which no watch covers. HashKV omits it, in 3.4.23 only if a key exists.
  */
-function markerRow(revision: number): Row {
+function revisionRow(revision: number): Row {
   const key = new Writer();
   writeRevision(key, revision, 0);
   key.byte(TOMBSTONE);
@@ -167,7 +167,7 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
       at.revision > last.revision || (at.revision === last.revision && at.sub > last.sub);
     demand(isLater, "the changes are in order");
     last = at;
-    // `etcdutl snapshot restore --bump-revision` and `markerRow` add an empty row at a compacted revision.
+    // `etcdutl snapshot restore --bump-revision` and `revisionRow` add an empty row at a compacted revision.
     if (row.value.length === 0 && at.revision <= keyspace.compactRevision) continue;
     const isDeletion = row.key[REVISION_BYTES] === TOMBSTONE;
     const pair = keyValueMessage.decode(row.value);

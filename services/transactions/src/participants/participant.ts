@@ -111,7 +111,7 @@ export async function answerOf<T>(
     return await within(performance.now() + limitMs, call);
   } catch (error) {
     if (!(error instanceof TimeLimit)) throw error;
-    const reason = `no answer within ${limitMs / 1000} s: it may hang, or wait for a lock or a synchronous standby`;
+    const reason = `no answer within ${limitMs / 1000} s: check that the server runs and waits for no lock or synchronous standby, then try again`;
     throw new ParticipantError(name, reason);
   }
 }
