@@ -220,12 +220,18 @@ export const bytes: Codec<Uint8Array> = {
 export const text: Codec<string> = {
   write(writer, value) {
     const { length } = value;
-    let ascii = length < 0x80;
-    for (let i = 0; ascii && i < length; i++) ascii = value.charCodeAt(i) < 0x80;
-    if (!ascii) return bytes.write(writer, utf8(value));
+    if (length >= 0x80) return bytes.write(writer, utf8(value));
+    // Short ASCII text is copied in one pass.
     writer.reserve(length + 1);
-    writer.bytes[writer.length++] = length;
-    for (let i = 0; i < length; i++) writer.bytes[writer.length++] = value.charCodeAt(i);
+    const output = writer.bytes;
+    let end = writer.length;
+    output[end++] = length;
+    for (let i = 0; i < length; i++) {
+      const unit = value.charCodeAt(i);
+      if (unit >= 0x80) return bytes.write(writer, utf8(value));
+      output[end++] = unit;
+    }
+    writer.length = end;
   },
   read: (reader) => readUtf8(reader, uint.read(reader)),
 };

@@ -71,6 +71,10 @@ export class KeyspaceWork {
     this.isClosed = true;
   }
 
+  get isEmpty(): boolean {
+    return this.writes.size + this.reads.keys.size + this.reads.prefixes.size === 0;
+  }
+
   /** The work, as part of the commit request. */
   get request(): KeyWorkRequest {
     const reads = [...this.reads.keys.values(), ...this.reads.prefixes.values()];

@@ -100,12 +100,16 @@ export class Transaction {
     return [...this.branches.keys()];
   }
 
-  /** For the client: the work in key spaces. */
-  get keyWork(): Readonly<Record<string, KeyWorkRequest>> {
-    const works = Array.from(this.spaces, ([name, work]) => [name, work.request] as const);
-    return Object.fromEntries(
-      works.filter(([, { reads, writes }]) => reads.length + writes.length > 0),
-    );
+  /** Whether it has read or written keys of a key space. */
+  get hasKeys(): boolean {
+    return [...this.spaces.values()].some((work) => !work.isEmpty);
+  }
+
+  /** For the client: encodes the work in key spaces for the commit request. */
+  keyWork(): Readonly<Record<string, KeyWorkRequest>> {
+    const works: [string, KeyWorkRequest][] = [];
+    for (const [name, work] of this.spaces) if (!work.isEmpty) works.push([name, work.request]);
+    return Object.fromEntries(works);
   }
 
   /** For the client: ends the work. @throws Error if a query is running, since the commit would ignore its failure */
@@ -123,8 +127,7 @@ export class Transaction {
    * the only participant. @throws Error if the named participant cannot decide
    */
   async deciding(): Promise<DecidingBranch | undefined> {
-    const { decider } = this;
-    const hasKeys = Object.keys(this.keyWork).length > 0;
+    const { decider, hasKeys } = this;
     const [name] = this.names;
     if (decider === undefined && (name === undefined || this.branches.size > 1 || hasKeys)) return;
     const participant = decider ?? name!;

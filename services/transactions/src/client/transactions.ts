@@ -207,9 +207,9 @@ export class Transactions {
       }
       throw error;
     }
-    const { id, names, keyWork } = tx;
+    const { id, names, hasKeys } = tx;
     const committed = { outcome: "committed", tx: id, value } as const;
-    if (names.length + Object.keys(keyWork).length === 0) return { ...committed, pending: [] };
+    if (names.length === 0 && !hasKeys) return { ...committed, pending: [] };
     const answer = await this.decide(tx, key, deadlineMs);
     if (answer?.outcome === "committed") {
       return { ...committed, pending: await tx.settle("committed", SETTLE_MS) };
@@ -278,16 +278,17 @@ export class Transactions {
    * Requests a commit from the ledger, and an abort if there is no answer in time. Undefined if neither is answered.
    */
   private async decide(
-    { id: tx, names: participants, keyWork: keyspaces }: Transaction,
+    tx: Transaction,
     key: string,
     deadlineMs: number,
   ): Promise<DecidedAnswer | undefined> {
+    const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
     try {
-      return await this.requests.commit({ tx, key, participants, keyspaces }, deadlineMs);
+      return await this.requests.commit(request, deadlineMs);
     } catch (error) {
       const reason = error instanceof BadRequest ? error.message : "unavailable";
       const endMs = performance.now() + RESOLVE_MS;
-      const answer = await this.ledger.abort(tx, endMs).catch(() => undefined);
+      const answer = await this.ledger.abort(tx.id, endMs).catch(() => undefined);
       return answer && { ...answer, reason };
     }
   }

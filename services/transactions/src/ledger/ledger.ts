@@ -282,8 +282,7 @@ export class Ledger implements StateMachine<LedgerResult> {
 
   private record(decision: Decision): void {
     const { tx, key, outcome, timeMs, branches } = decision;
-    this.unfinished.delete(tx);
-    this.finished.delete(tx);
+    if (!this.unfinished.delete(tx)) this.finished.delete(tx);
     (isFinished(decision) ? this.finished : this.unfinished).set(tx, decision);
     if (key !== "" && outcome === "committed") this.keys.set(key, tx);
     for (const { participant, state } of branches) {
