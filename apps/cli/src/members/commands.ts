@@ -35,6 +35,7 @@ export async function add(name: string, flags: AddFlags, terminal: Terminal): Pr
   return print(flags, terminal, members, [
     `${name} is a member at ${address}; ${learner ? "it will vote when it is promoted" : "it will vote when it has caught up"}`,
     `Start it${certificates}, if it is not running: ${startCommand({ name, peer: address }, members)}`,
+    "Add the settings that the other members have for their services, such as --documents-key-file or --chain.",
   ]);
 }
 

@@ -8,7 +8,7 @@ import { test, type TestContext } from "node:test";
 import { HttpPort } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
 
-import type { MemberReport, NodeReport } from "../status/report-schema.ts";
+import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 
 import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 import { join } from "./join.ts";
@@ -17,6 +17,12 @@ const self = { name: "n4", host: "127.0.0.1", port: 7061 };
 
 function listed(name: string, peer: string): MemberReport {
   return { name, peer, http: "", services: { etcd: "", serf: "" } };
+}
+
+function group(name: string): NodeReport["groups"][number] {
+  const log = { role: "leader", term: 1, leader: "n1", engine: "paxos", generation: 1 };
+  const nothing = { commitIndex: 0, appliedIndex: 0, lastIndex: 0, figures: {} };
+  return { name, ...log, ...nothing, voters: [], learners: [], promotable: [] };
 }
 
 /** A member that answers with `report` and records the operations that it receives. */
@@ -81,11 +87,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
   const waits: string[] = [];
   const { joining } = member.join("n4", (what) => {
     waits.push(what);
-    const log = { role: "leader", term: 1, leader: "n1", engine: "paxos", generation: 1 };
-    const group = { name: "etcd", ...log };
-    const nothing = { commitIndex: 0, appliedIndex: 0, lastIndex: 0, figures: {} };
-    const parts = { voters: [], learners: [], promotable: [] };
-    member.report = { ...member.report, groups: [{ ...group, ...nothing, ...parts }] };
+    member.report = { ...member.report, groups: [group("etcd")] };
     member.add(listed("n4", "127.0.0.1:7061"));
   });
   const cluster = await joining;
@@ -100,6 +102,7 @@ test("a node waits until it is added, and then has the settings of the cluster",
     founders: [founder],
     members: [founder, self],
     services: ["etcd", "serf"],
+    keyspaces: [],
     consensus: new Map([["etcd", "paxos"]]),
   });
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-join-"));
@@ -112,6 +115,18 @@ test("a node waits until it is added, and then has the settings of the cluster",
     () => readSavedCluster(directory),
     /cluster\.json is damaged .* start the node with --join/,
   );
+});
+
+test("a node gets all services and key spaces of the cluster, from a member that has started", async (t) => {
+  const member = new FakeMember();
+  await member.listen(t);
+  member.add(listed("n4", "127.0.0.1:7061"));
+  const names = ["etcd", "chubby", "transactions", "keyspace-b", "keyspace-a", "documents"];
+  const started = { ...member.report, groups: names.map(group) };
+  member.report = { ...member.report, reason: STARTING };
+  const cluster = await member.join("n4", () => (member.report = started)).joining;
+  assert.deepEqual(cluster?.services, ["etcd", "chubby", "transactions", "serf", "documents"]);
+  assert.deepEqual(cluster.keyspaces, ["b", "a"]);
 });
 
 test("a node takes the place of a member that was added by its address only", async (t) => {

@@ -14,8 +14,8 @@ import { formatAddress, parseAddress } from "@quorate/net";
 import { ServerError } from "../errors.ts";
 import { fetchStatus, type RequestOptions, callOperation } from "../http/requests.ts";
 import { HTTP } from "../ports.ts";
-import { catalogue, parseEngines } from "../services/catalogue.ts";
-import type { MemberReport, NodeReport } from "../status/report-schema.ts";
+import { catalogue, KEYSPACE_PREFIX, keyspacesIn, parseEngines } from "../services/catalogue.ts";
+import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { addressOf, isAnyAddress, type Member } from "./members.ts";
 import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 import type { SavedCluster } from "./saved-cluster.ts";
@@ -46,8 +46,11 @@ async function attempt({ self, contacts, request }: JoinOptions): Promise<Step> 
   for (const contact of contacts) {
     const http = httpOf(contact);
     const asked = await fetchStatus(http, request);
-    if (asked.type === "report") return proceed(asked.report, http, self, request);
-    failure = `${http}: ${asked.reason}`;
+    // The report of a member that is starting may lack some of its groups.
+    if (asked.type === "report" && asked.report.reason !== STARTING) {
+      return proceed(asked.report, http, self, request);
+    }
+    failure = `${http}: ${asked.type === "report" ? STARTING : asked.reason}`;
   }
   return waiting(`a valid response from a member (${failure})`);
 }
@@ -125,7 +128,7 @@ async function reaches(host: string, listen: string): Promise<boolean> {
 /** @throws ServerError if this release does not support the cluster's protocols. */
 function clusterOf(report: NodeReport, self: Member): SavedCluster {
   const engines = report.groups
-    .filter(({ engine }) => engine !== "")
+    .filter(({ name, engine }) => engine !== "" && !name.startsWith(KEYSPACE_PREFIX))
     .map(({ name, engine }) => `${name}=${engine}`)
     .join(",");
   const consensus = engines === "" ? new Map() : parseEngines(engines);
@@ -134,13 +137,19 @@ function clusterOf(report: NodeReport, self: Member): SavedCluster {
     throw new ServerError({ code: "node", node: self.name, reason });
   }
   const own = report.members.find(({ name }) => givenName(name) === self.name);
+  // A service shows in the report by its group, by its ports, or by both.
+  const rows = catalogue.filter(({ name, ports }) => {
+    const hasGroup = report.groups.some((group) => group.name === name);
+    return hasGroup || ports.some((port) => own?.services[port.name] !== undefined);
+  });
   return {
     clusterToken: report.clusterToken,
     founders: report.founders.map((founder) => memberOf(founder, report)),
     members: report.members
       .filter(({ name }) => !isUnstartedMember(name))
       .map((member) => memberOf(member, report)),
-    services: catalogue.map(({ name }) => name).filter((name) => own?.services[name] !== undefined),
+    services: rows.map(({ name }) => name),
+    keyspaces: keyspacesIn(report.groups),
     consensus,
   };
 }

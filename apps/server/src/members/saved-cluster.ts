@@ -25,6 +25,8 @@ export interface SavedCluster {
   readonly members: readonly Member[];
   readonly services: readonly string[];
   readonly consensus: ReadonlyMap<string, EngineName>;
+  /** The key spaces of transactions, in the order of their groups. The settings may append others. */
+  readonly keyspaces?: readonly string[] | undefined;
 }
 
 const FILE = "cluster.json";
@@ -44,6 +46,7 @@ const schema = v.object({
   founders: memberList,
   members: memberList,
   services: v.array(v.string()),
+  keyspaces: v.optional(v.array(v.string())),
   consensus: v.pipe(
     v.string(),
     v.transform((text) => (text === "" ? new Map<string, EngineName>() : parseEngines(text))),
@@ -64,12 +67,13 @@ export function readSavedCluster(dataDir: string): SavedCluster | undefined {
 
 /** Writes the file durably. The directory must exist. */
 export function saveCluster(dataDir: string, cluster: SavedCluster): void {
-  const { clusterToken, founders, members, services, consensus } = cluster;
+  const { clusterToken, founders, members, services, keyspaces, consensus } = cluster;
   const content = {
     clusterToken,
     founders: formatCluster(founders),
     members: formatCluster(members),
     services,
+    keyspaces,
     consensus: [...consensus].map((pair) => pair.join("=")).join(","),
   };
   const temporary = path.join(dataDir, `${FILE}.tmp`);

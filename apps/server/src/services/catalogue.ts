@@ -207,6 +207,16 @@ export interface TransactionsSettings {
   readonly keyspaces: readonly string[];
 }
 
+/** The group of a key space has this prefix before its name. */
+export const KEYSPACE_PREFIX = "keyspace-";
+
+/** The value of `--keyspaces` with which a node has these groups. They must be in the order of their ids. */
+export function keyspacesIn(groups: readonly { readonly name: string }[]): readonly string[] {
+  return groups
+    .filter(({ name }) => name.startsWith(KEYSPACE_PREFIX))
+    .map(({ name }) => name.slice(KEYSPACE_PREFIX.length));
+}
+
 const transactions: ServiceRow<TransactionsSettings> = {
   name: "transactions",
   groupId: 20,

@@ -5,7 +5,7 @@ import { Ledger, TransactionServer } from "@quorate/transactions";
 import { Registry } from "prom-client";
 
 import type { PreparedService, ServiceHost } from "../service.ts";
-import type { TransactionsSettings } from "./catalogue.ts";
+import { KEYSPACE_PREFIX, type TransactionsSettings } from "./catalogue.ts";
 import { type EtcdService, prepareEtcd } from "./etcd.ts";
 import { transactionOperations } from "./transaction-operations.ts";
 
@@ -59,7 +59,7 @@ function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdSe
       const first = parseAddress(host.addressOf(member, "keyspaces"))!;
       return formatAddress({ ...first, port: shift(first.port) });
     },
-    group: { ...host.group, id: FIRST_KEYSPACE + index, name: `keyspace-${name}` },
+    group: { ...host.group, id: FIRST_KEYSPACE + index, name: KEYSPACE_PREFIX + name },
   };
   return prepareEtcd(own, { quotaBytes: QUOTA_BYTES }, new Registry());
 }

@@ -11,7 +11,7 @@ import { isAnyAddress, type Member } from "../members/members.ts";
 import { latestMember } from "../members/rejoin.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn, type PortRow } from "../ports.ts";
-import { catalogue, rowsOf } from "../services/catalogue.ts";
+import { catalogue, rowsOf, type TransactionsSettings } from "../services/catalogue.ts";
 import type { ClientTls } from "../service.ts";
 import {
   type NamedFile,
@@ -145,8 +145,26 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     clusterToken,
     consensus,
     services: given.services ?? saved.services,
+    ofService: withKeyspaces(settings.ofService, saved),
     membership: "joined",
   };
+}
+
+/**
+ * Adds the key spaces of the cluster, if the settings name none.
+ * @throws ServerError for another order: the position of a name selects the group with its data.
+ */
+function withKeyspaces(
+  ofService: CompleteSettings["ofService"],
+  { keyspaces = [] }: SavedCluster,
+): CompleteSettings["ofService"] {
+  // These are the values of the table of that service.
+  const own = ofService.get("transactions") as TransactionsSettings;
+  if (keyspaces.every((name, index) => own.keyspaces[index] === name)) return ofService;
+  if (own.keyspaces.length === 0)
+    return new Map(ofService).set("transactions", { ...own, keyspaces });
+  const reason = `--keyspaces is ${own.keyspaces.join(",")}, but must begin with those of the cluster: ${keyspaces.join(",")}`;
+  throw new ServerError({ code: "settings", reason });
 }
 
 /** The addresses of the other members, for a node that has lost its data. */
