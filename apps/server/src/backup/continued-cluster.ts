@@ -16,7 +16,7 @@ import {
 import { ServerError } from "../errors.ts";
 import type { Member } from "../members/members.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
-import { catalogue, USUAL_SERVICES } from "../services/catalogue.ts";
+import { catalogue, keyspacesIn, USUAL_SERVICES } from "../services/catalogue.ts";
 import { groupKinds } from "../services/group-kinds.ts";
 import { checkBackup, readBackup, type SavedFrom, type SavedGroup } from "./backup.ts";
 import { bumpRevisions, keySpacesOf } from "./bump-revision.ts";
@@ -74,8 +74,14 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const groups = bumpRevisions((await readBackup(file)).groups, keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
   const { services } = checked.cluster;
-  const consensus = enginesOf(checked.groups);
-  saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
+  saveCluster(fresh, {
+    clusterToken,
+    founders,
+    members: founders,
+    services,
+    keyspaces: keyspacesIn(checked.groups),
+    consensus: enginesOf(checked.groups),
+  });
   swap(dataDir);
   return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
 }
@@ -157,6 +163,7 @@ export async function recover(
   );
   const left = catalogue.filter(({ groupId }) => survivor.others.includes(groupId));
   try {
+    if (services.length === 0 && left.length > 0) throw nothingToRecover(dataDir);
     const keySpaces = await keySpacesOf(services, bumpRevision);
     const remains = {
       formerName: survivor.name,
@@ -184,12 +191,18 @@ export async function recover(
       founders: [founder],
       members: [founder],
       services: [...new Set([...running, ...rows.map((row) => row.name)])],
+      keyspaces: saved?.keyspaces,
       consensus: enginesOf(services),
     });
     return swap(dataDir);
   } finally {
     await survivor.close();
   }
+}
+
+function nothingToRecover(dataDir: string): ServerError {
+  const reason = `${dataDir} contains only an Ethereum chain, which a new cluster cannot continue: nothing was changed`;
+  return new ServerError({ code: "settings", reason });
 }
 
 /** The peer address of a member of the old cluster; port 0, for the one in its settings, if it is not in the data. */

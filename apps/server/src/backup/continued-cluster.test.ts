@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { EtcdStore } from "@quorate/etcd";
+import { firstState, type OpenGroupState, writeMember } from "@quorate/host";
+
+import { nodeSettings } from "../settings/node-settings.ts";
+import { writeBackup } from "./backup.ts";
+import { recover, restore } from "./continued-cluster.ts";
+
+const ETHEREUM = 30;
+
+function temporaryDirectory(t: TestContext): string {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-continued-"));
+  t.after(() => fs.rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+function emptyGroup(id: number, name: string): OpenGroupState {
+  // The pieces of a first state are those of an open snapshot.
+  return firstState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
+}
+
+test("a restored and then recovered node has the key spaces of the backup, in their order", async (t) => {
+  const directory = temporaryDirectory(t);
+  const [file, dataDir] = [path.join(directory, "backup"), path.join(directory, "n1")];
+  const origin = { id: "1", created: "", release: "", node: "n1", clusterId: "", clusterToken: "" };
+  const groups = [emptyGroup(21, "keyspace-stock"), emptyGroup(22, "keyspace-config")];
+  await fs.promises.writeFile(file, writeBackup({ ...origin, services: ["transactions"] }, groups));
+  const founders = [{ name: "n1", host: "127.0.0.1", port: 0 }];
+  const node = { name: "n1", dataDir };
+  const settingsWith = (flags: object) => {
+    return nodeSettings({ flags: { ...node, ...flags } }).ofService.get("transactions");
+  };
+
+  await restore({ ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
+  assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
+  assert.deepEqual(settingsWith({ keyspaces: "stock,config,more" }), {
+    keyspaces: ["stock", "config", "more"],
+  });
+  assert.throws(() => settingsWith({ keyspaces: "config,stock" }), /must begin .*: stock,config$/);
+
+  await recover({ ...node, address: undefined, bumpRevision: 0 }, () => true);
+  assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
+});
+
+test("recover leaves a directory with only an Ethereum chain as it is", async (t) => {
+  const node = { name: "n1", dataDir: temporaryDirectory(t) };
+  // The records of a process that is no replicated group are not decoded.
+  await writeMember({ ...node, founders: ["n1"], clusterToken: "t" }, [emptyGroup(ETHEREUM, "")]);
+  const before = fs.readdirSync(node.dataDir);
+  await assert.rejects(
+    recover({ ...node, address: undefined, bumpRevision: 0 }, () => true),
+    /only an Ethereum chain/,
+  );
+  assert.deepEqual(fs.readdirSync(node.dataDir), before);
+});
