@@ -27,7 +27,7 @@ import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
 import { operate } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { positionOf, survey } from "./survey.ts";
+import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
 
 export interface BackupFlags extends ClusterFlags {
   readonly serializable?: boolean;
@@ -58,7 +58,11 @@ export async function backup(
     );
     const { cluster, groups } = await checkBackup(aside);
     fs.renameSync(aside, file);
-    const text = [`${file}: saved by ${cluster.node}`, ...groups.map(described)].join("\n");
+    const text = [
+      `${file}: saved by ${cluster.node}`,
+      ...groups.map(described),
+      ...(cluster.services.includes("ethereum") ? ["Not saved: the Ethereum chain."] : []),
+    ].join("\n");
     terminal.write(`${json ? JSON.stringify({ file, cluster, groups }) : text}\n`);
     return EXIT.fine;
   } finally {
@@ -120,13 +124,14 @@ export async function restore(
   const lines = [
     `${name} begins with the data of ${restored.cluster.created}, from ${restored.cluster.node}`,
     ...restored.groups.map(described),
+    ...(restored.cluster.services.includes("ethereum") ? [NEW_CHAIN] : []),
     ...aboutRevisions(
       restored.keySpaces,
       bumpRevision,
       "restore every member again, into an empty directory,",
     ),
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
-    `Start it, with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`,
+    `Start it, with the settings of its services, and with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`,
   ];
   terminal.write(`${lines.join("\n")}\n`);
   return EXIT.fine;

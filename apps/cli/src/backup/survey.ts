@@ -4,6 +4,9 @@ import type { Remains, SavedGroup } from "@quorate/server";
 
 import { counted } from "../terminal/units.ts";
 
+export const NEW_CHAIN =
+  "Not taken over: the Ethereum chain. A new one begins at block 0: give --chain, and another --chain-id, or old transactions are valid on it.";
+
 /** What the new cluster begins with, and what it may lack. */
 export function survey({ formerName, others, services, left }: Remains): readonly string[] {
   const entries = services.map(({ lost, ...group }) => {
@@ -28,7 +31,7 @@ export function survey({ formerName, others, services, left }: Remains): readonl
           "Transactions that were in progress may be committed in one service and aborted in another.",
         ]
       : []),
-    ...left.map((name) => `Not taken over: the data of ${name}.`),
+    ...(left.includes("ethereum") ? [NEW_CHAIN] : []),
   ];
 }
 

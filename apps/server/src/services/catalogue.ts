@@ -310,7 +310,7 @@ const documents: ServiceRow<DocumentsSettings> = {
 const CHAINS = ["dev", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
 
 export interface EthereumSettings {
-  /** Empty: a chain for development if the node is alone, else proof of authority. */
+  /** Empty: see {@link chainKindOf}. */
   readonly chain: "" | (typeof CHAINS)[number];
   readonly chainId: number;
   readonly ethereumOrigins: "*" | readonly string[];
@@ -321,6 +321,15 @@ export interface EthereumSettings {
   readonly stateHistory: number;
   readonly validatorKeyFile: string;
   readonly validatorPasswordFile: string;
+}
+
+/** A recovered cluster has one founder, too. With its validators it must not become a chain on which clients set balances. */
+export function chainKindOf(
+  { chain, validators }: Pick<EthereumSettings, "chain" | "validators">,
+  founderCount: number,
+): (typeof CHAINS)[number] {
+  if (chain !== "") return chain;
+  return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
 }
 
 const ethereum: ServiceRow<EthereumSettings> = {

@@ -19,12 +19,11 @@ import { reasonOf, ServerError } from "../errors.ts";
 import type { PreparedService, ServiceHost } from "../service.ts";
 import { STALLED_SECONDS } from "../status/report-schema.ts";
 import { version } from "../version.ts";
-import type { EthereumSettings } from "./catalogue.ts";
+import { chainKindOf, type EthereumSettings } from "./catalogue.ts";
 import { ethereumOperations } from "./ethereum-operations.ts";
 
 export function prepareEthereum(host: ServiceHost, settings: EthereumSettings): PreparedService {
-  const usual = host.founders.length === 1 ? "dev" : "proof-of-authority";
-  const kind = settings.chain === "" ? usual : settings.chain;
+  const kind = chainKindOf(settings, host.founders.length);
   return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
 }
 
