@@ -12,6 +12,7 @@ import {
   rejoin,
   requestTls,
   type SavedCluster,
+  withKept,
 } from "@quorate/server";
 import { PEER, ServerError } from "@quorate/server/settings";
 
@@ -47,7 +48,8 @@ export async function findPlace(
   if (settings?.membership !== "joining") return settings && { settings, cluster: undefined };
   const { name, host } = settings;
   const cluster = await join({ self: { name, host, port: portOf(PEER) }, ...requests });
-  return cluster && { settings: joined(settings, cluster), cluster };
+  if (cluster === undefined) return undefined;
+  return { settings: withKept(joined(settings, cluster), cluster.kept, "the cluster"), cluster };
 }
 
 /** The settings of a node that may have lost its data: if so, those of a new member in its place. */

@@ -8,6 +8,7 @@ import {
   nodeSettings,
   RunningNode,
   saveCluster,
+  saveKept,
 } from "@quorate/server";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
@@ -96,6 +97,7 @@ async function run(
       settings,
       onLeader: (leadership) => void parent.send({ type: "leader", ...leadership }),
       onListening: (addresses) => {
+        saveKept(dataDir, settings.kept);
         // From now on the node starts without --join, even if this start fails.
         if (cluster !== undefined) saveCluster(dataDir, cluster);
         void parent.send({ type: "listening", addresses });

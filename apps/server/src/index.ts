@@ -18,4 +18,5 @@ export {
   type RunningNodeOptions,
 } from "./running-node.ts";
 export { requestTls } from "./tls.ts";
+export { saveKept, withKept } from "./settings/kept-settings.ts";
 export { type CompleteSettings, joined, nodeSettings } from "./settings/node-settings.ts";

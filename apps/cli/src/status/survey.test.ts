@@ -18,6 +18,7 @@ function answered(
     version: "1.0.0",
     clusterId: "c",
     clusterToken: "quorate",
+    accessFlags: [],
     founders: [],
     removed: [],
     pid: 1,

@@ -27,6 +27,8 @@ export interface SavedFrom {
   readonly clusterId: string;
   readonly clusterToken: string;
   readonly services: readonly string[];
+  /** Flags that a restored node needs, since they restrict clients. */
+  readonly accessFlags: readonly string[];
 }
 
 const clusterSchema: v.GenericSchema<unknown, SavedFrom> = v.object({
@@ -37,6 +39,7 @@ const clusterSchema: v.GenericSchema<unknown, SavedFrom> = v.object({
   clusterId: v.string(),
   clusterToken: v.string(),
   services: v.array(v.string()),
+  accessFlags: v.optional(v.array(v.string()), []),
 });
 
 const groupSchema = v.object({

@@ -24,17 +24,20 @@ function emptyGroup(id: number, name: string): OpenGroupState {
   return firstState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
 }
 
-test("a restored and then recovered node has the key spaces of the backup, in their order", async (t) => {
+test("a restored and then recovered node keeps the key spaces and access flags of the backup", async (t) => {
   const directory = temporaryDirectory(t);
   const [file, dataDir] = [path.join(directory, "backup"), path.join(directory, "n1")];
   const origin = { id: "1", created: "", release: "", node: "n1", clusterId: "", clusterToken: "" };
   const groups = [emptyGroup(21, "keyspace-stock"), emptyGroup(22, "keyspace-config")];
-  await fs.promises.writeFile(file, writeBackup({ ...origin, services: ["transactions"] }, groups));
+  const [services, accessFlags] = [["transactions", "chubby"], ["--chubby-tokens-file"]];
+  await fs.promises.writeFile(file, writeBackup({ ...origin, services, accessFlags }, groups));
   const founders = [{ name: "n1", host: "127.0.0.1", port: 0 }];
   const node = { name: "n1", dataDir };
   const settingsWith = (flags: object) => {
-    return nodeSettings({ flags: { ...node, ...flags } }).ofService.get("transactions");
+    const all = { ...node, chubbyTokensFile: "tokens", ...flags };
+    return nodeSettings({ flags: all }).ofService.get("transactions");
   };
+  const withoutTokens = () => settingsWith({ chubbyTokensFile: undefined });
 
   await restore({ ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
   assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
@@ -42,9 +45,11 @@ test("a restored and then recovered node has the key spaces of the backup, in th
     keyspaces: ["stock", "config", "more"],
   });
   assert.throws(() => settingsWith({ keyspaces: "config,stock" }), /must begin .*: stock,config$/);
+  assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 
   await recover({ ...node, address: undefined, bumpRevision: 0 }, () => true);
   assert.deepEqual(settingsWith({}), { keyspaces: ["stock", "config"] });
+  assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 });
 
 test("recover leaves a directory with only an Ethereum chain as it is", async (t) => {

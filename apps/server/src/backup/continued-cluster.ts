@@ -18,6 +18,7 @@ import type { Member } from "../members/members.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { catalogue, keyspacesIn, USUAL_SERVICES } from "../services/catalogue.ts";
 import { groupKinds } from "../services/group-kinds.ts";
+import { readKept, saveKept } from "../settings/kept-settings.ts";
 import { checkBackup, readBackup, type SavedFrom, type SavedGroup } from "./backup.ts";
 import { bumpRevisions, keySpacesOf } from "./bump-revision.ts";
 import {
@@ -73,15 +74,10 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const names = founders.map((founder) => founder.name);
   const groups = bumpRevisions((await readBackup(file)).groups, keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
-  const { services } = checked.cluster;
-  saveCluster(fresh, {
-    clusterToken,
-    founders,
-    members: founders,
-    services,
-    keyspaces: keyspacesIn(checked.groups),
-    consensus: enginesOf(checked.groups),
-  });
+  const { services, accessFlags } = checked.cluster;
+  saveKept(fresh, { keyspaces: keyspacesIn(checked.groups), accessFlags });
+  const consensus = enginesOf(checked.groups);
+  saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
   swap(dataDir);
   return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
 }
@@ -149,6 +145,7 @@ export async function recover(
 ): Promise<string | undefined> {
   refuseIncompleteRestore(dataDir);
   if (isSwapping(dataDir)) return (await confirm()) ? swap(dataDir) : undefined;
+  const kept = readKept(dataDir);
   // Holds the lock of the directory until the end.
   const survivor = await readSurvivor(dataDir, await groupKinds());
   const saved = readSavedCluster(dataDir);
@@ -186,12 +183,12 @@ export async function recover(
     );
     const rows = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
+    saveKept(fresh, kept);
     saveCluster(fresh, {
       clusterToken,
       founders: [founder],
       members: [founder],
       services: [...new Set([...running, ...rows.map((row) => row.name)])],
-      keyspaces: saved?.keyspaces,
       consensus: enginesOf(services),
     });
     return swap(dataDir);

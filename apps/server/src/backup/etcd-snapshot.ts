@@ -48,7 +48,8 @@ export function readEtcdSnapshot(file: string): Backup {
   async function* groups() {
     yield firstState(groupId, { name, machine: store }, engines[0]!);
   }
-  return { cluster: { id, created, ...origin, services: USUAL_SERVICES }, groups: groups() };
+  const cluster = { id, created, ...origin, services: USUAL_SERVICES, accessFlags: [] };
+  return { cluster, groups: groups() };
 }
 
 function hashOf({ size, read }: BoltSource): Buffer {

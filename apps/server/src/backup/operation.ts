@@ -15,7 +15,7 @@ const LEDGER = "transactions";
 
 export function backupOperation(
   node: Pick<Node, "groups" | "name" | "clusterId">,
-  { clusterToken, services }: Pick<CompleteSettings, "clusterToken" | "services">,
+  { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
 ): Operation {
   let isRunning = false;
   async function* once(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
@@ -44,8 +44,9 @@ export function backupOperation(
       const { name, clusterId } = node;
       const created = new Date().toISOString();
       const id = randomBytes(6).toString("hex");
-      const cluster = { id, created, release: version(), node: name, clusterId, clusterToken };
-      return { type: "stream", body: once(writeBackup({ ...cluster, services }, states)) };
+      const origin = { id, created, release: version(), node: name, clusterId, clusterToken };
+      const cluster = { ...origin, services, accessFlags: kept.accessFlags };
+      return { type: "stream", body: once(writeBackup(cluster, states)) };
     },
   );
 }

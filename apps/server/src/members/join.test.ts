@@ -33,6 +33,7 @@ class FakeMember {
     version: "1",
     clusterId: "c",
     clusterToken: "token",
+    accessFlags: [],
     founders: [{ name: "n1", peer: "127.0.0.1:7001" }],
     removed: ["old"],
     pid: 1,
@@ -102,14 +103,14 @@ test("a node waits until it is added, and then has the settings of the cluster",
     founders: [founder],
     members: [founder, self],
     services: ["etcd", "serf"],
-    keyspaces: [],
+    kept: { keyspaces: [], accessFlags: [] },
     consensus: new Map([["etcd", "paxos"]]),
   });
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-join-"));
   t.after(() => fs.rmSync(directory, { recursive: true, force: true }));
   assert.equal(readSavedCluster(directory), undefined);
   saveCluster(directory, cluster);
-  assert.deepEqual(readSavedCluster(directory), cluster);
+  assert.deepEqual({ ...readSavedCluster(directory), kept: cluster.kept }, cluster);
   fs.writeFileSync(path.join(directory, "cluster.json"), "{");
   assert.throws(
     () => readSavedCluster(directory),
@@ -122,11 +123,12 @@ test("a node gets all services and key spaces of the cluster, from a member that
   await member.listen(t);
   member.add(listed("n4", "127.0.0.1:7061"));
   const names = ["etcd", "chubby", "transactions", "keyspace-b", "keyspace-a", "documents"];
-  const started = { ...member.report, groups: names.map(group) };
+  const accessFlags = ["--documents-key-file"];
+  const started = { ...member.report, accessFlags, groups: names.map(group) };
   member.report = { ...member.report, reason: STARTING };
   const cluster = await member.join("n4", () => (member.report = started)).joining;
   assert.deepEqual(cluster?.services, ["etcd", "chubby", "transactions", "serf", "documents"]);
-  assert.deepEqual(cluster.keyspaces, ["b", "a"]);
+  assert.deepEqual(cluster.kept, { keyspaces: ["b", "a"], accessFlags });
 });
 
 test("a node takes the place of a member that was added by its address only", async (t) => {

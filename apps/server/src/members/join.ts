@@ -15,6 +15,7 @@ import { ServerError } from "../errors.ts";
 import { fetchStatus, type RequestOptions, callOperation } from "../http/requests.ts";
 import { HTTP } from "../ports.ts";
 import { catalogue, KEYSPACE_PREFIX, keyspacesIn, parseEngines } from "../services/catalogue.ts";
+import type { KeptSettings } from "../settings/kept-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
 import { addressOf, isAnyAddress, type Member } from "./members.ts";
 import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
@@ -28,13 +29,17 @@ export interface JoinOptions extends WaitOptions {
   readonly request: RequestOptions;
 }
 
+export interface JoinedCluster extends SavedCluster {
+  readonly kept: KeptSettings;
+}
+
 const CLAIM_MS = 10_000;
 
 /**
  * Resolves once the node is a member; to undefined if the signal aborts before.
  * @throws ServerError if the cluster can never accept this node under its name.
  */
-export async function join(options: JoinOptions): Promise<SavedCluster | undefined> {
+export async function join(options: JoinOptions): Promise<JoinedCluster | undefined> {
   const report = await persist(() => attempt(options), options);
   return report && clusterOf(report, options.self);
 }
@@ -126,7 +131,7 @@ async function reaches(host: string, listen: string): Promise<boolean> {
 }
 
 /** @throws ServerError if this release does not support the cluster's protocols. */
-function clusterOf(report: NodeReport, self: Member): SavedCluster {
+function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   const engines = report.groups
     .filter(({ name, engine }) => engine !== "" && !name.startsWith(KEYSPACE_PREFIX))
     .map(({ name, engine }) => `${name}=${engine}`)
@@ -149,8 +154,8 @@ function clusterOf(report: NodeReport, self: Member): SavedCluster {
       .filter(({ name }) => !isUnstartedMember(name))
       .map((member) => memberOf(member, report)),
     services: rows.map(({ name }) => name),
-    keyspaces: keyspacesIn(report.groups),
     consensus,
+    kept: { keyspaces: keyspacesIn(report.groups), accessFlags: report.accessFlags },
   };
 }
 

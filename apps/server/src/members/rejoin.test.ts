@@ -29,6 +29,7 @@ function report(lastIndex: number, more: Partial<NodeReport> = {}): NodeReport {
     version: "1",
     clusterId: "c",
     clusterToken: "t",
+    accessFlags: [],
     founders: members,
     removed: [],
     pid: 1,

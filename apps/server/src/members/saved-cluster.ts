@@ -5,17 +5,13 @@
  * members are in the log; this file is only needed to reach them.
  */
 
-import fs from "node:fs";
 import path from "node:path";
 
 import type { EngineName } from "@quorate/consensus";
 import * as v from "valibot";
-import { syncDirectorySync } from "@quorate/storage";
 
-import { ServerError } from "../errors.ts";
-import { parseJson } from "../http/requests.ts";
+import { readJsonFile, writeJsonFile } from "../json-file.ts";
 import { parseEngines } from "../services/catalogue.ts";
-import { readText } from "../settings/resolve.ts";
 import { formatCluster, type Member, parseCluster } from "./members.ts";
 
 export interface SavedCluster {
@@ -25,8 +21,6 @@ export interface SavedCluster {
   readonly members: readonly Member[];
   readonly services: readonly string[];
   readonly consensus: ReadonlyMap<string, EngineName>;
-  /** The key spaces of transactions, in the order of their groups. The settings may append others. */
-  readonly keyspaces?: readonly string[] | undefined;
 }
 
 const FILE = "cluster.json";
@@ -46,7 +40,6 @@ const schema = v.object({
   founders: memberList,
   members: memberList,
   services: v.array(v.string()),
-  keyspaces: v.optional(v.array(v.string())),
   consensus: v.pipe(
     v.string(),
     v.transform((text) => (text === "" ? new Map<string, EngineName>() : parseEngines(text))),
@@ -57,27 +50,17 @@ const schema = v.object({
 
 /** Undefined if there is no such file. @throws ServerError if the file is damaged. */
 export function readSavedCluster(dataDir: string): SavedCluster | undefined {
-  const file = path.join(dataDir, FILE);
-  if (!fs.existsSync(file)) return undefined;
-  const result = v.safeParse(schema, parseJson(readText(file, "the saved cluster")));
-  if (result.success) return result.output;
-  const reason = `${file} is damaged (${result.issues[0].message}): remove it and start the node with --join`;
-  throw new ServerError({ code: "settings", reason });
+  return readJsonFile(path.join(dataDir, FILE), schema, "remove it and start the node with --join");
 }
 
 /** Writes the file durably. The directory must exist. */
 export function saveCluster(dataDir: string, cluster: SavedCluster): void {
-  const { clusterToken, founders, members, services, keyspaces, consensus } = cluster;
-  const content = {
+  const { clusterToken, founders, members, services, consensus } = cluster;
+  writeJsonFile(path.join(dataDir, FILE), {
     clusterToken,
     founders: formatCluster(founders),
     members: formatCluster(members),
     services,
-    keyspaces,
     consensus: [...consensus].map((pair) => pair.join("=")).join(","),
-  };
-  const temporary = path.join(dataDir, `${FILE}.tmp`);
-  fs.writeFileSync(temporary, `${JSON.stringify(content, undefined, 2)}\n`, { flush: true });
-  fs.renameSync(temporary, path.join(dataDir, FILE));
-  syncDirectorySync(dataDir);
+  });
 }

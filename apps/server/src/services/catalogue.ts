@@ -37,6 +37,8 @@ export interface ServiceRow<S = object> {
   readonly settings: SettingTable<S>;
   /** Returns the flags that are missing for access from other machines; "" if there are none. */
   readonly missingForExposure?: (settings: S) => string;
+  /** The setting with a file that restricts clients. Without it, the service is open to all. */
+  readonly accessSetting?: string;
   /** Packages that provide what the service imports, where they are optional; with versions, for messages. */
   readonly packages?: readonly string[];
   /** Whether the service, with these settings, runs on a single node only. */
@@ -200,6 +202,7 @@ const chubby: ServiceRow<ChubbySettings> = {
       shared: true,
     },
   },
+  accessSetting: "chubbyTokensFile",
   load: async () => (await import("./chubby.ts")).prepareChubby,
 };
 
@@ -303,6 +306,7 @@ const documents: ServiceRow<DocumentsSettings> = {
       shared: true,
     },
   },
+  accessSetting: "documentsKeyFile",
   load: async () => (await import("./documents.ts")).prepareDocuments,
 };
 

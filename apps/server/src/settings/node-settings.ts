@@ -11,7 +11,7 @@ import { isAnyAddress, type Member } from "../members/members.ts";
 import { latestMember } from "../members/rejoin.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn, type PortRow } from "../ports.ts";
-import { catalogue, rowsOf, type TransactionsSettings } from "../services/catalogue.ts";
+import { catalogue, rowsOf } from "../services/catalogue.ts";
 import type { ClientTls } from "../service.ts";
 import {
   type NamedFile,
@@ -20,6 +20,7 @@ import {
   readRevocationLists,
 } from "./certificates.ts";
 import { checkExposure } from "./exposure.ts";
+import { keptFile, type KeptSettings, NOTHING_KEPT, readKept, withKept } from "./kept-settings.ts";
 import { checkTimes, type Resolved, resolveSettings, type Sources } from "./resolve.ts";
 import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./table.ts";
 
@@ -38,6 +39,7 @@ export interface CompleteSettings extends NodeSettings {
   readonly portOf: (row: PortRow) => number;
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
+  readonly kept: KeptSettings;
   readonly clientTls: ClientTls | undefined;
   readonly peerTls: PeerTls | undefined;
 }
@@ -86,6 +88,7 @@ export function nodeSettings(sources: Sources): CompleteSettings {
     },
     portOf,
     ofService,
+    kept: NOTHING_KEPT,
     clientTls: readClientTls(resolved),
     peerTls: readPeerTls(resolved, name),
   };
@@ -100,7 +103,7 @@ export function nodeSettings(sources: Sources): CompleteSettings {
     throw new ServerError({ code: "settings", reason });
   }
   if (!given("host")) checkReach(complete);
-  return complete;
+  return withKept(complete, readKept(dataDir), keptFile(dataDir));
 }
 
 /** The others could not connect to the default host. With a proxy in front of it, `--host 127.0.0.1` says so. */
@@ -145,26 +148,8 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     clusterToken,
     consensus,
     services: given.services ?? saved.services,
-    ofService: withKeyspaces(settings.ofService, saved),
     membership: "joined",
   };
-}
-
-/**
- * Adds the key spaces of the cluster, if the settings name none.
- * @throws ServerError for another order: the position of a name selects the group with its data.
- */
-function withKeyspaces(
-  ofService: CompleteSettings["ofService"],
-  { keyspaces = [] }: SavedCluster,
-): CompleteSettings["ofService"] {
-  // These are the values of the table of that service.
-  const own = ofService.get("transactions") as TransactionsSettings;
-  if (keyspaces.every((name, index) => own.keyspaces[index] === name)) return ofService;
-  if (own.keyspaces.length === 0)
-    return new Map(ofService).set("transactions", { ...own, keyspaces });
-  const reason = `--keyspaces is ${own.keyspaces.join(",")}, but must begin with those of the cluster: ${keyspaces.join(",")}`;
-  throw new ServerError({ code: "settings", reason });
 }
 
 /** The addresses of the other members, for a node that has lost its data. */

@@ -58,6 +58,8 @@ const reportSchema = v.object({
   clusterId: text,
   /** Used by nodes that join the cluster. */
   clusterToken: v.optional(text, ""),
+  /** Flags that a node needs to join, since they restrict clients. */
+  accessFlags: v.optional(v.array(text), []),
   founders: v.optional(v.array(v.object({ name: text, peer: text })), []),
   /** Removed members; their names cannot be reused. */
   removed: v.optional(v.array(text), []),
@@ -110,6 +112,7 @@ export interface NodeReport {
   readonly version: string;
   readonly clusterId: string;
   readonly clusterToken: string;
+  readonly accessFlags: readonly string[];
   readonly founders: readonly { readonly name: string; readonly peer: string }[];
   readonly removed: readonly string[];
   readonly pid: number;

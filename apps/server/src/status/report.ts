@@ -32,7 +32,7 @@ const LOCK_NAME_LENGTH = 200;
 export class Reporter {
   phase: Phase = "starting";
   private readonly node: Node;
-  private readonly settings: Pick<CompleteSettings, "clusterToken" | "founders">;
+  private readonly settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept">;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly rows: readonly ServiceRow[];
   private readonly services: ReadonlyMap<string, PreparedService>;
@@ -40,7 +40,7 @@ export class Reporter {
 
   constructor(
     node: Node,
-    settings: Pick<CompleteSettings, "clusterToken" | "founders">,
+    settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept">,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     rows: readonly ServiceRow[],
     services: ReadonlyMap<string, PreparedService>,
@@ -76,6 +76,7 @@ export class Reporter {
       version: version(),
       clusterId: node.clusterId,
       clusterToken: settings.clusterToken,
+      accessFlags: settings.kept.accessFlags,
       founders: settings.founders.map((founder) => {
         return { name: founder.name, peer: formatAddress(founder) };
       }),

@@ -1,0 +1,32 @@
+/** Small JSON files in the data directory of a node. */
+
+import fs from "node:fs";
+import path from "node:path";
+
+import { syncDirectorySync } from "@quorate/storage";
+import * as v from "valibot";
+
+import { ServerError } from "./errors.ts";
+import { parseJson } from "./http/requests.ts";
+import { readText } from "./settings/resolve.ts";
+
+/** Undefined if there is no such file. @throws ServerError with `remedy` if the file is damaged. */
+export function readJsonFile<T>(
+  file: string,
+  schema: v.GenericSchema<unknown, T>,
+  remedy: string,
+): T | undefined {
+  if (!fs.existsSync(file)) return undefined;
+  const result = v.safeParse(schema, parseJson(readText(file, file)));
+  if (result.success) return result.output;
+  const reason = `${file} is damaged (${result.issues[0].message}): ${remedy}`;
+  throw new ServerError({ code: "settings", reason });
+}
+
+/** Replaces a file atomically and durably. Its directory must exist. */
+export function writeJsonFile(file: string, content: object): void {
+  const temporary = `${file}.tmp`;
+  fs.writeFileSync(temporary, `${JSON.stringify(content, undefined, 2)}\n`, { flush: true });
+  fs.renameSync(temporary, file);
+  syncDirectorySync(path.dirname(file));
+}
