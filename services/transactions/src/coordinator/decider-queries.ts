@@ -5,13 +5,11 @@
 
 import type { Outcome, TxId } from "@quorate/commit";
 
+import { QUERY_MS } from "../participants/participant.ts";
 import type { Participants } from "../participants/participants.ts";
 import { within } from "../time.ts";
 import { parseTxId } from "../tx-id.ts";
 import { outcomeAt } from "./decider.ts";
-
-/** After this time the next query is sent, on another connection. */
-const QUERY_MS = 30_000;
 
 export class DeciderQueries {
   /** Databases with a running query. */

@@ -9,8 +9,10 @@ import { type RunOptions, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
 import { branchId, txIdOf } from "../tx-id.ts";
+import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
-import { startProxy } from "./proxy.fixture.ts";
+import { assertReplacesConnections, startProxy } from "./proxy.fixture.ts";
+import { isTemporary } from "./temporary.ts";
 
 const server = new PostgresServer();
 const alice = new Account(100);
@@ -168,6 +170,39 @@ test("connections that hang block neither commands nor the shutdown, and are rep
     // The queries of `show` and `abort` are still running.
     await own.stop();
   }
+});
+
+test("a query without an answer frees its place in the pool", async (t) => {
+  const { url, hang } = await startProxy(t, server.url);
+  const { password } = server;
+  const orders = new PostgresParticipant({
+    name: "orders",
+    url,
+    password,
+    connections: 1,
+    queryMs: 100,
+  });
+  t.after(() => shutDown(orders));
+  await assertReplacesConnections(orders, hang);
+});
+
+test("a query that exceeds its limit leaves no session that waits for a lock", async (t) => {
+  const { url, password } = server;
+  const orders = new PostgresParticipant({
+    name: "other",
+    url,
+    password,
+    connections: 1,
+    queryMs: 100,
+  });
+  t.after(() => shutDown(orders));
+  const [admin, observer] = [await connect(t), await connect(t)];
+  const tx = manager.newTx();
+  await admin.query(`BEGIN; INSERT INTO quorate_branches VALUES ('${tx}.other', 'decides')`);
+  await assert.rejects(answerOf("other", orders.decide(tx)), isTemporary);
+  await until("no session waits", async () => {
+    return (await observer.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount === 0;
+  });
 });
 
 test("recovery ends a branch for which VACUUM FULL waits, although the marker rows cannot be read", async (t) => {

@@ -12,6 +12,8 @@ import { until } from "../services.fixture.ts";
 import {
   admin,
   alice,
+  assertFreesPool,
+  behindProxy,
   connectAdmin,
   countItems,
   isMySql,
@@ -27,8 +29,6 @@ import {
   untilNothingIsInDoubt,
   withOneConnection,
 } from "./mariadb.fixture.ts";
-import { MariaDbParticipant } from "./mariadb.ts";
-import { startProxy } from "./proxy.fixture.ts";
 
 test(
   "a session that was reset answers OK to XA COMMIT and commits nothing until the server restarts",
@@ -475,15 +475,15 @@ test(
 );
 
 test("destroy ends the calls on a connection that hangs", async (t) => {
-  const { url, hang } = await startProxy(t, server.url);
-  const { password } = server;
-  const single = new MariaDbParticipant({ name: "stock", url, password, connections: 1 });
+  const { single, hang } = await behindProxy(t);
   const branch = await single.begin(manager.newTx(), limits);
   hang();
   const ended = Promise.allSettled([branch.query("SELECT 1"), single.close()]);
   single.destroy();
   assert.equal((await ended)[0].status, "rejected");
 });
+
+test("a query without an answer frees its place in the pool", assertFreesPool);
 
 test("a server that does not sync its commits causes a warning", async (t) => {
   assert.deepEqual(await participant.warnings(), []);

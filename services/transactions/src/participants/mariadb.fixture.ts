@@ -9,7 +9,8 @@ import { Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { MariaDbServer } from "../testing/index.ts";
 import { type MariaDbBranch, MariaDbParticipant } from "./mariadb.ts";
-import type { BranchLimits } from "./participant.ts";
+import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";
+import { assertReplacesConnections, type Proxy, startProxy } from "./proxy.fixture.ts";
 
 export const isMySql: boolean = MariaDbServer.isMySql;
 export const onlyMariaDb: TestOptions = { skip: isMySql && "MySQL behaves differently" };
@@ -63,6 +64,32 @@ export function withOneConnection(t: TestContext): MariaDbParticipant {
   const single = new MariaDbParticipant({ name: "stock", url, password, connections: 1 });
   t.after(() => single.close());
   return single;
+}
+
+/** A participant with one connection, through a proxy. */
+export async function behindProxy(
+  t: TestContext,
+  queryMs: number = QUERY_MS,
+): Promise<Proxy & { readonly single: MariaDbParticipant }> {
+  const proxy = await startProxy(t, server.url);
+  const { password } = server;
+  const single = new MariaDbParticipant({
+    name: "stock",
+    url: proxy.url,
+    password,
+    connections: 1,
+    queryMs,
+  });
+  return { ...proxy, single };
+}
+
+export async function assertFreesPool(t: TestContext): Promise<void> {
+  const { single, hangAt } = await behindProxy(t, 100);
+  t.after(() => shutDown(single));
+  // The packet COM_RESET_CONNECTION, which the pool sends after the query.
+  hangAt("\x01\0\0\0\x1f");
+  await single.committed(["q.l.1.1"]).catch(() => {});
+  await assertReplacesConnections(single, () => hangAt("autocommit"));
 }
 
 /** A prepared branch that inserts an item. */

@@ -27,10 +27,12 @@ import {
   type Branch,
   type BranchLimits,
   codeOf,
+  destroyAfter,
   messageOf,
   type Participant,
   ParticipantError,
   type ParticipantOptions,
+  QUERY_MS,
   withPassword,
 } from "./participant.ts";
 
@@ -81,6 +83,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
 };
 
+type Statement = readonly [text: string, values?: readonly unknown[]];
+
 /** A row of `XA RECOVER`. */
 interface PreparedRow extends RowDataPacket {
   /** Both parts of the name. */
@@ -93,6 +97,7 @@ export class MariaDbParticipant implements Participant {
   readonly type = "mariadb";
   private readonly name: string;
   private readonly url: URL;
+  private readonly queryMs: number;
   private readonly pool: Pool;
   /** The open sockets. The driver closes only its own direction, and waits for the server. */
   private readonly sockets = new Set<Socket>();
@@ -100,8 +105,9 @@ export class MariaDbParticipant implements Participant {
   private isChecked = false;
 
   constructor(options: ParticipantOptions) {
-    const { name, url, password, connections } = options;
+    const { name, url, password, connections, queryMs = QUERY_MS } = options;
     this.name = name;
+    this.queryMs = queryMs;
     this.url = new URL(withPassword(url, password));
     this.pool = createPool({
       uri: this.url.href,
@@ -166,7 +172,7 @@ export class MariaDbParticipant implements Participant {
 
   async settle(tx: TxId, outcome: Outcome): Promise<void> {
     try {
-      await this.query(`${endOf(outcome)} ${xid(tx, this.name)}`);
+      await this.query([[`${endOf(outcome)} ${xid(tx, this.name)}`]]);
     } catch (error) {
       if (codeOf(error) !== "ER_XAER_NOTA") throw this.explain(error);
     }
@@ -197,19 +203,12 @@ export class MariaDbParticipant implements Participant {
    */
   private async remove(branches: readonly string[]): Promise<void> {
     if (branches.length === 0) return;
-    let connection: PoolConnection | undefined;
+    const text = "DELETE FROM quorate_branches WHERE branch = ?";
+    const deletions = branches.map((branch): Statement => [text, [branch]]);
     try {
-      connection = await this.pool.getConnection();
-      await connection.beginTransaction();
-      for (const branch of branches) {
-        await connection.query("DELETE FROM quorate_branches WHERE branch = ?", [branch]);
-      }
-      await connection.commit();
+      await this.query([["BEGIN"], ...deletions, ["COMMIT"]]);
     } catch (error) {
       throw this.explain(error);
-    } finally {
-      // This also rolls back what is not committed.
-      connection?.release();
     }
   }
 
@@ -286,8 +285,7 @@ export class MariaDbParticipant implements Participant {
   /** Those of the whole server. */
   private async preparedBranches(): Promise<readonly PreparedRow[]> {
     try {
-      // Only this query has a limit: others may wait for a lock or a replica, and each repetition would add a session.
-      return await this.query<PreparedRow>("XA RECOVER", [], ANSWER_MS);
+      return await this.query<PreparedRow>([["XA RECOVER"]], ANSWER_MS);
     } catch (error) {
       // MySQL reports the missing privilege as a fatal error in a branch.
       if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
@@ -301,31 +299,33 @@ export class MariaDbParticipant implements Participant {
     values: readonly unknown[] = [],
   ): Promise<readonly Row[]> {
     try {
-      return await this.query<Row>(text, values);
+      return await this.query<Row>([[text, values]]);
     } catch (error) {
       throw this.explain(error);
     }
   }
 
   /**
-   * Runs a statement as a transaction of its own, whatever the server's defaults are.
-   * @param limitMs - The connection is closed after this time.
+   * Runs statements with autocommit, whatever the server's defaults are, and returns the rows of the last one.
+   * @param limitMs - Time for each statement, after which the connection is destroyed.
    * @throws the driver's error
    */
   private async query<Row extends RowDataPacket>(
-    text: string,
-    values: readonly unknown[] = [],
-    limitMs?: number,
+    statements: readonly Statement[],
+    limitMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
     const connection = await this.pool.getConnection();
-    const giveUp = () => socketOf(connection.connection).destroy(new Error("no answer in time"));
-    const timer = limitMs === undefined ? undefined : setTimeout(giveUp, limitMs);
+    const timer = destroyAfter(socketOf(connection.connection), limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");
       // READ UNCOMMITTED would show the marker rows of prepared branches.
       await connection.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
       const [mode] = await connection.query<RowDataPacket[]>(READ_ONLY);
-      const [rows] = await connection.query<Row[]>(text, [...values]);
+      let rows: Row[] = [];
+      for (const [text, values = []] of statements) {
+        [rows] = await connection.query<Row[]>(text, [...values]);
+        timer.refresh();
+      }
       // Reads succeed on a replica, so recovery would stay there after the address leads to the primary again.
       if (isReadOnly(mode)) connection.destroy();
       else connection.release();
@@ -335,7 +335,9 @@ export class MariaDbParticipant implements Participant {
       connection.destroy();
       throw error;
     } finally {
-      clearTimeout(timer);
+      // The pool resets a released connection without a limit. The ping ends after that reset.
+      const stop = (): void => clearTimeout(timer);
+      void connection.ping().then(stop, stop);
     }
   }
 

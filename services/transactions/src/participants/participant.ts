@@ -1,5 +1,7 @@
 /** The interface between the coordinator and participants of all types. */
 
+import type { Duplex } from "node:stream";
+
 import type { Outcome, TxId } from "@quorate/commit";
 
 import { TimeLimit, within } from "../time.ts";
@@ -85,6 +87,8 @@ export interface ParticipantOptions {
   readonly password: string | undefined;
   /** Maximum number of connections. */
   readonly connections: number;
+  /** Time for a database to answer a query outside a branch. Default: {@link QUERY_MS}. */
+  readonly queryMs?: number;
 }
 
 /** An error of a participant, with the remedy in its message. */
@@ -98,6 +102,11 @@ export class ParticipantError extends Error {
 
 /** Time for a participant to list its branches, or to answer a command of an administrator. */
 export const ANSWER_MS = 5000;
+/**
+ * Time for other queries outside a branch. They may wait for a synchronous standby, and the server keeps such a session
+ * after its connection is closed, so a short limit would add sessions quickly.
+ */
+export const QUERY_MS = 30_000;
 /** Time for running calls when the connections are closed. */
 const CLOSE_MS = 1000;
 
@@ -111,9 +120,22 @@ export async function answerOf<T>(
     return await within(performance.now() + limitMs, call);
   } catch (error) {
     if (!(error instanceof TimeLimit)) throw error;
-    const reason = `no answer within ${limitMs / 1000} s: check that the server runs and waits for no lock or synchronous standby, then try again`;
-    throw new ParticipantError(name, reason);
+    throw new ParticipantError(name, noAnswerWithin(limitMs));
   }
+}
+
+/**
+ * Destroys the socket of a query unless the timer is cleared. The query then fails with a temporary error, and may or may
+ * not have been executed. A connection that loses its answers would otherwise keep its place in the pool forever.
+ */
+export function destroyAfter(socket: Duplex, limitMs: number): NodeJS.Timeout {
+  return setTimeout(() => {
+    socket.destroy(Object.assign(new Error(noAnswerWithin(limitMs)), { code: "ETIMEDOUT" }));
+  }, limitMs).unref();
+}
+
+function noAnswerWithin(limitMs: number): string {
+  return `no answer within ${limitMs / 1000} s: check that the server runs and waits for no lock or synchronous standby, then try again`;
 }
 
 /** Closes the connections of a participant, also if it does not answer. */

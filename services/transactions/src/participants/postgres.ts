@@ -13,14 +13,16 @@ import { branchId, txOfBranch } from "../tx-id.ts";
 import { lossWarning } from "./durability.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
 import {
-  answerOf,
+  ANSWER_MS,
   type Branch,
   type BranchLimits,
   codeOf,
+  destroyAfter,
   messageOf,
   type Participant,
   ParticipantError,
   type ParticipantOptions,
+  QUERY_MS,
   withPassword,
 } from "./participant.ts";
 
@@ -50,7 +52,7 @@ const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
 /** A read may queue behind `VACUUM FULL`, which waits until recovery has ended the prepared branches. */
-const LOCK_LIMIT = "SET LOCAL lock_timeout = '2s'";
+const READ_LOCK_MS = 2000;
 const OLDER_THAN = "at < now() - interval '1 ms' *";
 const CONNECT_MS = 5000;
 /** Statements that would make a branch durable without the others. */
@@ -71,14 +73,16 @@ const REMEDIES: Readonly<Record<string, string>> = {
 export class PostgresParticipant implements Participant {
   readonly type = "postgres";
   private readonly name: string;
+  private readonly queryMs: number;
   private readonly pool: pg.Pool;
   /** Connections with an open socket, also those that the pool has removed. */
   private readonly clients = new Set<pg.Client>();
 
   constructor(options: ParticipantOptions) {
-    const { name, url, connections } = options;
+    const { name, url, connections, queryMs = QUERY_MS } = options;
     const { clients } = this;
     this.name = name;
+    this.queryMs = queryMs;
     this.pool = new pg.Pool({
       // The driver ignores a function for the password if it is given a URL.
       Client: class extends pg.Client {
@@ -122,10 +126,11 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.pool.connect();
-      // Only this query is given up with its connection. Others may wait for a lock or a standby, and the server keeps
-      // a waiting session after its connection is closed, so each repetition would add one.
-      const query = client.query<{ standby: boolean; gids: string[] }>(PREPARED);
-      const { rows } = await answerOf(this.name, query);
+      const { rows } = await resultWithin<{ standby: boolean; gids: string[] }>(
+        client,
+        PREPARED,
+        ANSWER_MS,
+      );
       const { standby, gids } = rows[0]!;
       if (standby) throw new Error(REMEDIES["25006"]);
       client.release();
@@ -133,52 +138,46 @@ export class PostgresParticipant implements Participant {
     } catch (error) {
       // A new connection may reach the primary.
       client?.release(true);
-      throw error instanceof ParticipantError ? error : this.explain(error);
-    }
-  }
-
-  async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
-    // A query of several statements has no parameters.
-    const branches = txs.map((tx) => pg.escapeLiteral(branchId(tx, this.name))).join(", ");
-    const text = `${LOCK_LIMIT}; SELECT branch FROM quorate_branches
-      WHERE branch = ANY(ARRAY[${branches}]::text[]) AND state <> 'refused'`;
-    try {
-      const { rows } = await lastResult<{ branch: string }>(this.pool, text);
-      return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
-    } catch (error) {
       throw this.explain(error);
     }
   }
 
+  async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
+    const rows = await this.rows<{ branch: string }>(
+      `SELECT branch FROM quorate_branches WHERE branch = ANY(${this.branchArray(txs)}) AND state <> 'refused'`,
+      READ_LOCK_MS,
+    );
+    return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
+  }
+
   async settle(tx: TxId, outcome: Outcome): Promise<void> {
     try {
-      await this.pool.query(endOf(outcome, branchId(tx, this.name)));
+      await this.query(endOf(outcome, branchId(tx, this.name)));
     } catch (error) {
       if (codeOf(error) !== "42704") throw this.explain(error);
     }
   }
 
   async markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
+    const pattern = pg.escapeLiteral(branchId(`q.${ledger}.%`, this.name));
     const rows = await this.rows<{ branch: string }>(
       `SELECT branch FROM quorate_branches
-        WHERE state = 'follows' AND ${OLDER_THAN} $1 AND branch LIKE $2 LIMIT 1000`,
-      [olderThanMs, branchId(`q.${ledger}.%`, this.name)],
+        WHERE state = 'follows' AND ${OLDER_THAN} ${olderThanMs} AND branch LIKE ${pattern} LIMIT 1000`,
     );
     return rows.flatMap(({ branch }) => txOfBranch(branch, this.name, ledger) ?? []);
   }
 
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
-    const branches = txs.map((tx) => branchId(tx, this.name));
-    const which = `branch = ANY($2) OR (state <> 'follows' AND ${OLDER_THAN} $1)`;
-    await this.rows(`DELETE FROM quorate_branches WHERE ${which}`, [ageMs, branches]);
+    const which = `branch = ANY(${this.branchArray(txs)}) OR (state <> 'follows' AND ${OLDER_THAN} ${ageMs})`;
+    await this.rows(`DELETE FROM quorate_branches WHERE ${which}`);
   }
 
   async decide(tx: TxId): Promise<Outcome> {
+    const branch = pg.escapeLiteral(branchId(tx, this.name));
     // Waits for the row lock of a branch that is committing. The update changes nothing, and returns the row.
     const [row] = await this.rows<{ state: string }>(
-      `INSERT INTO quorate_branches AS known (branch, state) VALUES ($1, 'refused')
+      `INSERT INTO quorate_branches AS known (branch, state) VALUES (${branch}, 'refused')
         ON CONFLICT (branch) DO UPDATE SET state = known.state RETURNING state`,
-      [branchId(tx, this.name)],
     );
     return row?.state === "refused" ? "aborted" : "committed";
   }
@@ -212,14 +211,35 @@ export class PostgresParticipant implements Participant {
     return new PostgresBranch(client, branch, (error) => this.explain(error));
   }
 
+  private branchArray(txs: readonly TxId[]): string {
+    return `ARRAY[${txs.map((tx) => pg.escapeLiteral(branchId(tx, this.name))).join(", ")}]::text[]`;
+  }
+
+  /**
+   * Runs a statement as a transaction of its own. It is sent together with its lock limit, so it can have no parameters.
+   * @param lockMs - Without this limit, the session of each destroyed connection would go on waiting for the lock.
+   */
   private async rows<Row extends pg.QueryResultRow>(
     text: string,
-    values: readonly unknown[] = [],
+    lockMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
     try {
-      return (await this.pool.query<Row>(text, [...values])).rows;
+      return (await this.query<Row>(`SET LOCAL lock_timeout = ${lockMs}; ${text}`)).rows;
     } catch (error) {
       throw this.explain(error);
+    }
+  }
+
+  /** @throws the driver's error */
+  private async query<Row extends pg.QueryResultRow>(text: string): Promise<pg.QueryResult<Row>> {
+    const client = await this.pool.connect();
+    try {
+      const result = await resultWithin<Row>(client, text, this.queryMs);
+      client.release();
+      return result;
+    } catch (error) {
+      client.release(true);
+      throw error;
     }
   }
 
@@ -358,9 +378,24 @@ async function giveBack(client: pg.PoolClient): Promise<void> {
   client.release();
 }
 
+/** The result of the last statement. Destroys the connection if there is no answer in time. */
+async function resultWithin<Row extends pg.QueryResultRow>(
+  client: pg.PoolClient,
+  statements: string,
+  limitMs: number,
+): Promise<pg.QueryResult<Row>> {
+  const timer = destroyAfter(client.connection.stream, limitMs);
+  try {
+    // For several statements the driver returns an array.
+    return [await client.query<Row>(statements)].flat().at(-1)!;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
 /** Runs several statements in one round trip. */
 async function lastResult<Row extends pg.QueryResultRow>(
-  client: pg.PoolClient | pg.Pool,
+  client: pg.PoolClient,
   statements: string,
 ): Promise<pg.QueryResult<Row>> {
   // For several statements the driver returns an array, which its types do not declare.

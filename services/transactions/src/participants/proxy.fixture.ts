@@ -1,24 +1,37 @@
 /** A TCP proxy in front of a database, which can stop forwarding without closing its connections. */
 
+import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import type { TestContext } from "node:test";
+
+import { answerOf, type Participant } from "./participant.ts";
+import { isTemporary } from "./temporary.ts";
 
 export interface Proxy {
   /** The address of the database through the proxy. */
   readonly url: string;
   /** Drops all further bytes of the open connections. Later connections work. */
   readonly hang: () => void;
+  /** Hangs once, when a client has sent these bytes. */
+  readonly hangAt: (request: string) => void;
 }
 
 export async function startProxy(t: TestContext, database: string): Promise<Proxy> {
   const url = new URL(database);
   const target = { host: url.hostname, port: Number(url.port) };
   const sockets: net.Socket[] = [];
+  let last: string | undefined;
+  const hang = (): void => sockets.forEach((socket) => socket.unpipe().resume());
   const server = net.createServer({ allowHalfOpen: true }, (client) => {
     const upstream = net.connect(target);
     for (const socket of [client, upstream]) sockets.push(socket.on("error", () => {}));
     client.pipe(upstream).pipe(client);
+    client.on("data", (bytes: Buffer) => {
+      if (last === undefined || !bytes.includes(last)) return;
+      last = undefined;
+      hang();
+    });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => {
@@ -27,5 +40,27 @@ export async function startProxy(t: TestContext, database: string): Promise<Prox
   });
   // The server listens on TCP.
   url.host = `127.0.0.1:${(server.address() as net.AddressInfo).port}`;
-  return { url: url.href, hang: () => sockets.forEach((socket) => socket.unpipe().resume()) };
+  return { url: url.href, hang, hangAt: (request) => (last = request) };
+}
+
+/** Checks each query of recovery on a connection that hangs. The participant has one connection and a short `queryMs`. */
+export async function assertReplacesConnections(
+  participant: Participant,
+  hang: () => void,
+): Promise<void> {
+  const tx = "q.l.1.1";
+  const calls: readonly (() => Promise<unknown>)[] = [
+    () => participant.committed([tx]),
+    () => participant.settle(tx, "aborted", ""),
+    () => participant.decide!(tx),
+    () => participant.markers("l", 86_400_000),
+    () => participant.forget([tx], 86_400_000),
+  ];
+  const list = () => answerOf("test", participant.inDoubt("l"));
+  await list();
+  for (const call of calls) {
+    hang();
+    await assert.rejects(answerOf("test", call()), isTemporary);
+    assert.deepEqual(await list(), []);
+  }
 }
