@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import type { LedgerCommand } from "../ledger/commands.ts";
+import type { LedgerCommand, TxState } from "../ledger/commands.ts";
 import type { Participant } from "../participants/participant.ts";
 import type { Participants } from "../participants/participants.ts";
 import { until } from "../services.fixture.ts";
@@ -86,6 +86,7 @@ test("all old marker rows are removed, and those of heuristic outcomes are repor
 function recover(
   t: TestContext,
   databases: Readonly<Record<"orders" | "stock", Partial<Participant>>>,
+  state: (tx: string) => TxState = () => "undecided",
 ): readonly RecoveryEvent[] {
   const confirmed = txIdOf({ ledger: "l", deadlineMs: Date.now() }, "0");
   const ledger = {
@@ -93,7 +94,7 @@ function recover(
     unfinished: new Map(),
     latestConfirmedAt: (name: string) => (name === "stock" ? confirmed : undefined),
     confirmedAt: () => [confirmed],
-    state: () => "undecided",
+    state,
     decision: () => undefined,
   };
   const coordinator = {
@@ -179,4 +180,30 @@ test("a lost commit is reported although a prepared branch cannot be ended", asy
   const events = recover(t, { orders: committing, stock });
   await until("the poll has failed", () => events.some(({ type }) => type === "unreachable"));
   assert.equal(events[0]?.type, "heuristic");
+});
+
+test("failing polls keep only the ended transactions that may have a heuristic outcome", async (t) => {
+  const named = (name: string, ms = 60_000) =>
+    txIdOf({ ledger: "l", deadlineMs: Date.now() + ms }, name);
+  const [aborted, committed, old] = [named("a"), named("c"), named("o", -2 * 86_400_000)];
+  const txs = [aborted, committed, old, branchId(named("d"), "orders")];
+  let polls = 0;
+  const checked: string[] = [];
+  const stock: Partial<Participant> = {
+    inDoubt: () => Promise.resolve(++polls === 1 ? txs : []),
+    committed: (asked) => {
+      if (polls <= 3) return Promise.reject(new Error("lock timeout"));
+      checked.push(...asked.filter((tx) => txs.includes(tx)));
+      return allCommitted(asked);
+    },
+    settle: () => Promise.resolve(),
+  };
+  const orders = { committed: () => Promise.resolve(new Set<string>()) };
+  const events = recover(t, { orders, stock }, (tx) => {
+    if (tx === old || (tx === aborted && polls > 1)) return "aborted";
+    return tx === committed && polls > 1 ? "committed" : "undecided";
+  });
+  await until("a poll has succeeded", () => events.some(({ type }) => type === "reachable"));
+  assert.deepEqual(checked, [aborted]);
+  assert.deepEqual(events.at(-2), { type: "heuristic", participant: "stock", tx: aborted });
 });

@@ -68,7 +68,10 @@ interface PollState {
   failures: number;
   busy: boolean;
   sweptMs: number;
-  /** Transactions that were prepared there at the last complete poll or later, and that the ledger had not committed. */
+  /**
+   * Transactions that were prepared there at the last listing, and that the ledger had not committed. Also those of
+   * earlier listings that need a check of their marker row.
+   */
   undecided: ReadonlySet<TxId>;
   /**
    * Committed transactions with neither a prepared branch nor a marker row there. If the next poll finds neither, the
@@ -163,7 +166,8 @@ export class Recovery {
       if (outcome !== undefined) outcomes.set(tx, outcome);
     }
     // If this poll fails, the next one needs the transactions of both.
-    poll.undecided = new Set([...poll.undecided, ...undecided]);
+    const earlier = [...poll.undecided].filter((tx) => this.mayBeContrary(tx));
+    poll.undecided = new Set([...earlier, ...undecided]);
     const disputed = isKeyspace ? new Set() : await this.disputed(name, [...outcomes.keys()]);
     for (const [tx, outcome] of outcomes) {
       if (disputed.has(tx)) continue;
@@ -225,6 +229,16 @@ export class Recovery {
       await participant.checkPrimary?.();
       return new Error(messageOf(error), { cause: error });
     }
+  }
+
+  /**
+   * Whether a marker row of the transaction may show a commit against an abort of the ledger. Rows of old transactions
+   * are left to {@link sweep}, so that failing polls do not collect transactions without a bound.
+   */
+  private mayBeContrary(tx: TxId): boolean {
+    if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx)) return false;
+    const state = this.options.coordinator.ledger.state(tx);
+    return state === "undecided" || state === "aborted";
   }
 
   /** The state of a branch that is no longer prepared; undefined if it is not certain yet. */
