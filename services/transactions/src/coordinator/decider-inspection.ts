@@ -23,7 +23,9 @@ export async function inspectAtDecider(
   const others = participants.names.filter((name) => name !== decider);
   const endMs = performance.now() + ANSWER_MS;
   // The order of the queries follows the protocol, so that a running transaction does not appear as lost.
-  const outcome = await within(endMs, outcomeAt(participants, tx)).catch(() => undefined);
+  const outcome = await within(endMs, outcomeAt(participants, tx)).catch(
+    () => "undecided" as const,
+  );
   const isOld = mayBeForgotten(tx);
   const markers = outcome === "committed" && !isOld ? others.map((name) => branchId(id, name)) : [];
   const recorded =

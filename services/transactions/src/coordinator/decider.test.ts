@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Participant } from "../participants/participant.ts";
+import type { Participants } from "../participants/participants.ts";
 import { branchId, txIdOf } from "../tx-id.ts";
+import { inspectAtDecider } from "./decider-inspection.ts";
 import { outcomeAt } from "./decider.ts";
 
 const HOUR_MS = 3_600_000;
@@ -29,4 +31,14 @@ test("a visible commit is not the outcome until a write has reached the replica"
   } as Partial<Participant> as Participant;
   const tx = branchId(txIdOf({ ledger: "l", deadlineMs: Date.now() + HOUR_MS }, "1"), "orders");
   await assert.rejects(outcomeAt({ get: () => Promise.resolve(restarted) }, tx), /no replica/);
+});
+
+test("an old transaction is shown as forgotten only if its database has answered", async () => {
+  const tx = txIdOf({ ledger: "l", deadlineMs: Date.now() - 24 * HOUR_MS }, "1");
+  const stateWith = async (get: () => Promise<Participant>): Promise<string> => {
+    const participants = { names: ["orders"], get } as unknown as Participants;
+    return (await inspectAtDecider(participants, branchId(tx, "orders"))).state;
+  };
+  assert.equal(await stateWith(() => Promise.resolve(orders)), "forgotten");
+  assert.equal(await stateWith(() => Promise.reject(new Error("connection refused"))), "undecided");
 });
