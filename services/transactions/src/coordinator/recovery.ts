@@ -12,7 +12,6 @@ import type { Outcome, TxId } from "@quorate/commit";
 
 import type { BranchReport } from "../ledger/commands.ts";
 import { KEYSPACE } from "../ledger/ledger.ts";
-import type { Decision } from "../ledger/records.ts";
 import {
   committedAt,
   messageOf,
@@ -24,6 +23,7 @@ import { TimeLimit, within } from "../time.ts";
 import { mayBeForgotten, parseTxId } from "../tx-id.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { DeciderQueries } from "./decider-queries.ts";
+import { endedReports, mayBeContrary, pendingAt } from "./ended-branches.ts";
 import { lostCommits } from "./lost-commits.ts";
 import type { Participants } from "../participants/participants.ts";
 
@@ -141,70 +141,39 @@ export class Recovery {
     next.dueMs = performance.now() + delayMs;
   }
 
+  /** Lists the prepared branches, ends those with a known outcome, and confirms those that have ended. */
   private async pollOnce(name: string, poll: PollState): Promise<void> {
     const { coordinator, participants, graceMs } = this.options;
     const { ledger, keyspaces } = coordinator;
     const isKeyspace = name.startsWith(KEYSPACE);
-    const registered: Participant | undefined = isKeyspace
-      ? undefined
-      : await participants.get(name);
-    const participant: Recoverable | undefined = isKeyspace
-      ? keyspaces.get(name.slice(KEYSPACE.length))
-      : registered;
+    const registered = isKeyspace ? undefined : await participants.get(name);
+    const participant = isKeyspace ? keyspaces.get(name.slice(KEYSPACE.length)) : registered;
     if (participant === undefined) return;
-    const decided = pendingAt(ledger.unfinished.values(), name, coordinator.nowMs - graceMs);
+
+    const decided = pendingAt(ledger, name, coordinator.nowMs - graceMs);
     const listed = new Set(await participant.inDoubt(ledger.name));
     const checkFailure = registered && (await this.reportLost(name, registered, listed));
     // Another node may have recorded a decision that this one has not applied yet.
     if (listed.size > 0 && !(await coordinator.refresh())) return;
-    const undecided = new Set<TxId>();
-    let failure: Error | undefined;
-    const outcomes = new Map(await this.outcomesAtDeciders([...listed], poll));
-    for (const tx of listed) {
-      const outcome = await this.outcome(tx);
-      if (ledger.state(tx) !== "committed") undecided.add(tx);
-      if (outcome !== undefined) outcomes.set(tx, outcome);
-    }
+
+    const { outcomes, undecided } = await this.outcomesOf(listed, poll);
     // If this poll fails, the next one needs the transactions of both.
-    const earlier = [...poll.undecided].filter((tx) => this.mayBeContrary(tx));
+    const earlier = [...poll.undecided].filter((tx) => mayBeContrary(ledger, tx));
     poll.undecided = new Set([...earlier, ...undecided]);
-    const disputed = isKeyspace ? new Set() : await this.disputed(name, [...outcomes.keys()]);
-    for (const [tx, outcome] of outcomes) {
-      if (disputed.has(tx)) continue;
-      try {
-        await participant.settle(tx, outcome, ledger.decision(tx)?.attempt ?? "");
-      } catch (error) {
-        // Without a connection no branch can end. Otherwise the next ones may.
-        if (isTemporary(error)) throw error;
-        failure ??= new Error(`${tx}: ${messageOf(error)}`, { cause: error });
-        continue;
-      }
-      this.options.onEvent({ type: "settled", participant: name, tx, outcome });
-    }
+    const settleFailure = await this.settle(name, participant, outcomes);
     // A confirmed commit would hide earlier losses from the next check.
     if (checkFailure !== undefined) throw checkFailure;
+
     const ended = [...decided, ...poll.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
       // Only coordinators end branches in key spaces, always as decided.
       const committed =
         registered === undefined ? new Set(decided) : await committedAt(registered, ended);
       if (!(await coordinator.refresh())) return;
-      const missing = new Set(ended.filter((tx) => !committed.has(tx)));
-      const reports = ended.flatMap((tx): BranchReport[] => {
-        const state = this.endedState(tx, committed.has(tx), poll.missing.has(tx));
-        const known = ledger.decision(tx)?.branches.find(({ participant: at }) => at === name);
-        // An administrator has acknowledged it during this poll.
-        if (known === undefined && ledger.state(tx) === "committed") return [];
-        const isNews = state !== undefined && state !== known?.state;
-        return isNews ? [{ tx, participant: name, state }] : [];
-      });
-      const isLost = ({ tx, state }: BranchReport) => state === "contrary" && missing.has(tx);
-      if (reports.some(isLost)) await registered?.checkPrimary?.();
-      await this.report(reports);
-      poll.missing = missing;
+      await this.confirm(name, registered, ended, committed, poll);
     }
     poll.undecided = undecided;
-    if (failure !== undefined) throw failure;
+    if (settleFailure !== undefined) throw settleFailure;
     if (registered !== undefined) await this.sweep(name, registered, poll);
   }
 
@@ -231,27 +200,19 @@ export class Recovery {
     }
   }
 
-  /**
-   * Whether a marker row of the transaction may show a commit against an abort of the ledger. Rows of old transactions
-   * are left to {@link sweep}, so that failing polls do not collect transactions without a bound.
-   */
-  private mayBeContrary(tx: TxId): boolean {
-    if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx)) return false;
-    const state = this.options.coordinator.ledger.state(tx);
-    return state === "undecided" || state === "aborted";
-  }
-
-  /** The state of a branch that is no longer prepared; undefined if it is not certain yet. */
-  private endedState(
-    tx: TxId,
-    isCommitted: boolean,
-    wasMissing: boolean,
-  ): BranchReport["state"] | undefined {
-    const state = this.options.coordinator.ledger.state(tx);
-    if (state === "committed" && isCommitted) return "done";
-    // A branch may commit between the two queries of a poll, so a second poll has to confirm it.
-    if (state === "committed") return wasMissing ? "contrary" : undefined;
-    return state === "aborted" && isCommitted ? "contrary" : undefined;
+  /** The outcomes to apply to prepared branches now, and those of the transactions that the ledger has not committed. */
+  private async outcomesOf(
+    prepared: ReadonlySet<TxId>,
+    poll: PollState,
+  ): Promise<{ outcomes: ReadonlyMap<TxId, Outcome>; undecided: ReadonlySet<TxId> }> {
+    const undecided = new Set<TxId>();
+    const outcomes = new Map(await this.outcomesAtDeciders([...prepared], poll));
+    for (const tx of prepared) {
+      const outcome = await this.outcome(tx);
+      if (this.options.coordinator.ledger.state(tx) !== "committed") undecided.add(tx);
+      if (outcome !== undefined) outcomes.set(tx, outcome);
+    }
+    return { outcomes, undecided };
   }
 
   /** Known outcomes of those of `txs` that a database decides. Until the second poll the client may be about to end them. */
@@ -288,6 +249,34 @@ export class Recovery {
   }
 
   /**
+   * Ends the branches that are not disputed. Returns the first error of a branch, so that the poll still confirms others.
+   * @throws a temporary error: without a connection no branch can end
+   */
+  private async settle(
+    name: string,
+    participant: Recoverable,
+    outcomes: ReadonlyMap<TxId, Outcome>,
+  ): Promise<Error | undefined> {
+    const { coordinator, onEvent } = this.options;
+    const disputed = name.startsWith(KEYSPACE)
+      ? new Set()
+      : await this.disputed(name, [...outcomes.keys()]);
+    let failure: Error | undefined;
+    for (const [tx, outcome] of outcomes) {
+      if (disputed.has(tx)) continue;
+      try {
+        await participant.settle(tx, outcome, coordinator.ledger.decision(tx)?.attempt ?? "");
+      } catch (error) {
+        if (isTemporary(error)) throw error;
+        failure ??= new Error(`${tx}: ${messageOf(error)}`, { cause: error });
+        continue;
+      }
+      onEvent({ type: "settled", participant: name, tx, outcome });
+    }
+    return failure;
+  }
+
+  /**
    * Those of `txs` that the ledger regards as aborted, although another participant has committed them: a ledger that
    * was restored from a backup lacks later decisions. Reports them as heuristic outcomes. Their prepared branches are
    * left to an administrator, since a rollback would lose the rest of a committed transaction.
@@ -314,6 +303,23 @@ export class Recovery {
       ...reports.map(({ tx }) => tx),
       ...aborted.filter((tx) => ledger.unfinished.has(tx)),
     ]);
+  }
+
+  /** Reports the outcomes of the `ended` branches. @throws if a commit is missing on a server that may be a replica */
+  private async confirm(
+    name: string,
+    registered: Participant | undefined,
+    ended: readonly TxId[],
+    committed: ReadonlySet<TxId>,
+    poll: PollState,
+  ): Promise<void> {
+    const { ledger } = this.options.coordinator;
+    const reports = endedReports(ledger, name, ended, committed, poll.missing);
+    const missing = new Set(ended.filter((tx) => !committed.has(tx)));
+    const isLost = ({ tx, state }: BranchReport) => state === "contrary" && missing.has(tx);
+    if (reports.some(isLost)) await registered?.checkPrimary?.();
+    await this.report(reports);
+    poll.missing = missing;
   }
 
   private async report(reports: readonly BranchReport[]): Promise<void> {
@@ -364,18 +370,4 @@ function newPollState(): PollState {
     missing: new Set(),
     deciders: new DeciderQueries(),
   };
-}
-
-/**
- * Transactions that were committed before `beforeMs`, without a confirmed commit at the participant. MariaDB may omit a
- * prepared branch from its list until the server restarts.
- */
-function pendingAt(decisions: Iterable<Decision>, name: string, beforeMs: number): readonly TxId[] {
-  const pending: TxId[] = [];
-  for (const { tx, outcome, timeMs, branches } of decisions) {
-    const state = branches.find(({ participant }) => participant === name)?.state;
-    const isOpen = state === "pending" || state === "contrary";
-    if (isOpen && outcome === "committed" && timeMs < beforeMs) pending.push(tx);
-  }
-  return pending;
 }
