@@ -63,7 +63,7 @@ const drivers = Object.fromEntries(
 
 /** For documents: Node has a WebSocket of its own from version 22 on, and editors may bring Yjs. */
 const editing = { ws: "^8", yjs: "^13" };
-/** Earlier releases lack `getTransactionStatus` and `resetOnRelease`. */
+/** Earlier releases lack `getTransactionStatus` and `reset`. */
 const databases = { pg: "^8.21", mysql2: "^3.22" };
 const peers = { ...drivers, ...databases, ...editing };
 

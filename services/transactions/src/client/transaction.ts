@@ -2,7 +2,7 @@
 
 import type { Outcome, TxId } from "@quorate/commit";
 
-import type { MariaDbBranch } from "../participants/mariadb.ts";
+import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import type { Branch, BranchLimits } from "../participants/participant.ts";
 import type { Participants } from "../participants/participants.ts";

@@ -11,7 +11,11 @@ import { PostgresServer } from "../testing/index.ts";
 import { branchId, txIdOf } from "../tx-id.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
-import { assertReplacesConnections, startProxy } from "./proxy.fixture.ts";
+import {
+  assertReplacesBranchConnections,
+  assertReplacesConnections,
+  startProxy,
+} from "./proxy.fixture.ts";
 import { isTemporary } from "./temporary.ts";
 
 const server = new PostgresServer();
@@ -173,7 +177,7 @@ test("connections that hang block neither commands nor the shutdown, and are rep
 });
 
 test("a query without an answer frees its place in the pool", async (t) => {
-  const { url, hang } = await startProxy(t, server.url);
+  const { url, hang, hangAt } = await startProxy(t, server.url);
   const { password } = server;
   const orders = new PostgresParticipant({
     name: "orders",
@@ -184,6 +188,7 @@ test("a query without an answer frees its place in the pool", async (t) => {
   });
   t.after(() => shutDown(orders));
   await assertReplacesConnections(orders, hang);
+  await assertReplacesBranchConnections(orders, hangAt, "BEGIN", "RESET ALL");
 });
 
 test("a query that exceeds its limit leaves no session that waits for a lock", async (t) => {

@@ -8,9 +8,15 @@ import mysql, { type RowDataPacket } from "mysql2/promise";
 import { Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { MariaDbServer } from "../testing/index.ts";
-import { type MariaDbBranch, MariaDbParticipant } from "./mariadb.ts";
+import type { MariaDbBranch } from "./mariadb-branch.ts";
+import { MariaDbParticipant } from "./mariadb.ts";
 import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";
-import { assertReplacesConnections, type Proxy, startProxy } from "./proxy.fixture.ts";
+import {
+  assertReplacesBranchConnections,
+  assertReplacesConnections,
+  type Proxy,
+  startProxy,
+} from "./proxy.fixture.ts";
 
 export const isMySql: boolean = MariaDbServer.isMySql;
 export const onlyMariaDb: TestOptions = { skip: isMySql && "MySQL behaves differently" };
@@ -86,9 +92,10 @@ export async function behindProxy(
 export async function assertFreesPool(t: TestContext): Promise<void> {
   const { single, hangAt } = await behindProxy(t, 100);
   t.after(() => shutDown(single));
-  // The packet COM_RESET_CONNECTION, which the pool sends after the query.
-  hangAt("\x01\0\0\0\x1f");
+  const resetPacket = "\x01\0\0\0\x1f";
+  hangAt(resetPacket);
   await single.committed(["q.l.1.1"]).catch(() => {});
+  await assertReplacesBranchConnections(single, hangAt, "XA START", resetPacket);
   await assertReplacesConnections(single, () => hangAt("autocommit"));
 }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { PoolConnection, QueryOptions } from "mysql2/promise";
 
-import { MariaDbBranch } from "./mariadb.ts";
+import { MariaDbBranch } from "./mariadb-branch.ts";
 
 /** The result of a commit to which the server answers with an error. */
 function commitWith(code: string): Promise<string> {
@@ -15,7 +15,7 @@ function commitWith(code: string): Promise<string> {
         : Promise.resolve();
     },
   } as unknown as PoolConnection;
-  return new MariaDbBranch(connection, "q.l.1.1", "stock", () => new Error("ended")).commit();
+  return new MariaDbBranch(connection, "q.l.1.1", "stock", 1000, () => new Error("ended")).commit();
 }
 
 test("after an error during the commit the outcome is unknown; after a rollback it is an abort", async () => {

@@ -10,21 +10,13 @@ import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 
 import type { Outcome, TxId } from "@quorate/commit";
-import {
-  createPool,
-  type Pool,
-  type PoolConnection,
-  type QueryOptions,
-  type QueryResult,
-  type RowDataPacket,
-} from "mysql2/promise";
+import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "mysql2/promise";
 
 import { branchId, txOfBranch } from "../tx-id.ts";
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
-import { mariaDbKeyword } from "./keywords.ts";
+import { endOf, giveBack, MariaDbBranch, socketOf, xid } from "./mariadb-branch.ts";
 import {
   ANSWER_MS,
-  type Branch,
   type BranchLimits,
   codeOf,
   destroyAfter,
@@ -58,15 +50,6 @@ const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of marker rows that are removed together. */
 const SWEPT = 1000;
 const CONNECT_MS = 5000;
-/** Errors after which the transaction may have committed. */
-const INTERRUPTED = new Set([
-  "ER_SERVER_SHUTDOWN",
-  "ER_CONNECTION_KILLED",
-  "ER_QUERY_INTERRUPTED",
-  // An error during the commit. A rollback is reported as ER_XA_RBROLLBACK.
-  "ER_XAER_RMERR",
-  "ER_ERROR_DURING_COMMIT",
-]);
 
 /** Options of the driver with which MySQL receives the password itself, as it requires after each restart. */
 const FULL_LOGIN = ["ssl", "serverPublicKey", "allowPublicKeyRetrieval", "socketPath"];
@@ -113,8 +96,6 @@ export class MariaDbParticipant implements Participant {
       uri: this.url.href,
       connectionLimit: connections,
       connectTimeout: CONNECT_MS,
-      // Resets the session settings of the previous branch.
-      resetOnRelease: true,
       // The driver would capture a stack trace for each query, also if it succeeds.
       trace: false,
     });
@@ -240,9 +221,11 @@ export class MariaDbParticipant implements Participant {
     if (!this.isChecked) await this.checkEngines();
     this.isChecked = true;
     let connection: PoolConnection | undefined;
+    let timer: NodeJS.Timeout | undefined;
     const seconds = (ms: number): number => Math.max(1, Math.ceil(ms / 1000));
     try {
       connection = await this.pool.getConnection();
+      timer = destroyAfter(socketOf(connection.connection), idleMs);
       // After a reset, a session of MySQL has the server's character set instead of the driver's. MariaDB keeps it,
       // and skips comments for MySQL 8.
       const charset = connection.config.charsetNumber;
@@ -255,8 +238,12 @@ export class MariaDbParticipant implements Participant {
     } catch (error) {
       connection?.destroy();
       throw this.explain(error);
+    } finally {
+      clearTimeout(timer);
     }
-    return new MariaDbBranch(connection, tx, this.name, (error) => this.explain(error));
+    return new MariaDbBranch(connection, tx, this.name, this.queryMs, (error) =>
+      this.explain(error),
+    );
   }
 
   /** Other engines accept XA statements, but lose the locks or some rows of prepared transactions. */
@@ -328,16 +315,14 @@ export class MariaDbParticipant implements Participant {
       }
       // Reads succeed on a replica, so recovery would stay there after the address leads to the primary again.
       if (isReadOnly(mode)) connection.destroy();
-      else connection.release();
+      else void giveBack(connection, limitMs);
       return rows;
     } catch (error) {
       // The server may be a former primary, and a new connection may reach its successor.
       connection.destroy();
       throw error;
     } finally {
-      // The pool resets a released connection without a limit. The ping ends after that reset.
-      const stop = (): void => clearTimeout(timer);
-      void connection.ping().then(stop, stop);
+      clearTimeout(timer);
     }
   }
 
@@ -349,145 +334,7 @@ export class MariaDbParticipant implements Participant {
   }
 }
 
-/** A branch on its own connection, which runs the application's queries until the branch is prepared. */
-export class MariaDbBranch implements Branch {
-  /** Undefined once the connection was released or destroyed. */
-  private held: PoolConnection | undefined;
-  private isPrepared = false;
-  /** Whether the server has refused a write. It may be a former primary, so the connection is not reused. */
-  private isReadOnly = false;
-  private readonly tx: TxId;
-  private readonly participant: string;
-  private readonly explain: (error: unknown) => Error;
-
-  constructor(
-    connection: PoolConnection,
-    tx: TxId,
-    participant: string,
-    explain: (error: unknown) => Error,
-  ) {
-    this.held = connection;
-    this.tx = tx;
-    this.participant = participant;
-    this.explain = explain;
-  }
-
-  /**
-   * Resolves to rows and columns, as the driver does.
-   * @param query - The text, or the driver's options with the text.
-   * @throws the driver's error
-   */
-  async query<Result extends QueryResult>(
-    query: string | QueryOptions,
-    values?: readonly unknown[],
-  ): Promise<[Result, unknown]> {
-    const options = typeof query === "string" ? { sql: query } : query;
-    const keyword = mariaDbKeyword(options.sql);
-    if (keyword === "XA") {
-      throw this.explain(new Error("XA is refused: run() commits all participants"));
-    }
-    if (keyword === "USE") {
-      // The reset of a connection keeps its database, so later branches would write there.
-      throw this.explain(new Error("USE is refused: name tables as DATABASE.TABLE"));
-    }
-    try {
-      return await this.connection().query<Result>(
-        options,
-        values === undefined ? undefined : [...values],
-      );
-    } catch (error) {
-      // The stack trace leads to the application's query.
-      if (error instanceof Error) Error.captureStackTrace(error);
-      this.isReadOnly ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
-      throw error;
-    }
-  }
-
-  async prepare(): Promise<void> {
-    const connection = this.connection();
-    await this.end(connection, "follows");
-    await connection.query(`XA PREPARE ${xid(this.tx, this.participant)}`);
-    this.isPrepared = true;
-  }
-
-  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
-    const connection = this.connection();
-    try {
-      await this.end(connection, "decides", markers);
-      await connection.query(`XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`);
-    } catch (error) {
-      const code = codeOf(error);
-      if (code.startsWith("ER_") && !INTERRUPTED.has(code)) throw error;
-      return "unknown";
-    }
-    this.held = undefined;
-    connection.release();
-    return "committed";
-  }
-
-  /** Inserts the marker row and ends the work. @throws the driver's error */
-  private async end(
-    connection: PoolConnection,
-    state: "follows" | "decides",
-    markers: readonly string[] = [],
-  ): Promise<void> {
-    const { tx, participant } = this;
-    const rows = [branchId(tx, participant), ...markers].map((name) => `('${name}', '${state}')`);
-    await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
-    await connection.query(`XA END ${xid(tx, participant)}`);
-  }
-
-  async settle(outcome: Outcome): Promise<void> {
-    const connection = this.connection();
-    const name = xid(this.tx, this.participant);
-    try {
-      // Fails if the server has chosen the branch as the victim of a deadlock, which then only needs its rollback.
-      if (!this.isPrepared) await connection.query(`XA END ${name}`).catch(() => {});
-      await connection.query(`${endOf(outcome)} ${name}`);
-      if (outcome === "committed") await this.verify(connection);
-    } catch (error) {
-      this.abandon();
-      throw this.explain(error);
-    }
-    if (this.isReadOnly) return this.abandon();
-    this.held = undefined;
-    connection.release();
-  }
-
-  abandon(): void {
-    this.held?.destroy();
-    this.held = undefined;
-  }
-
-  /** A session that has lost its branch answers OK to `XA COMMIT` and commits nothing. */
-  private async verify(connection: PoolConnection): Promise<void> {
-    const branch = branchId(this.tx, this.participant);
-    const query = "SELECT branch FROM quorate_branches WHERE branch = ?";
-    const [rows] = await connection.query<RowDataPacket[]>(query, [branch]);
-    if (rows.length === 0) throw new Error("the server answered OK and committed nothing");
-  }
-
-  private connection(): PoolConnection {
-    if (this.held === undefined) throw this.explain(new Error("the transaction has ended"));
-    return this.held;
-  }
-}
-
-function socketOf(connection: object): Socket {
-  // The types of the driver omit it.
-  return (connection as { readonly stream: Socket }).stream;
-}
-
-/** Names have no character that needs quoting. */
-function xid(tx: TxId, participant: string): string {
-  return `'${tx}','${participant}'`;
-}
-
 /** @param rows - The result of {@link READ_ONLY}. */
 function isReadOnly([row]: readonly RowDataPacket[]): boolean {
   return !["0", "OFF"].includes(String(row?.["setting"]));
-}
-
-function endOf(outcome: Outcome): string {
-  return outcome === "committed" ? "XA COMMIT" : "XA ROLLBACK";
 }

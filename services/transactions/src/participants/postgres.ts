@@ -203,12 +203,12 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.pool.connect();
-      await client.query(["BEGIN", ...set].join("; "));
+      await resultWithin(client, ["BEGIN", ...set].join("; "), idleMs);
     } catch (error) {
       client?.release(true);
       throw this.explain(error);
     }
-    return new PostgresBranch(client, branch, (error) => this.explain(error));
+    return new PostgresBranch(client, branch, this.queryMs, (error) => this.explain(error));
   }
 
   private branchArray(txs: readonly TxId[]): string {
@@ -262,11 +262,19 @@ export class PostgresBranch implements Branch {
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
   private readonly branch: string;
+  private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
-  constructor(client: pg.PoolClient, branch: string, explain: (error: unknown) => Error) {
+  /** @param resetMs - Time for the reset of the connection after the branch. */
+  constructor(
+    client: pg.PoolClient,
+    branch: string,
+    resetMs: number,
+    explain: (error: unknown) => Error,
+  ) {
     this.client = client;
     this.branch = branch;
+    this.resetMs = resetMs;
     this.explain = explain;
   }
 
@@ -310,7 +318,7 @@ export class PostgresBranch implements Branch {
     }
     if (this.isOnlyLocal) return "unknown";
     this.client = undefined;
-    void giveBack(client);
+    void giveBack(client, this.resetMs);
     return "committed";
   }
 
@@ -354,7 +362,7 @@ export class PostgresBranch implements Branch {
       throw this.explain(error);
     }
     this.client = undefined;
-    void giveBack(client);
+    void giveBack(client, this.resetMs);
   }
 
   abandon(): void {
@@ -369,9 +377,9 @@ export class PostgresBranch implements Branch {
 }
 
 /** Resets a connection and returns it to the pool. Closes a connection to a standby: a new one may reach the primary. */
-async function giveBack(client: pg.PoolClient): Promise<void> {
+async function giveBack(client: pg.PoolClient, limitMs: number): Promise<void> {
   try {
-    if ((await lastResult(client, CLEAN)).rowCount === 0) return client.release(true);
+    if ((await resultWithin(client, CLEAN, limitMs)).rowCount === 0) return client.release(true);
   } catch {
     return client.release(true);
   }
@@ -386,20 +394,19 @@ async function resultWithin<Row extends pg.QueryResultRow>(
 ): Promise<pg.QueryResult<Row>> {
   const timer = destroyAfter(client.connection.stream, limitMs);
   try {
-    // For several statements the driver returns an array.
-    return [await client.query<Row>(statements)].flat().at(-1)!;
+    return await lastResult(client, statements);
   } finally {
     clearTimeout(timer);
   }
 }
 
-/** Runs several statements in one round trip. */
+/** Runs one or several statements in one round trip. */
 async function lastResult<Row extends pg.QueryResultRow>(
   client: pg.PoolClient,
   statements: string,
 ): Promise<pg.QueryResult<Row>> {
   // For several statements the driver returns an array, which its types do not declare.
-  return ((await client.query(statements)) as unknown as readonly pg.QueryResult<Row>[]).at(-1)!;
+  return [await client.query<Row>(statements)].flat().at(-1)!;
 }
 
 /** The name of a prepared transaction cannot be a parameter. It has no character that needs quoting. */

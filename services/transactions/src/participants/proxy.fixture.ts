@@ -5,7 +5,8 @@ import { once } from "node:events";
 import net from "node:net";
 import type { TestContext } from "node:test";
 
-import { answerOf, type Participant } from "./participant.ts";
+import type { OpenParticipant } from "./open.ts";
+import { answerOf, type Branch, type Participant } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
 export interface Proxy {
@@ -63,4 +64,22 @@ export async function assertReplacesConnections(
     await assert.rejects(answerOf("test", call()), isTemporary);
     assert.deepEqual(await list(), []);
   }
+}
+
+/** The same for the first request of a branch, and for the reset of its connection afterwards. */
+export async function assertReplacesBranchConnections(
+  participant: OpenParticipant,
+  hangAt: Proxy["hangAt"],
+  first: string,
+  reset: string,
+): Promise<void> {
+  const begin = (random: string, idleMs: number) => {
+    return answerOf<Branch>("test", participant.begin(`q.l.1.${random}`, { lockMs: 1, idleMs }));
+  };
+  hangAt(first);
+  await assert.rejects(begin("a", 100), isTemporary);
+  const branch = await begin("b", 5000);
+  hangAt(reset);
+  await branch.settle("aborted");
+  await (await begin("c", 5000)).settle("aborted");
 }

@@ -1,0 +1,175 @@
+/** A branch of a transaction in MariaDB or MySQL. */
+
+import type { Socket } from "node:net";
+
+import type { Outcome, TxId } from "@quorate/commit";
+import type { PoolConnection, QueryOptions, QueryResult, RowDataPacket } from "mysql2/promise";
+
+import { branchId } from "../tx-id.ts";
+import { mariaDbKeyword } from "./keywords.ts";
+import { type Branch, codeOf, destroyAfter } from "./participant.ts";
+
+/** Errors after which the transaction may have committed. */
+const INTERRUPTED = new Set([
+  "ER_SERVER_SHUTDOWN",
+  "ER_CONNECTION_KILLED",
+  "ER_QUERY_INTERRUPTED",
+  // An error during the commit. A rollback is reported as ER_XA_RBROLLBACK.
+  "ER_XAER_RMERR",
+  "ER_ERROR_DURING_COMMIT",
+]);
+
+/** A branch on its own connection, which runs the application's queries until the branch is prepared. */
+export class MariaDbBranch implements Branch {
+  /** Undefined once the connection was released or destroyed. */
+  private held: PoolConnection | undefined;
+  private isPrepared = false;
+  /** Whether the server has refused a write. It may be a former primary, so the connection is not reused. */
+  private isReadOnly = false;
+  private readonly tx: TxId;
+  private readonly participant: string;
+  private readonly resetMs: number;
+  private readonly explain: (error: unknown) => Error;
+
+  /** @param resetMs - Time for the reset of the connection after the branch. */
+  constructor(
+    connection: PoolConnection,
+    tx: TxId,
+    participant: string,
+    resetMs: number,
+    explain: (error: unknown) => Error,
+  ) {
+    this.held = connection;
+    this.tx = tx;
+    this.participant = participant;
+    this.resetMs = resetMs;
+    this.explain = explain;
+  }
+
+  /**
+   * Resolves to rows and columns, as the driver does.
+   * @param query - The text, or the driver's options with the text.
+   * @throws the driver's error
+   */
+  async query<Result extends QueryResult>(
+    query: string | QueryOptions,
+    values?: readonly unknown[],
+  ): Promise<[Result, unknown]> {
+    const options = typeof query === "string" ? { sql: query } : query;
+    const keyword = mariaDbKeyword(options.sql);
+    if (keyword === "XA") {
+      throw this.explain(new Error("XA is refused: run() commits all participants"));
+    }
+    if (keyword === "USE") {
+      // The reset of a connection keeps its database, so later branches would write there.
+      throw this.explain(new Error("USE is refused: name tables as DATABASE.TABLE"));
+    }
+    try {
+      return await this.connection().query<Result>(
+        options,
+        values === undefined ? undefined : [...values],
+      );
+    } catch (error) {
+      // The stack trace leads to the application's query.
+      if (error instanceof Error) Error.captureStackTrace(error);
+      this.isReadOnly ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
+      throw error;
+    }
+  }
+
+  async prepare(): Promise<void> {
+    const connection = this.connection();
+    await this.end(connection, "follows");
+    await connection.query(`XA PREPARE ${xid(this.tx, this.participant)}`);
+    this.isPrepared = true;
+  }
+
+  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+    const connection = this.connection();
+    try {
+      await this.end(connection, "decides", markers);
+      await connection.query(`XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`);
+    } catch (error) {
+      const code = codeOf(error);
+      if (code.startsWith("ER_") && !INTERRUPTED.has(code)) throw error;
+      return "unknown";
+    }
+    this.held = undefined;
+    void giveBack(connection, this.resetMs);
+    return "committed";
+  }
+
+  /** Inserts the marker row and ends the work. @throws the driver's error */
+  private async end(
+    connection: PoolConnection,
+    state: "follows" | "decides",
+    markers: readonly string[] = [],
+  ): Promise<void> {
+    const { tx, participant } = this;
+    const rows = [branchId(tx, participant), ...markers].map((name) => `('${name}', '${state}')`);
+    await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
+    await connection.query(`XA END ${xid(tx, participant)}`);
+  }
+
+  async settle(outcome: Outcome): Promise<void> {
+    const connection = this.connection();
+    const name = xid(this.tx, this.participant);
+    try {
+      // Fails if the server has chosen the branch as the victim of a deadlock, which then only needs its rollback.
+      if (!this.isPrepared) await connection.query(`XA END ${name}`).catch(() => {});
+      await connection.query(`${endOf(outcome)} ${name}`);
+      if (outcome === "committed") await this.verify(connection);
+    } catch (error) {
+      this.abandon();
+      throw this.explain(error);
+    }
+    if (this.isReadOnly) return this.abandon();
+    this.held = undefined;
+    void giveBack(connection, this.resetMs);
+  }
+
+  abandon(): void {
+    this.held?.destroy();
+    this.held = undefined;
+  }
+
+  /** A session that has lost its branch answers OK to `XA COMMIT` and commits nothing. */
+  private async verify(connection: PoolConnection): Promise<void> {
+    const branch = branchId(this.tx, this.participant);
+    const query = "SELECT branch FROM quorate_branches WHERE branch = ?";
+    const [rows] = await connection.query<RowDataPacket[]>(query, [branch]);
+    if (rows.length === 0) throw new Error("the server answered OK and committed nothing");
+  }
+
+  private connection(): PoolConnection {
+    if (this.held === undefined) throw this.explain(new Error("the transaction has ended"));
+    return this.held;
+  }
+}
+
+/** Resets the session and returns its connection to the pool. The pool's own reset has no time limit. */
+export async function giveBack(connection: PoolConnection, limitMs: number): Promise<void> {
+  const timer = destroyAfter(socketOf(connection.connection), limitMs);
+  try {
+    await connection.reset();
+    connection.release();
+  } catch {
+    connection.destroy();
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export function socketOf(connection: object): Socket {
+  // The types of the driver omit it.
+  return (connection as { readonly stream: Socket }).stream;
+}
+
+/** Names have no character that needs quoting. */
+export function xid(tx: TxId, participant: string): string {
+  return `'${tx}','${participant}'`;
+}
+
+export function endOf(outcome: Outcome): string {
+  return outcome === "committed" ? "XA COMMIT" : "XA ROLLBACK";
+}
