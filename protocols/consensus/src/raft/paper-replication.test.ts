@@ -215,6 +215,22 @@ test("raft-R18: a probe is one message, and a heartbeat allows another", () => {
   assert.equal(harness.allTo("b", "append").length, 1);
 });
 
+test("raft-R18: a large entry is sent once, after a probe without it", () => {
+  const harness = new Harness([1]);
+  harness.elect("b");
+  harness.acknowledge("b", 2);
+  harness.propose("x".repeat(100_000));
+  harness.clear();
+  harness.receive("b", { type: "refused", term: 2, prevIndex: 3, hintIndex: 2, hintTerm: 2 });
+  harness.fire("heartbeat");
+  harness.fire("heartbeat");
+  harness.acknowledge("b", 2);
+  assert.deepEqual(
+    harness.allTo("b", "append").map(({ entries }) => entries.length),
+    [0, 0, 0, 1],
+  );
+});
+
 test("raft-R18: appends are pipelined up to a number of messages", () => {
   const harness = leader({ inflightMessages: 2 });
   for (const text of ["v", "x", "y", "z"]) harness.propose(text);

@@ -44,7 +44,11 @@ export class RaftLeadership extends Leadership {
       if (progress.next < firstIndex) return true;
       // If the logs conflict, the follower discards the entries of a probe, so there are few.
       const most = progress.state === "probe" ? Math.min(appendBytes, PROBE_BYTES) : appendBytes;
-      this.send(ctx, peer, progress, log, commit, log.slice(progress.next, most, fresh));
+      const entries = log.slice(progress.next, most, fresh);
+      // A larger entry waits for the answer: a copy with each heartbeat would fill a slow link.
+      progress.probing = progress.state === "probe";
+      const isTooLarge = progress.probing && totalBytes(entries) > PROBE_BYTES;
+      this.send(ctx, peer, progress, log, commit, isTooLarge ? [] : entries);
     }
     const known = Math.min(progress.match, commit);
     const lacksCommit = progress.state === "replicate" && progress.sentCommit < known;
