@@ -2,6 +2,9 @@
  * The receiver of a snapshot transfer (rules replica-S6 and replica-S9): requests the pieces within a window of bytes,
  * stores them in order, and requests missing ones again after a timeout. Pieces are on disk before more are requested,
  * so a restarted receiver continues where it stopped.
+ *
+ * A timeout does not show whether pieces are lost or wait on a slow link, where copies of them would cause the next
+ * timeout. So only one is requested again, and the others if that copy arrives before the original (as in RFC 3522).
  */
 
 import { MalformedInput, type NodeId } from "@quorate/kernel";
@@ -9,14 +12,18 @@ import { MalformedInput, type NodeId } from "@quorate/kernel";
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { PartContext, Piece, PieceMessage, SnapshotEnd, TransferId } from "./messages.ts";
 
-/** After this many turns of the retry timer without a new piece, another sender may replace the current one. */
+/** After this many turns of the retry timer without a piece, another sender may replace the current one. */
 const STALLED_TURNS = 4;
 /** After this many turns, the transfer is dropped. */
 const MAX_QUIET_TURNS = 20;
 
 const FIRST_TIMEOUT_MS = 250;
 const SHORTEST_TIMEOUT_MS = 50;
-const LONGEST_TIMEOUT_MS = 2_000;
+/** Timeouts double up to this time. Only a measured round trip leads to a longer one. */
+const BACKOFF_MS = 2_000;
+const LONGEST_TIMEOUT_MS = 8_000;
+/** While pieces arrive, the sender gets a request, if necessary an empty one, after this time. Otherwise it gives up. */
+const REPORT_MS = 2_000;
 
 /** Builds a state from the pieces of a snapshot. */
 export interface StateBuilder {
@@ -36,9 +43,13 @@ interface Incoming<State> {
   readonly early: Map<number, Piece>;
   /** Pieces before this offset were requested. */
   requested: number;
+  /** The time of the last request. */
+  requestedAt: number;
   /** Missing pieces are requested again after this time without a new one: twice the last round trip. */
   timeoutMs: number;
-  /** Turns of the retry timer since the last new piece. */
+  /** The first timeout since the last new piece, and the offset of the single piece that was requested again. */
+  probe: { readonly sentAt: number; readonly offset: number } | undefined;
+  /** Turns of the retry timer since the last requested piece. */
   quietTurns: number;
 }
 
@@ -68,7 +79,9 @@ export class SnapshotReceiver<State extends StateBuilder> {
       state,
       early: new Map(),
       requested: state.length,
+      requestedAt: ctx.now,
       timeoutMs: FIRST_TIMEOUT_MS,
+      probe: undefined,
       quietTurns: 0,
     };
     if (state.length > 0) this.requestNext(ctx, this.incoming);
@@ -121,13 +134,17 @@ export class SnapshotReceiver<State extends StateBuilder> {
     const { state, early } = incoming;
     const { offset, requestSentAt } = piece;
     const isInWindow = offset >= state.length && offset < state.length + this.windowBytes;
-    if (!isInWindow || early.has(offset)) return undefined;
+    if (!isInWindow || early.has(offset)) {
+      // The pieces that were requested after this copy may still be on their way.
+      if (requestSentAt > 0) this.awaitNext(ctx, incoming);
+      return undefined;
+    }
     early.set(offset, piece);
-    incoming.quietTurns = 0;
     if (requestSentAt > 0) incoming.timeoutMs = within(2 * (ctx.now - requestSentAt));
     try {
       const end = this.store(ctx, incoming);
       if (end === undefined) {
+        this.endProbe(ctx, incoming, requestSentAt);
         this.requestNext(ctx, incoming);
         return undefined;
       }
@@ -141,6 +158,15 @@ export class SnapshotReceiver<State extends StateBuilder> {
       ctx.note({ type: "snapshotRejected", from: incoming.id.node, reason: error.message });
       return undefined;
     }
+  }
+
+  /** A new piece has arrived. If it was requested after a timeout, the rest of the earlier requests is lost, too. */
+  private endProbe(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
+    const { probe, requested } = incoming;
+    incoming.probe = undefined;
+    if (probe === undefined || requestSentAt < probe.sentAt) return;
+    const from = Math.max(probe.offset + 1, incoming.state.length);
+    if (from < requested) this.request(ctx, incoming, from, requested);
   }
 
   /** Writes the pieces that follow the stored ones. Returns the end of the snapshot, if it was reached. */
@@ -164,22 +190,25 @@ export class SnapshotReceiver<State extends StateBuilder> {
       this.request(ctx, incoming, from, to);
       incoming.requested = to;
     }
+    this.awaitNext(ctx, incoming);
+  }
+
+  private awaitNext(ctx: PartContext, incoming: Incoming<State>): void {
+    incoming.quietTurns = 0;
+    if (ctx.now - incoming.requestedAt >= REPORT_MS) this.request(ctx, incoming, 0, 0);
     ctx.setTimer("pieces", incoming.timeoutMs);
   }
 
   /** `send` waits for the disk, since the sender drops the stored pieces. */
-  private request(
-    ctx: PartContext,
-    { id: { node, epoch, stream }, state }: Incoming<State>,
-    from: number,
-    to: number,
-  ): void {
+  private request(ctx: PartContext, incoming: Incoming<State>, from: number, to: number): void {
+    const { node, epoch, stream } = incoming.id;
+    incoming.requestedAt = ctx.now;
     const sentAt = Math.floor(ctx.now);
-    const stored = state.length;
+    const stored = incoming.state.length;
     ctx.send(node, { type: "pieceRequest", epoch, stream, stored, from, to, sentAt });
   }
 
-  /** The timer `pieces` fired: requests everything missing again. */
+  /** The timer `pieces` fired: requests the gaps again, and the first piece after those that have arrived. */
   onTimeout(ctx: PartContext): void {
     const { incoming } = this;
     if (incoming === undefined) return;
@@ -189,8 +218,12 @@ export class SnapshotReceiver<State extends StateBuilder> {
       if (offset > from) this.request(ctx, incoming, from, offset);
       from = end === undefined ? offset + data.length : incoming.requested;
     }
-    if (from < incoming.requested) this.request(ctx, incoming, from, incoming.requested);
-    incoming.timeoutMs = within(2 * incoming.timeoutMs);
+    if (from < incoming.requested) {
+      this.request(ctx, incoming, from, from + 1);
+      incoming.probe ??= { sentAt: Math.floor(ctx.now), offset: from };
+    }
+    const { timeoutMs } = incoming;
+    incoming.timeoutMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, BACKOFF_MS));
     ctx.setTimer("pieces", incoming.timeoutMs);
   }
 

@@ -18,6 +18,12 @@ type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage,
 const MAX_QUIET_TURNS = 20;
 /** Maximum number of bytes sent beyond those that the receiver has stored. */
 const MAX_BYTES = 16 << 20;
+/** Beyond every window: a receiver ignores it during the transfer, and otherwise answers that the transfer has ended. */
+const EMPTY_PIECE: Piece = {
+  offset: Number.MAX_SAFE_INTEGER,
+  data: new Uint8Array(0),
+  end: undefined,
+};
 
 /** An open snapshot at its sender. */
 export interface OpenedSnapshot<Source extends SnapshotSource = SnapshotSource> {
@@ -193,7 +199,10 @@ export class SnapshotSender {
         continue;
       }
       this.report(ctx, to, transfer, "sending");
-      if (transfer.quietTurns > 1) this.send(ctx, to, transfer, transfer.first);
+      if (transfer.quietTurns <= 1) continue;
+      // The receiver requests later pieces itself. On a slow link, copies of them would delay those that it lacks.
+      const { first } = transfer;
+      this.send(ctx, to, transfer, first.offset === 0 ? first : EMPTY_PIECE);
     }
     return [...failed, ...this.delegation.repeat()];
   }

@@ -179,6 +179,49 @@ test("replica-S9: missing pieces are requested again after about two round trips
   assert.equal(b.records.length, 50);
 });
 
+/** Transfers 50 pieces over a link without loss that takes `pieceMs` for each. Returns how many it has carried. */
+function overSlowLink(pieceMs: number): number {
+  const [a, b] = [new Node("a"), new Node("b")];
+  const queue: Message<"piece">[] = [];
+  let [carried, busyMs] = [0, 0];
+  a.begin("b", 50);
+  for (; b.received === undefined && b.now < 200 * pieceMs; b.now += 50) {
+    if (b.now % 750 === 0) {
+      a.sender.repeat(a);
+      b.receiver.repeat(b);
+    }
+    if (b.timeoutMs !== undefined && (b.timeoutMs -= 50) <= 0) b.receiver.onTimeout(b);
+    for (const request of b.take("pieceRequest")) a.deliver("b", request);
+    queue.push(...a.take("piece"));
+    if (queue.length === 0) continue;
+    if (queue[0]!.data.length > 0) {
+      if ((busyMs += 50) < pieceMs) continue;
+      [carried, busyMs] = [carried + 1, 0];
+    }
+    b.deliver("a", queue.shift()!);
+  }
+  assert.equal(b.received?.length, 50 * PIECE_BYTES, `at ${pieceMs} ms for each piece`);
+  return carried;
+}
+
+test("replica-S9: a slow link does not fill with copies of pieces", () => {
+  for (const pieceMs of [100, 300, 1_000, 2_000]) {
+    const carried = overSlowLink(pieceMs);
+    assert.ok(carried <= 60, `${carried} pieces for 50, at ${pieceMs} ms each`);
+  }
+});
+
+test("a sender learns that its transfer has ended, although the first answer is lost", () => {
+  const [a, b] = [new Node("a"), new Node("b")];
+  a.begin("b", 50);
+  settle([a, b], never);
+  a.sender.repeat(a);
+  a.sender.repeat(a);
+  b.receiver.onPiece(b, "a", a.take("piece")[0]!, META.index, states);
+  settle([a, b], never);
+  assert.deepEqual(a.notes, ["snapshotSending", "snapshotSent"]);
+});
+
 test("replica-S6: a restarted receiver requests the pieces that are not on its disk", () => {
   const [a, b] = [new Node("a"), new Node("b")];
   a.begin("b", 50);
