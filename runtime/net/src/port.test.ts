@@ -48,6 +48,19 @@ test("port 0 selects a free port, and the error names a port that is in use", as
   await port.close();
 });
 
+test("TCP probes an idle connection, since its client may have vanished", async (t) => {
+  const setKeepAlive = t.mock.method(net.Socket.prototype, "setKeepAlive");
+  const { port, connect } = await echo();
+  const client = await connect();
+  await ask(client);
+  client.destroy();
+  await port.close();
+  assert.deepEqual(
+    setKeepAlive.mock.calls.map((call) => call.arguments),
+    [[true, 120_000]],
+  );
+});
+
 test("a connection without a message is closed at its deadline, another one stays open", async () => {
   const { port, connect, warned } = await echo({ limits: { handshakeMs: 200 } });
   const greeted = await connect();

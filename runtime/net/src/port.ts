@@ -7,6 +7,7 @@
  *   it expires, the socket is destroyed.
  * - At a limit the oldest connection without a first message is closed in favour of a new one:
  *   idle connections cannot keep clients out.
+ * - TCP keepalive ends the connections of machines that have vanished without closing them.
  */
 
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
@@ -52,6 +53,9 @@ export interface PortOptions {
   /** Logs why connections were refused, expired or failed. */
   readonly warnings?: PeerWarnings | undefined;
 }
+
+/** Idle time before the first keepalive probe. Node then allows only ten seconds for an answer. */
+const KEEPALIVE_MS = 120_000;
 
 /** A port cannot be listened on. */
 export class ListenError extends Error {
@@ -200,6 +204,7 @@ export class Port {
 
   private accept(tcp: Socket): void {
     tcp.on("error", () => tcp.destroy());
+    tcp.setKeepAlive(true, KEEPALIVE_MS);
     // Stores the address, which is not available after the end of the connection.
     const network = originOf(tcp.remoteAddress ?? "", this.limits.exactAddresses);
     if (!this.makeRoom(network)) {
