@@ -358,3 +358,16 @@ suite("broadcast", () => {
     assert.deepEqual(harness.answers.get(read), { type: "readable", index: 0 });
   });
 });
+
+test("zab-B13: after a session that ended during synchronisation, proposals are small", () => {
+  const word = "x".repeat(40_000);
+  const harness = new Harness(disk(1, `${word} ${word} ${word}`));
+  const sizes = () => harness.allTo("c", "propose").map(({ entries }) => entries.length);
+  harness.lead("b");
+  for (const attempt of [1, 2]) {
+    harness.receive("c", { type: "followerInfo", attempt, acceptedEpoch: 0, acceptedFrom: "" });
+    harness.promise("c", 0, 0, NO_ZXID);
+  }
+  harness.ack("c", 1, false);
+  assert.deepEqual(sizes(), [3, 1, 1, 1]);
+});

@@ -15,6 +15,8 @@ import type { AckEpoch, Streamed, Sync } from "./messages.ts";
 import { indexAtOrBelow, indexIn, type Zxid, zxidIn } from "./zxid.ts";
 
 const NO_MESSAGES: readonly Streamed[] = [];
+/** Maximum entry bytes in a proposal of a slow start: the member leaves if one takes longer than its election timeout. */
+const SLOW_START_BYTES = 64 << 10;
 
 type Header = Pick<Streamed, "epoch" | "session" | "number">;
 
@@ -112,11 +114,12 @@ export class LeaderSession extends Progress {
       this.isNewLeaderSent && this.sentCommit >= Math.min(commitIndex, this.next - 1);
     if (isCurrent && this.next > horizon) return NO_MESSAGES;
     const messages: Streamed[] = [];
+    const limit = this.isSlowStart && !this.isSynced ? SLOW_START_BYTES : Infinity;
     while (
       this.next <= horizon &&
       this.hasRoom(settings.inflightMessages, settings.inflightBytes)
     ) {
-      messages.push(this.propose(log, commitIndex, settings.appendBytes));
+      messages.push(this.propose(log, commitIndex, Math.min(settings.appendBytes, limit)));
     }
     const reached = this.isSlowStart ? this.match : this.next - 1;
     if (!this.isNewLeaderSent && reached >= this.initialEnd) messages.push(this.newLeader());
