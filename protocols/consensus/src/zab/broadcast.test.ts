@@ -371,3 +371,22 @@ test("zab-B13: after a session that ended during synchronisation, proposals are 
   harness.ack("c", 1, false);
   assert.deepEqual(sizes(), [3, 1, 1, 1]);
 });
+
+test("a member that lacks compacted entries is offered a snapshot only when it answers", () => {
+  const harness = new Harness([], undefined, { inflightMessages: 1 });
+  const { zab } = harness;
+  harness.lead("b", "c");
+  for (const text of ["x", "y", "z"]) {
+    harness.propose(text);
+    harness.sync();
+    harness.ack("b", zab.lastIndex);
+    harness.fire("quorum");
+  }
+  const { epoch, session } = harness.lastTo("c", "sync");
+  zab.compact(zab.snapshotMeta(zab.lastIndex), 0, Infinity);
+  harness.clear();
+  harness.propose("w");
+  assert.equal(harness.allTo("c", "sync").length, 0);
+  harness.receive("c", { type: "ack", epoch, session, zxid: NO_ZXID, synced: true });
+  assert.equal(harness.lastTo("c", "sync").mode, "snap");
+});

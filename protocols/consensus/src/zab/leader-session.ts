@@ -108,7 +108,8 @@ export class LeaderSession extends Progress {
   advance(log: Log, commitIndex: Index, settings: LeaderSettings): readonly Streamed[] {
     if (!this.hasBegun || this.state !== "replicate") return NO_MESSAGES;
     // Even with a full window, since the entry will still be missing when there is space.
-    if (this.next < log.firstIndex) return [this.snapshot(log)];
+    // A member that does not answer gets no snapshot, so its state stays, and each turn would repeat the message.
+    if (this.next < log.firstIndex) return this.isRecent ? [this.snapshot(log)] : NO_MESSAGES;
     const horizon = this.horizon(log, commitIndex);
     const isCurrent =
       this.isNewLeaderSent && this.sentCommit >= Math.min(commitIndex, this.next - 1);
