@@ -124,6 +124,18 @@ test("neither the last voter nor one needed for a quorum can be removed", async 
   assert.deepEqual([...last.asked, ...few.asked], []);
 });
 
+test("a removal that one group cannot afford is made in no group", async () => {
+  // In the second group this node is still a learner.
+  const learner: Part = { ...voter("n1"), part: "learner" };
+  const groups = [
+    new FakeGroup("a", [voter("n1"), voter("n2")]),
+    new FakeGroup("b", [learner, voter("n2")]),
+  ] as const;
+  const refusal = await cluster(...groups).change([{ type: "remove", node: "n2" }]);
+  assert.equal(refusal?.reason, "n2 is the last voter of b");
+  assert.deepEqual(groups[0].asked, []);
+});
+
 test("a leader transfers its leadership before it is removed", async () => {
   const group = new FakeGroup("a", [voter("n1"), voter("n2")]);
   group.leader = "n2";

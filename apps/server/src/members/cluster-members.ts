@@ -91,6 +91,10 @@ export class ClusterMembers {
    * @throws HostError if the outcome is unknown or the cluster is unavailable.
    */
   async change(changes: readonly MembershipChange[]): Promise<Refusal | undefined> {
+    // A removal cannot be undone, so no group makes it if another one would refuse it.
+    const removal = changes.find(({ type }) => type === "remove");
+    const danger = removal?.type === "remove" ? await this.dangerOf(removal.node) : undefined;
+    if (danger !== undefined) return danger;
     let made = false;
     let first: Refusal | undefined;
     for (const group of this.options.groups()) {
@@ -107,11 +111,7 @@ export class ClusterMembers {
     if (this.find(node) === undefined) {
       return { problem: "unknownMember", reason: `${node} is not a member` };
     }
-    for (const group of this.options.groups()) {
-      const danger = await this.checkRemoval(group, node);
-      if (danger !== undefined) return danger;
-    }
-    return undefined;
+    return this.dangerOf(node);
   }
 
   /**
@@ -170,6 +170,12 @@ export class ClusterMembers {
     if (group.status().leader === node)
       await group.transfer(undefined, TRANSFER_MS).catch(() => undefined);
     return undefined;
+  }
+
+  /** The reason of the first group that cannot do without `node`. */
+  private async dangerOf(node: string): Promise<Refusal | undefined> {
+    const checks = this.options.groups().map((group) => this.checkRemoval(group, node));
+    return (await Promise.all(checks)).find((danger) => danger !== undefined);
   }
 
   private async checkRemoval(group: AnyGroup, node: string): Promise<Refusal | undefined> {
