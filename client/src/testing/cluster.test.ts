@@ -101,3 +101,8 @@ test("a cluster that cannot start says why", async () => {
   await assert.rejects(Cluster.start({ services: ["etc"] }), /n\d: .*etcd/);
   await assert.rejects(Cluster.start({ nodes: 0 }), RangeError);
 });
+
+test("a cluster starts if its first service has no leader", { timeout: 20_000 }, async (t) => {
+  const { cluster } = await start(t, { nodes: 1, services: ["serf", "etcd"] });
+  assert.equal(await cluster.leader(), "n1");
+});

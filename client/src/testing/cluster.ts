@@ -106,8 +106,11 @@ export class Cluster {
     return client;
   }
 
-  /** The node that leads a service, once there is one that runs and is connected to the others. */
-  async leader(service: string = this.services[0]!): Promise<string> {
+  /**
+   * The node that leads a service, once there is one that runs and is connected to the others.
+   * @param service - Default: the first service with a replicated log.
+   */
+  async leader(service: string = this.firstReplicated()): Promise<string> {
     const deadline = performance.now() + LEADER_MS;
     while (performance.now() < deadline) {
       const name = this.leaderships.get(service)?.leader;
@@ -179,6 +182,12 @@ export class Cluster {
     await node.start();
     this.locate(node);
     if (this.separated.has(name)) await this.separate(name);
+  }
+
+  /** Nodes report each of their groups before they serve. `all` is no name of a group. */
+  private firstReplicated(): string {
+    const names = [...this.services, ...this.leaderships.keys()];
+    return names.find((name) => this.leaderships.has(name)) ?? names[0]!;
   }
 
   /** Exchanges the ports of a node and of the others. */
