@@ -106,3 +106,12 @@ test("a cluster starts if its first service has no leader", { timeout: 20_000 },
   const { cluster } = await start(t, { nodes: 1, services: ["serf", "etcd"] });
   assert.equal(await cluster.leader(), "n1");
 });
+
+test("all key spaces keep their addresses when a node restarts", async (t) => {
+  const flags = { keyspaces: "a,b,c" };
+  const { cluster } = await start(t, { nodes: 1, services: ["etcd", "transactions"], flags });
+  const addresses = () => ["a", "b", "c"].map((name) => cluster.address("n1", `keyspace-${name}`));
+  const before = addresses();
+  await cluster.restart("n1");
+  assert.deepEqual(addresses(), before);
+});

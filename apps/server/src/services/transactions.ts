@@ -1,6 +1,9 @@
 /** The transaction manager on a node, and the key spaces that it brings, each a group of its own. */
 
-import { formatAddress, parseAddress } from "@quorate/net";
+import { once } from "node:events";
+import net from "node:net";
+
+import { type Address, formatAddress, parseAddress } from "@quorate/net";
 import { Ledger, TransactionServer } from "@quorate/transactions";
 import { Registry } from "prom-client";
 
@@ -12,6 +15,7 @@ import { transactionOperations } from "./transaction-operations.ts";
 /** Ids of the groups of key spaces, in the order of the setting. */
 export const FIRST_KEYSPACE = 21;
 const QUOTA_BYTES = 2 ** 31;
+const BLOCK_ATTEMPTS = 20;
 
 export function prepareTransactions(
   host: ServiceHost,
@@ -20,20 +24,23 @@ export function prepareTransactions(
   const { node } = host;
   const ledger = new Ledger();
   const group = node.replicate({ ...host.group, machine: ledger });
-  const spaces = new Map(names.map((name, index) => [name, prepareKeyspace(host, name, index)]));
+  let first = host.listenAt("keyspaces");
+  const shared: ServiceHost = { ...host, listenAt: () => first };
+  const spaces = new Map(names.map((name, index) => [name, prepareKeyspace(shared, name, index)]));
   const own = Array.from(spaces, ([name, { keyspace }]) => [name, keyspace] as const);
   const keyspaces = new Map([...host.keyspaces, ...own]);
   const { denialOf } = host;
   const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf });
   return {
     listen: async () => {
+      if (first.port === 0 && names.length > 1) first = await freeBlock(first.host, names.length);
       const addresses = Array.from(spaces, async ([name, space]) => {
         return [`keyspace-${name}`, (await space.listen())["etcd"]!] as const;
       });
       const ports = await Promise.all(addresses);
-      const first = ports[0]?.[1];
+      const bound = ports[0]?.[1];
       // Other members derive the ports of all key spaces from the first.
-      return { ...(first && { keyspaces: first }), ...Object.fromEntries(ports) };
+      return { ...(bound && { keyspaces: bound }), ...Object.fromEntries(ports) };
     },
     close: async (graceMs) => {
       await server.close();
@@ -62,4 +69,25 @@ function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdSe
     group: { ...host.group, id: FIRST_KEYSPACE + index, name: KEYSPACE_PREFIX + name },
   };
   return prepareEtcd(own, { quotaBytes: QUOTA_BYTES }, new Registry());
+}
+
+/** The first of `count` consecutive ports that are free now; port 0 if none were found. */
+async function freeBlock(host: string, count: number): Promise<Address> {
+  for (let attempt = 0; attempt < BLOCK_ATTEMPTS; attempt++) {
+    const probes = Array.from({ length: count }, () => net.createServer((peer) => peer.destroy()));
+    try {
+      let port = 0;
+      for (const [index, probe] of probes.entries()) {
+        await once(probe.listen({ host, port: port + index }), "listening");
+        // The address of a TCP server that listens is never a string.
+        port ||= (probe.address() as net.AddressInfo).port;
+      }
+      return { host, port };
+    } catch {
+      // One of the ports is in use. The key spaces report other errors when they listen.
+    } finally {
+      await Promise.all(probes.map((probe) => once(probe.close(), "close")));
+    }
+  }
+  return { host, port: 0 };
 }
