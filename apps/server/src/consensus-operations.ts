@@ -5,7 +5,7 @@ import type { Node } from "@quorate/host";
 import * as v from "valibot";
 
 import { done, type Operation, operation, refused } from "./http/operations.ts";
-import type { ServiceRow } from "./services/catalogue.ts";
+import { KEYSPACE_PREFIX, type ServiceRow } from "./services/catalogue.ts";
 
 const MOVE_MS = 10_000;
 
@@ -19,7 +19,8 @@ export function consensusOperations(
       v.strictObject({ group: v.string(), to: v.string() }),
       async ({ group: name, to }) => {
         const group = node.groups.find((each) => each.name === name);
-        const engines = rows.find((row) => row.name === name)?.engines ?? [];
+        const service = name.startsWith(KEYSPACE_PREFIX) ? "transactions" : name;
+        const engines = rows.find((row) => row.name === service)?.engines ?? [];
         if (group === undefined) {
           const names = node.groups.map((each) => each.name).join(", ");
           return refused(404, "unknownGroup", `there is no group "${name}", only ${names}`);

@@ -115,3 +115,16 @@ test("all key spaces keep their addresses when a node restarts", async (t) => {
   await cluster.restart("n1");
   assert.deepEqual(addresses(), before);
 });
+
+test("a key space can be moved to another consensus protocol", async (t) => {
+  const flags = { keyspaces: "a" };
+  const { cluster } = await start(t, { nodes: 1, services: ["etcd", "transactions"], flags });
+  await cluster.leader("keyspace-a");
+  const response = await fetch(`http://${cluster.address("n1", "http")}/consensus/move`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ group: "keyspace-a", to: "zab" }),
+  });
+  const moved = { group: "keyspace-a", engine: "zab", generation: 2, moved: true };
+  assert.deepEqual(await response.json(), moved);
+});
