@@ -19,9 +19,10 @@ const MAX_QUIET_TURNS = 20;
 
 const FIRST_TIMEOUT_MS = 250;
 const SHORTEST_TIMEOUT_MS = 50;
-/** Timeouts double up to this time. Only a measured round trip leads to a longer one. */
+/** Timeouts double up to this time, and a request is repeated at least this often. */
 const BACKOFF_MS = 2_000;
-const LONGEST_TIMEOUT_MS = 8_000;
+/** For the first timeout after a piece. It leaves time for several requests before either side gives up. */
+const LONGEST_TIMEOUT_MS = 4_000;
 /** While pieces arrive, the sender gets a request, if necessary an empty one, after this time. Otherwise it gives up. */
 const REPORT_MS = 2_000;
 
@@ -224,7 +225,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     }
     const { timeoutMs } = incoming;
     incoming.timeoutMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, BACKOFF_MS));
-    ctx.setTimer("pieces", incoming.timeoutMs);
+    ctx.setTimer("pieces", Math.min(incoming.timeoutMs, BACKOFF_MS));
   }
 
   /** The retry timer fired. */

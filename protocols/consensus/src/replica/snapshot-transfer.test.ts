@@ -179,8 +179,11 @@ test("replica-S9: missing pieces are requested again after about two round trips
   assert.equal(b.records.length, 50);
 });
 
-/** Transfers 50 pieces over a link without loss that takes `pieceMs` for each. Returns how many it has carried. */
-function overSlowLink(pieceMs: number): number {
+/**
+ * Transfers 50 pieces over a link that takes `pieceMs` for each. Returns how many it has carried.
+ * @param outageMs - In the middle of the transfer, all messages are lost for this time.
+ */
+function overSlowLink(pieceMs: number, outageMs: number = 0): number {
   const [a, b] = [new Node("a"), new Node("b")];
   const queue: Message<"piece">[] = [];
   let [carried, busyMs] = [0, 0];
@@ -191,6 +194,8 @@ function overSlowLink(pieceMs: number): number {
       b.receiver.repeat(b);
     }
     if (b.timeoutMs !== undefined && (b.timeoutMs -= 50) <= 0) b.receiver.onTimeout(b);
+    const isDown = b.now >= 25 * pieceMs && b.now < 25 * pieceMs + outageMs;
+    if (isDown) [a.sent, b.sent, queue.length] = [[], [], 0];
     for (const request of b.take("pieceRequest")) a.deliver("b", request);
     queue.push(...a.take("piece"));
     if (queue.length === 0) continue;
@@ -208,6 +213,12 @@ test("replica-S9: a slow link does not fill with copies of pieces", () => {
   for (const pieceMs of [100, 300, 1_000, 2_000]) {
     const carried = overSlowLink(pieceMs);
     assert.ok(carried <= 60, `${carried} pieces for 50, at ${pieceMs} ms each`);
+  }
+});
+
+test("replica-S9: a transfer over a slow link continues after an outage", () => {
+  for (const pieceMs of [300, 700, 1_000]) {
+    for (const outageMs of [1_000, 5_000, 9_000]) overSlowLink(pieceMs, outageMs);
   }
 });
 
