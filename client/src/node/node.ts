@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 
 import { type Group, HostError } from "@quorate/host";
-import { nodeSettings, RunningNode } from "@quorate/server";
+import { nodeSettings, RunningNode, saveKept } from "@quorate/server";
 
 import { type CallOutcome, connect, type Quorate, QuorateError } from "../index.ts";
 import { type Answer, JsonMachine, type Machine } from "./json-machine.ts";
@@ -58,6 +58,7 @@ export class Node {
     });
     this.node = new RunningNode({
       settings,
+      onListening: () => saveKept(settings.dataDir, settings.kept),
       onFatal: onFatal ?? ((error) => queueMicrotask(() => raise(error))),
     });
   }
