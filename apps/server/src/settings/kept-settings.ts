@@ -66,6 +66,10 @@ export function withKept<S extends ServiceSettings>(
       throw refusal(`${flag} is missing, and ${source} requires it: ${name} would be open to all`);
     }
   }
+  // Without that service the node's own key spaces get no data.
+  if (!settings.services.includes("transactions")) {
+    return { ...settings, kept: { keyspaces: kept.keyspaces, accessFlags: [...accessFlags] } };
+  }
   // These are the values of the table of that service.
   const own = settings.ofService.get("transactions") as TransactionsSettings;
   const keyspaces = own.keyspaces.length === 0 ? kept.keyspaces : own.keyspaces;
