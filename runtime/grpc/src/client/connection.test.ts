@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import http from "node:http";
-import type { AddressInfo } from "node:net";
+import net, { type AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 
 import { bytes, message, type MessageCodec, Status } from "../index.ts";
 import { GrpcServer } from "../server/server.ts";
@@ -34,6 +36,27 @@ async function serve(t: TestContext): Promise<{ server: GrpcServer; connection: 
     await server.close(0);
   });
   return { server, connection };
+}
+
+/** SETTINGS and WINDOW_UPDATE with windows of 1 GiB. */
+const GREETING = "00000604000000000000044000000000000408000000000040000000";
+
+/** More than the buffers of both sockets hold. */
+const UNSENDABLE: Load = { data: Buffer.alloc(16 << 20) };
+
+/** A server that sends its settings, and neither reads nor sends anything else. */
+async function silent(t: TestContext) {
+  const server = net.createServer({ pauseOnConnect: true });
+  const accepted = new Promise<net.Socket>((resolve) => {
+    server.on("connection", (socket) => {
+      t.after(() => socket.destroy());
+      socket.on("error", () => {}).write(Buffer.from(GREETING, "hex"));
+      resolve(socket);
+    });
+  });
+  t.after(() => server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`, accepted };
 }
 
 test("a message is read in any division into chunks", () => {
@@ -86,4 +109,36 @@ test("a port for something else is recognised", async (t) => {
   const { port } = other.address() as AddressInfo;
   const opened = GrpcConnection.open(`127.0.0.1:${port}`, { timeoutMs: 5000 });
   await assert.rejects(opened, { code: "EPROTONOSUPPORT" });
+});
+
+test("a stream of a retired connection ends when the server is silent", async (t) => {
+  const { endpoint } = await silent(t);
+  const connection = await GrpcConnection.open(endpoint, { timeoutMs: 5000 });
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const stream = connection.stream(method("Stream"));
+  connection.retire();
+  for (let pings = 0; pings < 2; pings++) {
+    t.mock.timers.tick(6000);
+    await new Promise(setImmediate);
+  }
+  assert.equal((await stream.ended).code, Status.unavailable);
+});
+
+test("a call ends at its time limit while its request cannot be sent", async (t) => {
+  const { endpoint } = await silent(t);
+  const connection = await GrpcConnection.open(endpoint, { timeoutMs: 5000 });
+  t.after(() => connection.close());
+  const late = await connection.unary(method("Echo"), UNSENDABLE, { timeoutMs: 100 });
+  assert.deepEqual([late.code, late.isUnknown], [Status.deadlineExceeded, true]);
+});
+
+test("a closed connection leaves no socket while its bytes cannot be sent", async (t) => {
+  const { endpoint, accepted } = await silent(t);
+  const connection = await GrpcConnection.open(endpoint, { timeoutMs: 5000 });
+  void connection.unary(method("Echo"), UNSENDABLE, { timeoutMs: 10_000 });
+  await pause(100);
+  connection.close();
+  // A write fails once the client's socket is gone.
+  const socket = await accepted;
+  for (; !socket.destroyed; await pause(5)) socket.write("x");
 });

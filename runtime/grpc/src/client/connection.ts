@@ -61,15 +61,21 @@ const CONNECTION_WINDOW = 8 << 20;
 
 export class GrpcConnection {
   private readonly session: ClientHttp2Session;
+  /** Destroys the socket. The session only ends it, which waits for the handshake and for unsent bytes. */
+  private readonly dropping: AbortController;
+  /** Number of running calls. */
+  private calls = 0;
   /** Number of calls that keep the process alive. */
   private awaited = 0;
   /** Number of open streams, for which the connection is tested. */
   private streams = 0;
   private pinging: NodeJS.Timeout | undefined;
   private isSilent = false;
+  private isRetired = false;
 
-  private constructor(session: ClientHttp2Session) {
+  private constructor(session: ClientHttp2Session, dropping: AbortController) {
     this.session = session;
+    this.dropping = dropping;
     session.unref();
   }
 
@@ -79,9 +85,10 @@ export class GrpcConnection {
    * another protocol.
    */
   static open(endpoint: string, { tls, timeoutMs }: OpenOptions): Promise<GrpcConnection> {
+    const dropping = new AbortController();
+    const socketOptions = { ...tls, checkServerIdentity, signal: dropping.signal };
     const session = http2.connect(`${tls === undefined ? "http" : "https"}://${endpoint}`, {
-      ...tls,
-      checkServerIdentity,
+      ...socketOptions,
       settings: { initialWindowSize: STREAM_WINDOW, enablePush: false },
     });
     return new Promise((resolve, reject) => {
@@ -90,6 +97,7 @@ export class GrpcConnection {
         const reason = "it does not use HTTP/2: is this the right port?";
         reject(isOther ? coded("EPROTONOSUPPORT", reason, error) : error);
         session.destroy();
+        dropping.abort();
       };
       const late = setTimeout(
         () => fail(coded("ABORT_ERR", `no answer within ${timeoutMs} ms`)),
@@ -105,7 +113,7 @@ export class GrpcConnection {
       });
       session.on("close", () => fail(coded("ECONNRESET")));
       // A server sends its settings only after it has accepted the client's certificate.
-      session.once("remoteSettings", () => resolve(new GrpcConnection(session)));
+      session.once("remoteSettings", () => resolve(new GrpcConnection(session, dropping)));
       session.once("close", () => clearTimeout(late));
       session.once("remoteSettings", () => clearTimeout(late));
     });
@@ -113,7 +121,7 @@ export class GrpcConnection {
 
   /** Whether calls can begin. */
   get isOpen(): boolean {
-    return !this.session.closed && !this.session.destroyed;
+    return !this.isRetired && !this.session.closed && !this.session.destroyed;
   }
 
   /** Calls a method with one request and one response, which is undefined after an error. */
@@ -132,7 +140,7 @@ export class GrpcConnection {
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;
-      stream.close(http2.constants.NGHTTP2_CANCEL);
+      cancel(stream);
     }, timeoutMs);
     return statusOf(stream).then((status) => {
       clearTimeout(timer);
@@ -170,13 +178,16 @@ export class GrpcConnection {
 
   /** Takes no more calls, and closes the connection after the last one. */
   retire(): void {
-    this.session.close();
+    // A session of `node:http2` that is closing sends no PINGs.
+    this.isRetired = true;
+    if (this.calls === 0) this.close();
   }
 
   /** Closes the connection with all its calls. */
   close(): void {
     clearInterval(this.pinging);
     this.session.destroy();
+    this.dropping.abort();
   }
 
   /** Undefined if the connection has ended. */
@@ -191,6 +202,10 @@ export class GrpcConnection {
       "content-type": "application/grpc",
       te: "trailers",
       ...metadata,
+    });
+    this.calls++;
+    stream.once("close", () => {
+      if (--this.calls === 0 && this.isRetired) this.close();
     });
     if (!isBackground) this.await(stream);
     return stream;
@@ -213,9 +228,15 @@ export class GrpcConnection {
     this.pinging = setInterval(() => {
       if (this.isSilent || this.session.destroyed) return this.close();
       this.isSilent = true;
-      this.session.ping(() => (this.isSilent = false));
+      this.session.ping((error) => (this.isSilent = error !== null));
     }, PING_MS).unref();
   }
+}
+
+/** Ends a call at once, also if the reset of its stream cannot be sent. */
+function cancel(stream: ClientHttp2Stream): void {
+  stream.close(http2.constants.NGHTTP2_CANCEL);
+  stream.destroy();
 }
 
 async function* messagesOf<Response>(
