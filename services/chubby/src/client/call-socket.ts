@@ -25,6 +25,8 @@ interface Pending {
 
 /** Time to connect. */
 const CONNECT_MS = 3000;
+/** A node that has sent no answer for this time, while one is overdue, counts as failed. */
+const SILENT_MS = 1000;
 
 export class CallSocket {
   readonly endpoint: string;
@@ -33,8 +35,8 @@ export class CallSocket {
   /** Requests until the connection is open. */
   private early: string[] = [];
   private last = 0;
-  /** Number of answers. */
-  private received = 0;
+  /** Time of the last answer, by `performance.now`. */
+  private answeredAt = -Infinity;
   private fault: Error | undefined;
 
   constructor(endpoint: string, { tls, token }: CallSocketOptions) {
@@ -70,10 +72,10 @@ export class CallSocket {
     return new Promise((resolve, reject) => {
       if (this.fault !== undefined) return reject(this.fault);
       const number = ++this.last;
-      const { received } = this;
       const onTimeout = (): void => {
-        // Other calls have no better chance on a connection without any answer.
-        if (this.received === received) this.end(new Error(`${this.endpoint} does not answer`));
+        // An earlier answer proves nothing: the node may have failed since, and a second KeepAlive would outlast the lease.
+        const isSilent = performance.now() - this.answeredAt >= Math.min(waitMs, SILENT_MS);
+        if (isSilent) this.end(new Error(`${this.endpoint} does not answer`));
         else this.settle(number, { status: 503, body: { code: "unavailable", error: "" } });
       };
       this.pending.set(number, { resolve, reject, timer: setTimeout(onTimeout, waitMs) });
@@ -99,7 +101,7 @@ export class CallSocket {
   private onMessage(data: Buffer): void {
     // Answers of a node are those of its release.
     const [number, status, body] = JSON.parse(data.toString("utf8")) as [number, number, unknown];
-    this.received++;
+    this.answeredAt = performance.now();
     this.settle(number, { status, body });
   }
 

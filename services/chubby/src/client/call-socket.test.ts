@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+
+import { WebSocketServer } from "ws";
+
+import { CallSocket } from "./call-socket.ts";
+
+test("a node that falls silent while a KeepAlive waits is left, although it has answered a later call", async (t) => {
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  t.after(() => server.close());
+  server.on("connection", (client) => client.once("message", () => client.send("[2,200,{}]")));
+  await once(server, "listening");
+  const socket = new CallSocket(`127.0.0.1:${(server.address() as AddressInfo).port}`, {});
+  t.after(() => socket.end(new Error("closed")));
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const keepAlive = socket.call("keepAlive", {}, 9000);
+  await socket.call("open", {}, 9000);
+  nowMs = 9000;
+  t.mock.timers.tick(nowMs);
+  await assert.rejects(keepAlive, /does not answer/);
+});
