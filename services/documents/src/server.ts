@@ -64,6 +64,8 @@ const UNSENT_BYTES = 2 ** 30;
 const TICK_MS = 5000;
 /** Ticks between pings: a client that does not answer one before the next is gone. */
 const PING_TICKS = 6;
+/** Successive ticks without a leader after which clients are disconnected. An election takes less time. */
+const LEADERLESS_TICKS = 2;
 /** Time without an edit or a client after which only the stored form of a document is kept. */
 const IDLE_MS = 30_000;
 /** Time for that in one step. */
@@ -98,6 +100,8 @@ export class DocumentServer {
   private bytes = 0;
   private ticks = 0;
   private nodes = 1;
+  /** Number of successive ticks without a leader. */
+  private leaderless = 0;
   private unloading: NodeJS.Timeout | undefined;
   private isClosing = false;
 
@@ -227,9 +231,18 @@ export class DocumentServer {
     this.nodes = node.peers.size + 1;
     this.rooms.expire();
     this.unload();
+    this.checkLeader();
     for (const connection of this.connections) connection.tick();
     if (++this.ticks % PING_TICKS > 0) return;
     for (const connection of this.connections) connection.ping();
+  }
+
+  /** Sends the clients to other nodes if this one is cut off: readers would miss all edits without an error. */
+  private checkLeader(): void {
+    this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
+    if (this.leaderless < LEADERLESS_TICKS) return;
+    for (const socket of this.sockets.clients)
+      socket.close(CLOSE.tryLater, "this node has no leader");
   }
 
   /** Keeps only the stored form of idle documents. Those that are left follow after a pause. */

@@ -3,7 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { systemClock } from "@quorate/gateway";
+
 import { openWithYWebsocket, startService, temporaryDirectory, until } from "./service.fixture.ts";
+import { CLOSE } from "./wire/client-socket.ts";
 
 const limits = { timeout: 20_000 };
 
@@ -49,3 +52,21 @@ test(
     assert.equal(atSync, "kept");
   },
 );
+
+test("a node that stays without a leader disconnects readers", limits, async (t) => {
+  const ticks: (() => void)[] = [];
+  t.mock.method(systemClock, "every", (_ms: number, tick: () => void) => {
+    ticks.push(tick);
+    return () => {};
+  });
+  const { url, group } = await startService(t);
+  const { provider } = openWithYWebsocket(t, url, "a");
+  await until(() => provider.synced);
+  const closed = new Promise((resolve) => {
+    provider.on("connection-close", (event) => resolve(event?.code));
+  });
+  const status = group.status();
+  t.mock.method(group, "status", () => ({ ...status, leader: undefined }));
+  for (const tick of [...ticks, ...ticks]) tick();
+  assert.equal(await closed, CLOSE.tryLater);
+});
