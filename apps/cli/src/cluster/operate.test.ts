@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
+import { json } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
+
+import { download } from "@quorate/server/client";
 
 import { operate } from "./operate.ts";
 
@@ -36,4 +39,13 @@ test("an operation is retried at the next node if one is down or unable; a rejec
   await assert.rejects(greet(unable, down), /it had no effect/);
   await assert.rejects(greet(starting), /does not serve \/greet: is the service in --services/);
   await assert.rejects(greet(down), /no answer from .*connection refused/);
+});
+
+test("a download is retried at the next node if one does not reach a majority in time", async (t) => {
+  const cutOff = await node(t, 504, { error: "no answer within 10000 ms", code: "timeout" });
+  const endpoints = [cutOff, await node(t, 200, { saved: true })];
+  const saved = await operate({ endpoints, tls: undefined }, "/backup", {}, (...request) => {
+    return download(...request, json);
+  });
+  assert.deepEqual(saved, { saved: true });
 });

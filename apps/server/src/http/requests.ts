@@ -125,7 +125,9 @@ export async function download<T>(
     return { ...noAnswer(error, options), sent: false };
   }
   if (response.statusCode === 200) return { type: "done", value: await read(response) };
-  return refusalOf(response.statusCode ?? 0, parseJson(await text(response)));
+  // An unknown outcome (504) does not matter either.
+  const status = response.statusCode === 504 ? 503 : (response.statusCode ?? 0);
+  return refusalOf(status, parseJson(await text(response)));
 }
 
 function refusalOf(status: number, value: unknown): OperationResult {
