@@ -157,3 +157,11 @@ test("two nodes that are asked to commit a transaction give the same answer, and
   await settled();
   assert.equal(await read(), "undefined");
 });
+
+test("a value may be empty", async (t) => {
+  const { left, start, settled, read, name } = await setUp(t);
+  const manager = await start({ left });
+  assert.equal(await manager.commit(await name("1"), { left: "" }), "committed");
+  await settled();
+  assert.equal(await read(), "");
+});

@@ -17,13 +17,6 @@ const bytes = v.pipe(
   v.base64("must be bytes in Base64"),
   v.transform((value): Uint8Array => Buffer.from(value, "base64")),
 );
-const emptyOrBytes = v.union([
-  v.pipe(
-    v.literal(""),
-    v.transform((): Uint8Array => new Uint8Array(0)),
-  ),
-  bytes,
-]);
 const key = v.pipe(v.string(), v.minLength(1), v.maxLength(4096));
 
 const lease = v.pipe(
@@ -40,9 +33,7 @@ const range = {
 const workSchema = v.strictObject({
   reads: v.pipe(v.array(v.strictObject({ ...range, revision })), v.maxLength(1000)),
   /** Without a value the key is deleted. */
-  writes: v.array(
-    v.strictObject({ key, value: v.optional(emptyOrBytes), lease: v.optional(lease, "") }),
-  ),
+  writes: v.array(v.strictObject({ key, value: v.optional(bytes), lease: v.optional(lease, "") })),
 });
 
 const commitSchema = v.pipe(

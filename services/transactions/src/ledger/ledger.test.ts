@@ -174,3 +174,18 @@ test("a snapshot restores everything", () => {
   assert.equal(copy.committedWith("key 9"), tx("9"));
   assert.deepEqual(copy.confirmedAt("a"), [tx("7")]);
 });
+
+test("decisions share equal lists of branches, and a report changes only its own decision", () => {
+  const home = new TestLedger();
+  const branches = (random: string) => home.ledger.decision(tx(random))!.branches;
+  for (const random of ["1", "2", "3"]) home.commit(tx(random));
+  for (const random of ["1", "2"]) home.report(tx(random), "done", "a", "b");
+  assert.equal(branches("1"), branches("2"));
+  assert.deepEqual(
+    ["1", "3"].map((random) => branches(random).map(({ state }) => state)),
+    [
+      ["done", "done"],
+      ["pending", "pending"],
+    ],
+  );
+});

@@ -18,6 +18,7 @@ import {
   type StateMachine,
 } from "@quorate/consensus";
 import {
+  BoundedMap,
   type Codec,
   crc32c,
   decode,
@@ -54,6 +55,8 @@ const REMEMBERED = 1_000_000;
 const SWEPT = 4;
 /** Number of confirmed commits that are checked after a loss. The ledger keeps each lost one until it is acknowledged. */
 const CHECKED = 10_000;
+/** Number of different lists of branches that decisions can share. */
+const SHARED_LISTS = 1000;
 
 const DONE: LedgerResult = { type: "done" };
 
@@ -75,6 +78,7 @@ export class Ledger implements StateMachine<LedgerResult> {
   private readonly confirmed: Map<string, Set<TxId>> = new Map();
   /** For each participant, the latest decision that it has ever confirmed. Not a part of snapshots. */
   private readonly latest: Map<string, Pick<Decision, "tx" | "timeMs">> = new Map();
+  private readonly branchLists = new BoundedMap<string, Decision["branches"]>(SHARED_LISTS);
   /** The latest deadline of a decision that was dropped. */
   private forgottenMs = 0;
   /** The time of the last command. It never decreases, even if a clock was ahead once. */
@@ -280,8 +284,8 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.record({ tx, outcome: "aborted", attempt: "", timeMs: this.timeMs, key: "", branches });
   }
 
-  private record(decision: Decision): void {
-    const { tx, key, outcome, timeMs, branches } = decision;
+  private record({ tx, outcome, attempt, timeMs, key, branches }: Decision): void {
+    const decision = { tx, outcome, attempt, timeMs, key, branches: this.shared(branches) };
     if (!this.unfinished.delete(tx)) this.finished.delete(tx);
     (isFinished(decision) ? this.finished : this.unfinished).set(tx, decision);
     if (key !== "" && outcome === "committed") this.keys.set(key, tx);
@@ -289,6 +293,16 @@ export class Ledger implements StateMachine<LedgerResult> {
       if (state !== "done" || timeMs < (this.latest.get(participant)?.timeMs ?? 0)) continue;
       this.latest.set(participant, decision);
     }
+  }
+
+  /** An equal list that other decisions use, too. A list of its own would be half of a decision's memory. */
+  private shared(branches: Decision["branches"]): Decision["branches"] {
+    let name = "";
+    for (const { participant, state } of branches)
+      name += `${state}${participant.length}:${participant}`;
+    const known = this.branchLists.get(name);
+    if (known === undefined) this.branchLists.set(name, branches);
+    return known ?? branches;
   }
 
   /** Drops finished decisions. Their deadlines have passed, so that they cannot be decided again. */
