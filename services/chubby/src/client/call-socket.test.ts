@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 
-import { WebSocketServer } from "ws";
+import { type WebSocket, WebSocketServer } from "ws";
 
 import { CallSocket } from "./call-socket.ts";
 
@@ -22,4 +22,23 @@ test("a node that falls silent while a KeepAlive waits is left, although it has 
   nowMs = 9000;
   t.mock.timers.tick(nowMs);
   await assert.rejects(keepAlive, /does not answer/);
+});
+
+test("an answer that has arrived while the process was paused keeps the connection", async (t) => {
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  t.after(() => server.close());
+  await once(server, "listening");
+  const socket = new CallSocket(`127.0.0.1:${(server.address() as AddressInfo).port}`, {});
+  t.after(() => socket.end(new Error("closed")));
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const keepAlive = socket.call("keepAlive", {}, 1000);
+  const [client] = (await once(server, "connection")) as [WebSocket];
+  await once(client, "message");
+  // As after a pause: the timer runs before the event loop reads the socket.
+  await new Promise(setImmediate);
+  client.send("[1,200,{}]");
+  t.mock.timers.tick(1000);
+  assert.equal((await keepAlive).status, 200);
+  await new Promise(setImmediate);
+  assert.equal(socket.isClosed, false);
 });

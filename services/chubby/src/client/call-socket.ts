@@ -73,12 +73,15 @@ export class CallSocket {
       if (this.fault !== undefined) return reject(this.fault);
       const number = ++this.last;
       const onTimeout = (): void => {
+        if (!this.pending.has(number)) return;
         // An earlier answer proves nothing: the node may have failed since, and a second KeepAlive would outlast the lease.
         const isSilent = performance.now() - this.answeredAt >= Math.min(waitMs, SILENT_MS);
         if (isSilent) this.end(new Error(`${this.endpoint} does not answer`));
         else this.settle(number, { status: 503, body: { code: "unavailable", error: "" } });
       };
-      this.pending.set(number, { resolve, reject, timer: setTimeout(onTimeout, waitMs) });
+      // After a pause of the process, timers run before the answers that have arrived meanwhile are read.
+      const timer = setTimeout(() => setImmediate(onTimeout), waitMs);
+      this.pending.set(number, { resolve, reject, timer });
       const more = authorization === undefined ? [] : [authorization];
       const request = JSON.stringify([number, name, body, ...more]);
       if (this.socket.readyState === WebSocket.OPEN) this.socket.send(request);
