@@ -45,6 +45,19 @@ test("a simple token expires when it is not used, and only then", (t) => {
   tokens.close();
 });
 
+test("a simple token from a clock that was ahead is refused after the correction", (t) => {
+  t.mock.timers.enable({ apis: ["Date", "setInterval"], now: 5_000_000 });
+  const store = storeWithRoot();
+  const tokens = tokensFor(store, { type: "simple", ttlMs: 1000 });
+  const token = tokens.issue(store.accounts.user("root")!);
+  assert.ok(typeof token === "string");
+  t.mock.timers.setTime(4_999_500);
+  assert.equal(tokens.callerOf(token)?.user, "root", "clocks may differ by its lifetime");
+  t.mock.timers.setTime(1_000_000);
+  assert.equal(tokens.callerOf(token), undefined);
+  tokens.close();
+});
+
 test("JSON web tokens are valid until they expire, for the key and the method that signed them", (t) => {
   t.mock.timers.enable({ apis: ["Date"], now: 1_000_000 });
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-jwt-"));

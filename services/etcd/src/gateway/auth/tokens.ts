@@ -53,7 +53,8 @@ export class SimpleTokens implements Tokens {
     const now = Date.now();
     const { name, since, secret, usedMs } = login;
     const isCurrent = secret === accounts.secret && accounts.user(name)?.since === since;
-    if (!isCurrent || now - usedMs > this.ttlMs) {
+    // A token from a clock that was ahead would otherwise be valid until that time.
+    if (!isCurrent || Math.abs(now - usedMs) > this.ttlMs) {
       this.logins.delete(token);
       return isCurrent && mayBeOld ? { user: name, authRevision: accounts.revision } : undefined;
     }
