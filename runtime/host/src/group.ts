@@ -36,6 +36,7 @@ import type { Driver } from "./driver.ts";
 import { HostError } from "./errors.ts";
 import { groupState, type OpenGroupState } from "./group-state.ts";
 import { LatencySamples } from "./latency.ts";
+import { LogClock } from "./log-clock.ts";
 
 export type ReadLevel = "linearizable" | "lease" | "local";
 
@@ -74,6 +75,7 @@ export class Group<Result> {
   private readonly driver: Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>;
   private readonly replica: Replica<VirtualLogVocabulary, Result>;
   private readonly virtualLog: VirtualLog;
+  private readonly clock = new LogClock();
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
   private readonly onError: (error: unknown) => void;
 
@@ -111,6 +113,11 @@ export class Group<Result> {
     return this.replica.applied;
   }
 
+  /** The time that a command gets now, in milliseconds since 1970. Compare times in {@link machine} only with this one. */
+  get nowMs(): number {
+    return this.clock.now(this.replica.execution.timeMs);
+  }
+
   get isLeader(): boolean {
     return this.replica.log.role === "leader";
   }
@@ -125,7 +132,7 @@ export class Group<Result> {
    * not be changed afterwards. Returns an id for {@link withdraw}.
    */
   submit(command: Uint8Array, onResponse: (response: ReplicaResponse<Result>) => void): RequestId {
-    const timeMs = Date.now();
+    const timeMs = this.nowMs;
     const request = { type: "execute", command, timeMs, once: undefined } as const;
     const onEnd = this.latencies.begin(timeMs);
     if (onEnd === undefined) return this.driver.request(request, onResponse);
@@ -157,7 +164,7 @@ export class Group<Result> {
     command: Uint8Array,
     { timeoutMs = DEFAULT_TIMEOUT_MS, once }: { timeoutMs?: number; once?: Once } = {},
   ): Promise<Result> {
-    const request = { type: "execute", command, timeMs: Date.now(), once } as const;
+    const request = { type: "execute", command, timeMs: this.nowMs, once } as const;
     const response = await this.ask(request, timeoutMs);
     if (response.type === "executed") return response.result;
     throw failure(response);
@@ -174,7 +181,7 @@ export class Group<Result> {
    * node, the command is executed only once.
    */
   async openSession(timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<ClientSession<Result>> {
-    const response = await this.ask({ type: "open", timeMs: Date.now() }, timeoutMs);
+    const response = await this.ask({ type: "open", timeMs: this.nowMs }, timeoutMs);
     if (response.type !== "opened") throw failure(response);
     return new ClientSession(this, response.session);
   }

@@ -7,7 +7,7 @@ const GIVEN_UP_MS = 10_000;
 
 export class LatencySamples {
   private samples: number[] = [];
-  /** No other command is timed until then, by the system's clock. */
+  /** No other command is timed until then, by the clock of the group. */
   private busyUntilMs = 0;
 
   /**

@@ -247,7 +247,7 @@ export class DocumentServer {
 
   /** Keeps only the stored form of idle documents. Those that are left follow after a pause. */
   private unload(): void {
-    const beforeMs = Date.now() - IDLE_MS;
+    const beforeMs = this.options.group.nowMs - IDLE_MS;
     const deadline = performance.now() + UNLOADING_MS;
     const { documents } = this.options;
     for (const document of documents.documents.values()) {

@@ -8,9 +8,10 @@ import type { Recovery, RecoveryEvent } from "./coordinator/recovery.ts";
 
 export class TransactionMetrics {
   private readonly sampled: SampledMetrics;
-  private readonly events = { settled: 0, heuristic: 0, unreachable: 0, reachable: 0 };
+  private readonly events = { settled: 0, heuristic: 0, unreachable: 0, reachable: 0, ahead: 0 };
 
-  constructor(registry: Registry, { ledger, counts }: Coordinator, { problems }: Recovery) {
+  constructor(registry: Registry, coordinator: Coordinator, { problems }: Recovery) {
+    const { ledger, counts } = coordinator;
     const { events } = this;
     this.sampled = new SampledMetrics(registry);
     const { sampled } = this;
@@ -32,7 +33,7 @@ export class TransactionMetrics {
       "Age of the oldest unfinished transaction.",
       () => {
         const [oldest] = ledger.unfinished.values();
-        return oldest === undefined ? 0 : Math.max(0, Date.now() - oldest.timeMs) / 1000;
+        return oldest === undefined ? 0 : Math.max(0, coordinator.nowMs - oldest.timeMs) / 1000;
       },
     );
     sampled.counter(

@@ -97,7 +97,10 @@ export class TransactionServer {
   async show(tx: TxId): Promise<TxView | undefined> {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (ledger === this.coordinator.ledger.name && decider !== undefined) {
-      return { ...view(this.coordinator, tx), ...(await inspectAtDecider(this.participants, tx)) };
+      return {
+        ...view(this.coordinator, tx),
+        ...(await inspectAtDecider(this.participants, tx, this.coordinator)),
+      };
     }
     const { transactions } = await this.list();
     const found = transactions.find((each) => each.tx === tx);
@@ -163,9 +166,12 @@ export class TransactionServer {
   /** Aborts at the database that decides. Recovery applies the outcome at the other participants. */
   private async abortAt(decider: string, tx: TxId): Promise<TxView | Refusal> {
     try {
-      const outcome = await answerOf(decider, outcomeAt(this.participants, tx, true));
+      const outcome = await answerOf(
+        decider,
+        outcomeAt(this.participants, tx, this.coordinator, true),
+      );
       if (outcome === undefined) {
-        return mayBeForgotten(tx)
+        return mayBeForgotten(tx, this.coordinator.nowMs)
           ? `${decider} decided ${tx} more than a day ago, and has forgotten it: end the branches by hand`
           : `${decider}, which decides ${tx}, is not registered`;
       }
@@ -212,10 +218,12 @@ const LEVELS = {
   heuristic: "error",
   unreachable: "warn",
   reachable: "info",
+  ahead: "warn",
 } as const;
 const TEXTS: Readonly<Record<RecoveryEvent["type"], string>> = {
   settled: "recovery has ended a branch",
   heuristic: "a branch has ended against the decision",
   unreachable: "a participant is unreachable",
   reachable: "a participant is reachable again",
+  ahead: "the time of the ledger is ahead of this node: check the clocks of all nodes",
 };

@@ -46,9 +46,13 @@ export function branchId(tx: TxId, participant: string): string {
 /** Marker rows are kept for a day, and a transaction takes at most an hour. */
 const KNOWN_MS = 82_800_000;
 
-/** Whether the database that decides a transaction may have removed the outcome. */
-export function mayBeForgotten(tx: TxId): boolean {
-  return parseTxId(tx)!.deadlineMs + KNOWN_MS < Date.now();
+/**
+ * Whether the database that decides a transaction may have removed the outcome.
+ *
+ * @param nowMs - By the clock of the ledger, like the deadline.
+ */
+export function mayBeForgotten(tx: TxId, nowMs: number): boolean {
+  return parseTxId(tx)!.deadlineMs + KNOWN_MS < nowMs;
 }
 
 /** The parts of a branch's name; undefined if `branch` is not one. */

@@ -34,7 +34,7 @@ export async function commitLast(
     if (!(error instanceof TimeLimit)) throw error;
   }
   branch.abandon();
-  const resolved = resolveOutcome(id, participants, performance.now() + RESOLVE_MS);
+  const resolved = resolveOutcome(id, participants, Date.now(), performance.now() + RESOLVE_MS);
   const outcome = await resolved.catch(() => "unknown" as const);
   if (outcome === "committed") return outcome;
   if (outcome !== "aborted") return "unknown";
@@ -44,15 +44,17 @@ export async function commitLast(
 /**
  * The outcome of a transaction that a database decides, by the name of the branch there.
  *
+ * @param nowMs - The time of day, for the age of the transaction.
  * @throws Error if the participant does not answer in time
  */
 export async function resolveOutcome(
   branch: string,
   participants: Participants,
+  nowMs: number,
   deadlineMs: number,
 ): Promise<Outcome | "forgotten"> {
   const { tx, participant: name } = parseBranchId(branch)!;
-  if (mayBeForgotten(tx)) return "forgotten";
+  if (mayBeForgotten(tx, nowMs)) return "forgotten";
   for (;;) {
     try {
       const participant: Participant | undefined = await participants.get(name);

@@ -115,8 +115,10 @@ export class Transactions {
     const deadlineMs = performance.now() + timeoutMs;
     return this.whileOpen(async () => {
       if (parseBranchId(tx) === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
-      await this.cluster(deadlineMs);
-      return resolveOutcome(tx, this.participants, deadlineMs);
+      // The age of the transaction is measured by the current time of the nodes.
+      this.known = undefined;
+      const { view } = await this.cluster(deadlineMs);
+      return resolveOutcome(tx, this.participants, view.timeMs, deadlineMs);
     });
   }
 

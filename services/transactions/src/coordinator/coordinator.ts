@@ -71,9 +71,9 @@ export class Coordinator {
     return this.group.isLeader;
   }
 
-  /** The clock for deadlines: that of this node, but never behind that of the ledger. */
+  /** The clock for deadlines: that of this node, or that of the ledger if it is ahead. */
   get nowMs(): number {
-    return Math.max(Date.now(), this.ledger.timeMs);
+    return this.group.nowMs;
   }
 
   /** Idempotent across all nodes: every answer has the same outcome. */

@@ -18,15 +18,16 @@ type Found = "prepared" | "committed" | "missing" | "unreachable";
 export async function inspectAtDecider(
   participants: Participants,
   tx: TxId,
+  clock: { readonly nowMs: number },
 ): Promise<Pick<TxView, "state" | "branches">> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const others = participants.names.filter((name) => name !== decider);
   const endMs = performance.now() + ANSWER_MS;
   // The order of the queries follows the protocol, so that a running transaction does not appear as lost.
-  const outcome = await within(endMs, outcomeAt(participants, tx)).catch(
+  const outcome = await within(endMs, outcomeAt(participants, tx, clock)).catch(
     () => "undecided" as const,
   );
-  const isOld = mayBeForgotten(tx);
+  const isOld = mayBeForgotten(tx, clock.nowMs);
   const markers = outcome === "committed" && !isOld ? others.map((name) => branchId(id, name)) : [];
   const recorded =
     markers.length === 0

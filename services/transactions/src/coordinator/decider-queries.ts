@@ -20,12 +20,12 @@ export class DeciderQueries {
   /**
    * Starts queries for `txs`, and returns the outcomes that are known after `waitMs`. A later call returns the others.
    *
-   * @param nowMs - The time of the ledger. Transactions with an earlier deadline are aborted unless they have committed.
+   * @param clock - The clock of the ledger. Transactions past their deadline are aborted unless they have committed.
    */
   async outcomes(
     participants: Participants,
     txs: readonly TxId[],
-    nowMs: number,
+    clock: { readonly nowMs: number },
     waitMs: number,
   ): Promise<ReadonlyMap<TxId, Outcome>> {
     const open = txs.filter((tx) => !this.received.has(tx));
@@ -34,7 +34,7 @@ export class DeciderQueries {
       if (this.busy.has(decider)) return;
       this.busy.add(decider);
       for (const tx of open.filter((each) => parseTxId(each)!.decider === decider)) {
-        const query = outcomeAt(participants, tx, parseTxId(tx)!.deadlineMs < nowMs);
+        const query = outcomeAt(participants, tx, clock);
         // If the database is unreachable, its own poll reports that.
         const outcome = await within(performance.now() + QUERY_MS, query).catch(() => undefined);
         if (outcome !== undefined) this.received.set(tx, outcome);

@@ -10,19 +10,21 @@ import { mayBeForgotten, parseBranchId, parseTxId } from "../tx-id.ts";
  * registered. After a day the row may have been removed, so a missing row no longer proves an abort, and the outcome
  * may stay undefined.
  *
+ * @param clock - The clock of the ledger.
  * @param isOver - Aborts the transaction if it has not committed yet.
  * @throws ParticipantError if the database does not answer
  */
 export async function outcomeAt(
   participants: { get(name: string): Promise<Participant | undefined> },
   tx: TxId,
-  isOver: boolean = parseTxId(tx)!.deadlineMs < Date.now(),
+  clock: { readonly nowMs: number },
+  isOver: boolean = parseTxId(tx)!.deadlineMs < clock.nowMs,
 ): Promise<Outcome | undefined> {
   const branch = parseBranchId(tx)!;
   const decider = await participants.get(branch.participant);
-  if (isOver && !mayBeForgotten(tx)) return decider?.decide?.(branch.tx);
+  if (isOver && !mayBeForgotten(tx, clock.nowMs)) return decider?.decide?.(branch.tx);
   const committed = await decider?.committed([branch.tx]);
   if (committed?.has(branch.tx) !== true) return undefined;
   // After a restart a database shows commits that its synchronous replica lacks. `decide` waits for the replica.
-  return mayBeForgotten(tx) ? "committed" : decider?.decide?.(branch.tx);
+  return mayBeForgotten(tx, clock.nowMs) ? "committed" : decider?.decide?.(branch.tx);
 }

@@ -27,8 +27,8 @@ export function pendingAt(ledger: Ledger, name: string, beforeMs: number): reado
  * Whether a marker row of the transaction may show a commit against an abort of the ledger. Rows of old transactions are
  * checked at their removal instead, so that failing polls do not collect transactions without a bound.
  */
-export function mayBeContrary(ledger: Ledger, tx: TxId): boolean {
-  if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx)) return false;
+export function mayBeContrary(ledger: Ledger, tx: TxId, nowMs: number): boolean {
+  if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx, nowMs)) return false;
   const state = ledger.state(tx);
   return state === "undecided" || state === "aborted";
 }

@@ -9,27 +9,28 @@
 
 import type { TxId } from "@quorate/commit";
 
-import type { Ledger } from "../ledger/ledger.ts";
 import { committedAt, type Participant } from "../participants/participant.ts";
 import { mayBeForgotten } from "../tx-id.ts";
+import type { Coordinator } from "./coordinator.ts";
 
 /**
  * Those of the latest confirmed commits that are neither committed nor prepared at the participant. Call it before
  * recovery confirms a commit there, or commits the latest confirmed one again, which would restore its marker row.
  */
 export async function lostCommits(
-  ledger: Ledger,
+  coordinator: Pick<Coordinator, "ledger" | "nowMs">,
   name: string,
   participant: Participant,
 ): Promise<readonly TxId[]> {
+  const { ledger } = coordinator;
   const latest = ledger.latestConfirmedAt(name);
-  if (latest === undefined || mayBeForgotten(latest)) return [];
+  if (latest === undefined || mayBeForgotten(latest, coordinator.nowMs)) return [];
   if ((await participant.committed([latest])).has(latest)) return [];
   const confirmed = ledger.confirmedAt(name);
   const committed = await committedAt(participant, confirmed);
   const prepared = new Set(await participant.inDoubt(ledger.name));
   const lost = confirmed.filter(
-    (tx) => !committed.has(tx) && !prepared.has(tx) && !mayBeForgotten(tx),
+    (tx) => !committed.has(tx) && !prepared.has(tx) && !mayBeForgotten(tx, coordinator.nowMs),
   );
   if (lost.length > 0) await participant.checkPrimary?.();
   return lost;

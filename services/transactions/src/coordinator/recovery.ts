@@ -48,7 +48,8 @@ export type RecoveryEvent =
     }
   | { readonly type: "heuristic"; readonly participant: string; readonly tx: TxId }
   | { readonly type: "unreachable"; readonly participant: string; readonly reason: string }
-  | { readonly type: "reachable"; readonly participant: string };
+  | { readonly type: "reachable"; readonly participant: string }
+  | { readonly type: "ahead"; readonly aheadMs: number };
 
 /** Maximum number of branch reports in one command. */
 const BATCH = 1000;
@@ -60,6 +61,8 @@ const CHECK_MS = 2000;
 /** Marker rows are kept for a day. */
 const MARKER_MS = 86_400_000;
 const SWEEP_MS = 60_000;
+/** The clocks of the nodes may differ by this much. */
+const SKEW_MS = 1000;
 
 /** The state of a participant between two polls. */
 interface PollState {
@@ -87,6 +90,10 @@ export class Recovery {
   private readonly options: RecoveryOptions;
   private readonly polls = new Map<string, PollState>();
   private readonly timer: NodeJS.Timeout;
+  /** Whether the time of the ledger was ahead of this node's clock at the last check. */
+  private isAhead = false;
+  /** Earliest time of the next command that only records the time, by `performance.now`. */
+  private recordMs = 0;
 
   constructor(options: RecoveryOptions) {
     this.options = options;
@@ -105,6 +112,7 @@ export class Recovery {
       return this.polls.clear();
     }
     if (coordinator.ledger.name === "") return this.nameLedger();
+    this.recordTime();
     const keyspaces = Array.from(coordinator.keyspaces.keys(), (name) => KEYSPACE + name);
     for (const name of [...participants.names, ...keyspaces]) {
       const poll = this.polls.get(name) ?? newPollState();
@@ -117,6 +125,22 @@ export class Recovery {
   private nameLedger(): void {
     const ledger = randomInt(36 ** 8).toString(36);
     void this.options.coordinator.execute({ type: "nameLedger", ledger });
+  }
+
+  /**
+   * While the time of the ledger is ahead of the clocks, other nodes and restarted ones continue it from the last
+   * command. Empty reports keep that command recent.
+   */
+  private recordTime(): void {
+    const { coordinator, intervalMs, onEvent } = this.options;
+    const aheadMs = coordinator.nowMs - Date.now();
+    // The lower limit for the end avoids repeated warnings.
+    const isAhead = aheadMs > (this.isAhead ? SKEW_MS / 2 : SKEW_MS);
+    if (isAhead && !this.isAhead) onEvent({ type: "ahead", aheadMs });
+    this.isAhead = isAhead;
+    if (!isAhead || performance.now() < this.recordMs) return;
+    this.recordMs = performance.now() + intervalMs;
+    void coordinator.execute({ type: "report", branches: [] });
   }
 
   private async tryPoll(name: string, poll: PollState): Promise<void> {
@@ -158,7 +182,9 @@ export class Recovery {
 
     const { outcomes, undecided } = await this.outcomesOf(listed, poll);
     // If this poll fails, the next one needs the transactions of both.
-    const earlier = [...poll.undecided].filter((tx) => mayBeContrary(ledger, tx));
+    const earlier = [...poll.undecided].filter((tx) =>
+      mayBeContrary(ledger, tx, coordinator.nowMs),
+    );
     poll.undecided = new Set([...earlier, ...undecided]);
     const settleFailure = await this.settle(name, participant, outcomes);
     // A confirmed commit would hide earlier losses from the next check.
@@ -190,7 +216,7 @@ export class Recovery {
   ): Promise<Error | undefined> {
     const { ledger } = this.options.coordinator;
     try {
-      const lost = await lostCommits(ledger, name, participant);
+      const lost = await lostCommits(this.options.coordinator, name, participant);
       await this.report(lost.map((tx) => ({ tx, participant: name, state: "contrary" })));
       return undefined;
     } catch (error) {
@@ -227,7 +253,7 @@ export class Recovery {
       if (decider === undefined || ledger.state(tx) !== "undecided") return false;
       return poll.undecided.has(tx) || deadlineMs < nowMs;
     });
-    return poll.deciders.outcomes(participants, due, nowMs, intervalMs / 4);
+    return poll.deciders.outcomes(participants, due, coordinator, intervalMs / 4);
   }
 
   /** The ledger's outcome to apply to a prepared branch now; undefined if it is too early, or the outcome is unknown. */
@@ -355,7 +381,10 @@ export class Recovery {
   private hasNeededDecision(decider: string): boolean {
     return this.options.participants.names
       .flatMap((name) => [...(this.polls.get(name)?.undecided ?? [])])
-      .some((tx) => parseTxId(tx)!.decider === decider && mayBeForgotten(tx));
+      .some(
+        (tx) =>
+          parseTxId(tx)!.decider === decider && mayBeForgotten(tx, this.options.coordinator.nowMs),
+      );
   }
 }
 

@@ -26,7 +26,7 @@ export interface SessionHolder {
 /** The methods of the replicated group that this service needs. */
 export type TreeGroup = Pick<
   Group<StoreResult>,
-  "submit" | "withdraw" | "whenReadable" | "listen" | "status" | "peers" | "isLeader"
+  "submit" | "withdraw" | "whenReadable" | "listen" | "status" | "peers" | "isLeader" | "nowMs"
 >;
 
 export interface CallLimits {

@@ -28,6 +28,10 @@ class LocalGroup implements TreeGroup {
     this.store = store;
   }
 
+  get nowMs(): number {
+    return Date.now();
+  }
+
   /** Commands wait until {@link release}. */
   hold(): void {
     this.held = [];
@@ -47,7 +51,7 @@ class LocalGroup implements TreeGroup {
     const id = ++this.submitted;
     this.later(() => {
       if (this.withdrawn.delete(id)) return;
-      const at = { index: 1, timeMs: Date.now() };
+      const at = { index: 1, timeMs: this.nowMs };
       const result: StoreResult = this.store.apply(command, at);
       onResponse({ type: "executed", result });
     });

@@ -230,7 +230,7 @@ export class ZooKeeperServer {
 
   /** Only the leader deletes expired nodes. */
   private reap(): void {
-    const paths = this.reaper.due(this.tree.store.tree, performance.now(), Date.now());
+    const paths = this.reaper.due(this.tree.store.tree, performance.now(), this.group.nowMs);
     if (paths.length === 0 || !this.group.isLeader) return;
     this.tree.execute(encodeServerCommand({ type: "reap", paths }), () => {});
   }

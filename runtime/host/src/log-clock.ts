@@ -1,0 +1,34 @@
+/**
+ * The time of day for the commands of a group: the clock of this node, unless the time of the log is ahead of it.
+ *
+ * The time of a log never decreases. After one command from a clock that was ahead, it would stand still until the other
+ * clocks have reached it, and nothing would expire. So this clock continues from the time of the log, by the monotonic
+ * clock. It runs slightly slower than that one, so that the difference shrinks.
+ */
+
+/** A difference of one second ends after 100 seconds. */
+const RATE = 0.99;
+
+export class LogClock {
+  /** The time of the log from which this clock continues; undefined while it follows the clock of this node. */
+  private baseMs: number | undefined;
+  /** When `baseMs` was set, by `performance.now`. */
+  private sinceMs = 0;
+
+  /** Whole milliseconds since 1970. @param logMs - The time of the last command that this node has applied. */
+  now(logMs: number): number {
+    const wallMs = Date.now();
+    if (this.baseMs === undefined && logMs <= wallMs) return wallMs;
+    const monotonicMs = performance.now();
+    const continuedMs =
+      this.baseMs === undefined ? 0 : this.baseMs + Math.floor((monotonicMs - this.sinceMs) * RATE);
+    if (wallMs >= Math.max(logMs, continuedMs)) {
+      this.baseMs = undefined;
+      return wallMs;
+    }
+    if (continuedMs >= logMs) return continuedMs;
+    this.baseMs = logMs;
+    this.sinceMs = monotonicMs;
+    return logMs;
+  }
+}
