@@ -148,6 +148,8 @@ test("a database keeps an old decision until a prepared branch has followed it",
   const stock = following(Date.now() - 2 * 86_400_000);
   stock.forget = () => Promise.resolve(void stockSweeps++);
   const orders: Partial<Participant> = {
+    // With the real intervals, all first polls end before the first removal.
+    inDoubt: () => until("stock was polled", () => stockSweeps > 0).then(() => []),
     committed: async (txs) => {
       await until("the query has taken several polls", () => stockSweeps >= 3);
       return new Set(ordersSweeps === 0 ? txs : []);
