@@ -28,10 +28,11 @@ interface ServiceSettings {
   readonly kept: KeptSettings;
 }
 
+const FILE = "kept-settings.json";
 const schema = v.object({ keyspaces: v.array(v.string()), accessFlags: v.array(v.string()) });
 
 export function keptFile(dataDir: string): string {
-  return path.join(dataDir, "kept-settings.json");
+  return path.join(dataDir, FILE);
 }
 
 /** @throws ServerError if the file is damaged. */
@@ -56,31 +57,39 @@ export function withKept<S extends ServiceSettings>(
   kept: KeptSettings,
   source: string,
 ): S {
-  const refusal = (reason: string) => new ServerError({ code: "settings", reason });
-  const accessFlags = new Set(kept.accessFlags);
-  for (const { name, accessSetting } of rowsOf(settings.services)) {
-    if (accessSetting === undefined) continue;
-    const flag = `--${kebab(accessSetting)}`;
-    if (Reflect.get(settings.ofService.get(name)!, accessSetting) !== "") accessFlags.add(flag);
-    else if (accessFlags.has(flag)) {
-      throw refusal(`${flag} is missing, and ${source} requires it: ${name} would be open to all`);
-    }
-  }
-  // Without that service the node's own key spaces get no data.
-  if (!settings.services.includes("transactions")) {
-    return { ...settings, kept: { keyspaces: kept.keyspaces, accessFlags: [...accessFlags] } };
-  }
+  const accessFlags = accessFlagsOf(settings, kept, source);
   // These are the values of the table of that service.
   const own = settings.ofService.get("transactions") as TransactionsSettings;
-  const keyspaces = own.keyspaces.length === 0 ? kept.keyspaces : own.keyspaces;
+  // Without that service the node's own key spaces get no data.
+  const hasOwn = settings.services.includes("transactions") && own.keyspaces.length > 0;
+  const keyspaces = hasOwn ? own.keyspaces : kept.keyspaces;
   if (kept.keyspaces.some((name, index) => keyspaces[index] !== name)) {
-    throw refusal(
-      `--keyspaces is ${keyspaces.join(",")}, but must begin with those of ${source}: ${kept.keyspaces.join(",")}`,
-    );
+    const reason = `--keyspaces is ${keyspaces.join(",")}, but must begin with those of ${source}: ${kept.keyspaces.join(",")}`;
+    throw new ServerError({ code: "settings", reason });
   }
   return {
     ...settings,
     ofService: new Map(settings.ofService).set("transactions", { ...own, keyspaces }),
-    kept: { keyspaces, accessFlags: [...accessFlags] },
+    kept: { keyspaces, accessFlags },
   };
+}
+
+/** The kept flags and those of the node. @throws ServerError if a service of the node lacks its kept flag. */
+function accessFlagsOf(
+  { services, ofService }: ServiceSettings,
+  kept: KeptSettings,
+  source: string,
+): readonly string[] {
+  const flags = new Set(kept.accessFlags);
+  for (const { name, accessSetting } of rowsOf(services)) {
+    if (accessSetting === undefined) continue;
+    const flag = `--${kebab(accessSetting)}`;
+    if (Reflect.get(ofService.get(name)!, accessSetting) !== "") flags.add(flag);
+    else if (flags.has(flag)) {
+      const remedy = `give it, or open ${name} to every client by removing the flag from ${FILE} on each member`;
+      const reason = `${flag} is missing, and ${source} requires it: ${remedy}`;
+      throw new ServerError({ code: "settings", reason });
+    }
+  }
+  return [...flags];
 }

@@ -45,8 +45,9 @@ export class RaftLeadership extends Leadership {
       // If the logs conflict, the follower discards the entries of a probe, so there are few.
       const most = progress.state === "probe" ? Math.min(appendBytes, PROBE_BYTES) : appendBytes;
       const entries = log.slice(progress.next, most, fresh);
-      // A larger entry waits for the answer: a copy with each heartbeat would fill a slow link.
+      // A probe without entries also waits for its answer.
       progress.probing = progress.state === "probe";
+      // A larger entry follows that answer: a copy with each heartbeat would fill a slow link.
       const isTooLarge = progress.probing && totalBytes(entries) > PROBE_BYTES;
       this.send(ctx, peer, progress, log, commit, isTooLarge ? [] : entries);
     }
