@@ -145,7 +145,6 @@ export class RunningNode {
       this.options.onListening?.(this.addresses);
       for (const row of replicated) await this.listen(row);
       this.announce();
-      this.reporter.phase = "serving";
       this.history.start();
       this.watchGroups();
       if (others.length > 0) await this.hasLeaders();
@@ -154,6 +153,7 @@ export class RunningNode {
         await this.listen(row);
       }
       this.announce();
+      if (this.reporter.phase === "starting") this.reporter.phase = "serving";
     } catch (error) {
       await this.stop(0);
       throw error;
