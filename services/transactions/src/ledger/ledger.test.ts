@@ -129,6 +129,27 @@ test("old decisions are dropped again after all were, but not one that has becom
   assert.deepEqual(statesAfterTwoDays(heuristic), ["forgotten"]);
 });
 
+test("a commit that was refused for a deadline too far ahead stays aborted", () => {
+  const home = new TestLedger();
+  const far = tx("1", 3 * DAY);
+  assert.deepEqual(home.commit(far), { type: "aborted", reason: "foreign", by: "" });
+  home.timeMs += 3 * DAY;
+  assert.equal(home.commit(far).type, "aborted");
+});
+
+test("a decision is kept until its deadline, and younger ones are dropped meanwhile", () => {
+  const home = new TestLedger();
+  const txs = [tx("1", 3 * DAY), tx("2")];
+  for (const each of txs) home.do({ type: "abort", tx: each });
+  const keptAfterTwoDays = (): readonly boolean[] => {
+    home.timeMs += 2 * DAY;
+    home.do({ type: "unregister", name: "nothing" });
+    return txs.map((each) => home.ledger.decision(each) !== undefined);
+  };
+  assert.deepEqual(keptAfterTwoDays(), [true, false]);
+  assert.deepEqual(keptAfterTwoDays(), [false, false]);
+});
+
 test("a heuristic outcome stays until an administrator acknowledges it", () => {
   const home = new TestLedger();
   home.commit(tx("1"));

@@ -218,8 +218,8 @@ export class Ledger implements StateMachine<LedgerResult> {
     const state = this.state(tx);
     if (state === "forgotten") return { type: state };
     if (state === "aborted") return aborted("expired");
-    // The outcome would have to be kept until this deadline.
-    if (deadlineMs > this.timeMs + 2 * MAX_TIMEOUT_MS) return aborted("foreign");
+    // A deadline from another clock. A duplicate of this command could arrive when the deadline is nearer.
+    if (deadlineMs > this.timeMs + 2 * MAX_TIMEOUT_MS) return this.refuse(tx, "foreign");
     const unknown = participants.find((name) => {
       return !name.startsWith(KEYSPACE) && !this.participants.has(name);
     });
@@ -314,7 +314,11 @@ export class Ledger implements StateMachine<LedgerResult> {
       const isOld = timeMs + REMEMBERED_MS < this.timeMs;
       if (!isOld && this.finished.size <= REMEMBERED) return;
       const deadlineMs = parseTxId(tx)?.deadlineMs ?? 0;
-      if (deadlineMs >= this.timeMs) return;
+      if (deadlineMs >= this.timeMs) {
+        // Moves it to the end, so that it does not keep the younger ones in memory.
+        this.record(decision);
+        continue;
+      }
       this.finished.delete(tx);
       if (this.keys.get(key) === tx) this.keys.delete(key);
       this.forgottenMs = Math.max(this.forgottenMs, deadlineMs);
