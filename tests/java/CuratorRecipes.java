@@ -25,6 +25,7 @@ import org.apache.curator.x.discovery.ServiceDiscovery;
 import org.apache.curator.x.discovery.ServiceDiscoveryBuilder;
 import org.apache.curator.x.discovery.ServiceInstance;
 import org.apache.zookeeper.CreateMode;
+import org.apache.zookeeper.data.Stat;
 
 /**
  * Curator's recipes against an ensemble, which may lose servers meanwhile. Prints a line for each recipe
@@ -60,6 +61,11 @@ public class CuratorRecipes {
 
     static void check(boolean holds, String what) {
         if (!holds) throw new AssertionError(what);
+    }
+
+    /** Reads are local to a server. After a write of its own, a client sees all earlier writes of other clients. */
+    static void catchUp(CuratorFramework client) throws Exception {
+        client.setData().forPath("/curator");
     }
 
     public static void main(String[] args) throws Exception {
@@ -181,8 +187,13 @@ public class CuratorRecipes {
                     one, CreateMode.EPHEMERAL, false, "/curator/persistent", new byte[0]);
             node.start();
             check(node.waitForInitialCreate(WAIT, TimeUnit.SECONDS), "not created");
-            two.delete().forPath("/curator/persistent");
-            for (int turn = 0; two.checkExists().forPath("/curator/persistent") == null; turn++) {
+            catchUp(two);
+            long created = two.checkExists().forPath("/curator/persistent").getCzxid();
+            // A deletion is retried if its reply was lost, and may then find no node.
+            two.delete().quietly().forPath("/curator/persistent");
+            for (int turn = 0; ; turn++) {
+                Stat stat = two.checkExists().forPath("/curator/persistent");
+                if (stat != null && stat.getCzxid() > created) break;
                 check(turn < 600, "not created again");
                 Thread.sleep(50);
             }
@@ -196,6 +207,7 @@ public class CuratorRecipes {
             ServiceDiscovery<Void> there = ServiceDiscoveryBuilder.builder(Void.class)
                     .client(two).basePath("/curator/services").build();
             there.start();
+            catchUp(two);
             check(there.queryForInstances("web").size() == 1, "not found");
             here.close();
             there.close();

@@ -133,8 +133,10 @@ class Recipes:
     def barrier(self):
         barrier = self.one.Barrier("/kazoo/barrier")
         barrier.create()
+        again(self.two.sync, "/kazoo")
         check(not again(self.two.Barrier("/kazoo/barrier").wait, 0.3), "passed a barrier")
         barrier.remove()
+        again(self.two.sync, "/kazoo")
         check(again(self.two.Barrier("/kazoo/barrier").wait, WAIT), "stopped without a barrier")
 
     def double_barrier(self):
@@ -158,6 +160,7 @@ class Recipes:
                 again(counter.__add__, 1)
 
         together(*(lambda counter=counter: count(counter) for counter in counters))
+        again(self.one.sync, "/kazoo")
         check(again(lambda: counters[0].value) >= 20, "lost increments")
 
     def queue(self):
@@ -165,6 +168,7 @@ class Recipes:
         queue = self.one.Queue("/kazoo/queue")
         for entry in entries:
             again(queue.put, entry)
+        again(self.two.sync, "/kazoo")
         there = self.two.Queue("/kazoo/queue")
         found = list(iter(lambda: again(there.get), None))
         check(set(found) <= set(entries) and len(found) > 0, "entries %s" % found)
