@@ -63,7 +63,10 @@ public class CuratorRecipes {
         if (!holds) throw new AssertionError(what);
     }
 
-    /** Reads are local to a server. After a write of its own, a client sees all earlier writes of other clients. */
+    /**
+     * Reads are local to a server. After a write of its own, a client sees all earlier writes of other clients.
+     * Curator's {@code sync} does not wait for its reply.
+     */
     static void catchUp(CuratorFramework client) throws Exception {
         client.setData().forPath("/curator");
     }
