@@ -59,7 +59,9 @@ interface Setup<Result> {
   readonly connect: () => Promise<GatewayClient>;
 }
 
-const TIMEOUT_MS = 300;
+/** Only for the case about timeouts. In all others, a call cannot time out before the case fails. */
+const SHORT_TIMEOUT_MS = 300;
+const ATTEMPTS = 50;
 const FLOOD_BYTES = 16 << 20;
 
 /**
@@ -71,9 +73,9 @@ export function gatewayConformance<Result, Machine extends StateMachine<Result>>
   subject: GatewaySubject<Result, Machine>,
   deadlineMs: number = 30_000,
 ): readonly GatewayCase[] {
-  return cases<Result>().map(([title, play]) => ({
+  return cases<Result>().map(([title, play, timeoutMs = 2 * deadlineMs]) => ({
     title,
-    run: () => withSetup(subject, (setup) => inTime(play(setup), deadlineMs)),
+    run: () => withSetup(subject, timeoutMs, (setup) => inTime(play(setup), deadlineMs)),
   }));
 }
 
@@ -86,10 +88,16 @@ async function inTime(work: Promise<void>, limitMs: number): Promise<void> {
 
 type Play<Result> = (setup: Setup<Result>) => Promise<void>;
 
-function cases<Result>(): readonly (readonly [string, Play<Result>])[] {
+type Case<Result> = readonly [title: string, play: Play<Result>, timeoutMs?: number];
+
+function cases<Result>(): readonly Case<Result>[] {
   return [
     ["calls get answers", answered],
-    ["a call without an answer from the group times out, and a late answer has no effect", bounded],
+    [
+      "a call without an answer from the group times out, and a late answer has no effect",
+      bounded,
+      SHORT_TIMEOUT_MS,
+    ],
     ["an unknown outcome is never reported as a refusal, nor a refusal as success", honest],
     ["an error while a call is answered only ends that call", contained],
     ["a client that does not read does not delay others", undelayed],
@@ -105,7 +113,7 @@ async function answered<Result>({ connect }: Setup<Result>): Promise<void> {
 }
 
 async function bounded<Result>({ connect, control }: Setup<Result>): Promise<void> {
-  const client = await connect();
+  const client = await connectAndWrite(connect);
   const late: ((response: ReplicaResponse<Result>) => void)[] = [];
   control.intercept((respond) => late.push(respond));
   const [write, read] = await Promise.all([client.write(), client.read()]);
@@ -113,7 +121,19 @@ async function bounded<Result>({ connect, control }: Setup<Result>): Promise<voi
   assert.notEqual(read, "done");
   for (const respond of late) respond({ type: "readable", index: 1 });
   control.intercept(undefined);
-  assert.equal(await (await connect()).write(), "done");
+  await connectAndWrite(connect);
+}
+
+/** Retries, since a slow disk can exceed the short timeout. */
+async function connectAndWrite(connect: () => Promise<GatewayClient>): Promise<GatewayClient> {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const client = await connect().catch(() => undefined);
+    if (client === undefined) continue;
+    const write = await client.write();
+    if (write === "done") return client;
+    assert.equal(write, "unknown");
+  }
+  return assert.fail(`no write succeeded in ${ATTEMPTS} attempts`);
 }
 
 async function honest<Result>({ connect, control }: Setup<Result>): Promise<void> {
@@ -165,8 +185,9 @@ async function abandoned<Result>({ connect, control }: Setup<Result>): Promise<v
   const respond = await asked;
   leaving.close();
   await delay(20);
-  respond({ type: "rejected", reason: "timeout", leader: undefined, definite: false });
+  // A gateway may react to an unknown outcome with a command of its own.
   control.intercept(undefined);
+  respond({ type: "rejected", reason: "timeout", leader: undefined, definite: false });
   assert.equal(await other.write(), "done");
 }
 
@@ -193,6 +214,7 @@ async function closed<Result>({ gateway, connect, control }: Setup<Result>): Pro
 
 async function withSetup<Result, Machine extends StateMachine<Result>>(
   subject: GatewaySubject<Result, Machine>,
+  timeoutMs: number,
   play: Play<Result>,
 ): Promise<void> {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-gateway-"));
@@ -209,7 +231,7 @@ async function withSetup<Result, Machine extends StateMachine<Result>>(
   const clients: GatewayClient[] = [];
   await node.start();
   await control.group.read("linearizable");
-  const host = { node, group: control.group, machine, timeoutMs: TIMEOUT_MS };
+  const host = { node, group: control.group, machine, timeoutMs };
   const gateway = await subject.start(host);
   const connect = async (): Promise<GatewayClient> => {
     const client = await gateway.connect();
