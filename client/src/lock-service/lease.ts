@@ -3,12 +3,13 @@
  * and the number in its sequencer is the fencing token.
  */
 
-import type { Chubby, OpenFile } from "@quorate/chubby/client";
+import type { Chubby } from "@quorate/chubby/client";
 
 import { QuorateError } from "../errors.ts";
 import { checkKey } from "../keys.ts";
 import type { Place, Session } from "../service.ts";
 import { lostLease, lostLock } from "../validity.ts";
+import { EphemeralFile } from "./ephemeral-file.ts";
 import { isCode, outcomeOf, translated } from "./errors.ts";
 import { contentsOf, pathOf } from "./files.ts";
 
@@ -18,8 +19,8 @@ const LOCKS = "/locks";
 export class LockServiceLease implements Session {
   private readonly cell: Chubby;
   private readonly ended: AbortController;
-  /** Open as long as the keys exist. */
-  private readonly files = new Map<string, OpenFile>();
+  /** By path. */
+  private readonly files = new Map<string, EphemeralFile>();
 
   /**
    * @param cell - A client of its own, since it has one session.
@@ -44,12 +45,10 @@ export class LockServiceLease implements Session {
     const path = pathOf(key);
     const contents = contentsOf(value);
     if (!this.isCertain) throw lostLease();
+    const file = this.files.get(path) ?? new EphemeralFile(this.cell, path);
+    this.files.set(path, file);
     try {
-      const rewritten = await this.rewrite(path, contents);
-      if (rewritten !== undefined) return rewritten;
-      const file = await this.cell.open(path, { create: "must", isEphemeral: true, contents });
-      this.files.set(path, file);
-      return file.instance;
+      return await file.write(contents);
     } catch (error) {
       if (this.signal.aborted) throw lostLease(outcomeOf(error));
       if (!isCode(error, "exists")) return translated(Promise.reject(error), true);
@@ -80,18 +79,6 @@ export class LockServiceLease implements Session {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.end();
-  }
-
-  /** Writes a key of this lease again. Resolves to undefined if it does not exist. */
-  private async rewrite(path: string, contents: Uint8Array): Promise<number | undefined> {
-    try {
-      return await this.files.get(path)?.write(contents);
-    } catch (error) {
-      if (!isCode(error, "invalidHandle")) throw error;
-      // Another client has deleted it.
-      this.files.delete(path);
-      return undefined;
-    }
   }
 
   private async describe(path: string, value: string, sequencer: string): Promise<void> {

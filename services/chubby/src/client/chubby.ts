@@ -127,9 +127,21 @@ export class Chubby {
     return answer.type === "checked" && answer.isValid;
   }
 
-  async open(path: string, options: OpenOptions = {}): Promise<OpenFile> {
+  open(path: string, options: OpenOptions = {}): Promise<OpenFile> {
+    return this.openHandle(this.newHandle(), path, options);
+  }
+
+  /** @internal */
+  newHandle(): number {
+    return ++this.handles;
+  }
+
+  /**
+   * May be repeated with the same handle after the error `unreachable`.
+   * @internal
+   */
+  async openHandle(handle: number, path: string, options: OpenOptions): Promise<OpenFile> {
     const session = await this.current();
-    const handle = ++this.handles;
     const { onEvent, contents, ...rest } = options;
     const answer = await this.callOpen(session, {
       ...rest,
@@ -153,8 +165,11 @@ export class Chubby {
       try {
         return await this.call("open", retries === 0 ? body : { ...body, retries }, repetition);
       } catch (error) {
-        // The repetition of another `open` has overtaken this one.
-        if (!(error instanceof ChubbyError) || error.code !== "staleRequest") throw error;
+        const code = error instanceof ChubbyError ? error.code : undefined;
+        // The caller may repeat the call.
+        if (code === "unreachable") session.retries++;
+        // With `staleRequest`, the repetition of another `open` has overtaken this one.
+        if (code !== "staleRequest") throw error;
       }
     }
   }

@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { Chubby, ChubbyError } from "@quorate/chubby/client";
+
+import { startLockNode } from "../suites/servers.fixture.ts";
+import { LockServiceLease } from "./lease.ts";
+
+async function setUp(t: TestContext) {
+  const { address, client } = await startLockNode(t);
+  const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });
+  await cell.connect();
+  return { cell, lease: new LockServiceLease(cell, new AbortController()), other: client() };
+}
+
+test("a lease can put a key again after a put with an unknown outcome has created it", async (t) => {
+  const { cell, lease, other } = await setUp(t);
+  await using _ = lease;
+  const call = cell.call.bind(cell);
+  const losingReply: typeof call = async (...request) => {
+    await call(...request);
+    throw new ChubbyError("unreachable", "no master answers");
+  };
+  t.mock.method(cell, "call", losingReply, { times: 1 });
+  await assert.rejects(lease.put("nodes/a", "1"), { outcome: "unknown" });
+  assert.equal(await other.get("nodes/a"), "1");
+  await lease.put("nodes/a", "2");
+  assert.equal(await other.get("nodes/a"), "2");
+  await lease.end();
+  assert.equal(await other.get("nodes/a"), undefined);
+});
+
+test("concurrent puts of a new key through one lease both succeed", async (t) => {
+  const { lease, other } = await setUp(t);
+  await using _ = lease;
+  await Promise.all([lease.put("nodes/a", "1"), lease.put("nodes/a", "2")]);
+  assert.equal(await other.get("nodes/a"), "2");
+  await lease.put("nodes/a", "3");
+  assert.equal(await other.get("nodes/a"), "3");
+});
