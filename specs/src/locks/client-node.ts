@@ -44,6 +44,8 @@ export class ClientNode implements Process<CellVocabulary> {
   private server = 0;
   private incarnation = 0;
   private numbers = 0;
+  /** How often an `open` was repeated. */
+  private retries = 0;
   private state: SessionState = "expired";
   private sessionCall: Sent | undefined;
   private taskCall: Sent | undefined;
@@ -200,6 +202,7 @@ export class ClientNode implements Process<CellVocabulary> {
       ...about,
       ...file,
       principals: [],
+      retries: this.retries,
     };
   }
 
@@ -209,7 +212,11 @@ export class ClientNode implements Process<CellVocabulary> {
     if (ctx.now - task.begunAt > TASK_MS && task.operation.type === "read") {
       return this.finish(ctx, "refused");
     }
-    this.taskCall = this.send(ctx, taskCall.call);
+    const { call } = taskCall;
+    this.taskCall = this.send(
+      ctx,
+      call.type === "open" ? { ...call, retries: ++this.retries } : call,
+    );
     ctx.setTimer("call", RETRY_MS);
   }
 

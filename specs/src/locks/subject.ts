@@ -39,7 +39,7 @@ const BEYOND_PERMILLE = 900;
 
 export const chubby: Subject<CellVocabulary, CellNode> = {
   name: "chubby",
-  version: 1,
+  version: 2,
   summary: "a lock service on Multi-Paxos: sessions, locks, consistent caches",
   parameters,
   invariants: () => INVARIANTS,
