@@ -6,25 +6,19 @@
  */
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { agree } from "./checks.ts";
 import { connect } from "./client.ts";
 import { type Cluster, NAMES, withCluster } from "./cluster.ts";
+import { unpack } from "./earlier-data.ts";
 import { Load } from "./load.ts";
 import { COMMAND } from "./node-process.ts";
 
-const ARCHIVE = fileURLToPath(new URL("../data/earlier-release.tar.gz", import.meta.url));
+const prepare = unpack("earlier-release");
 const earlier = process.env["QUORATE_EARLIER"];
-
-function unpack({ directory }: Cluster): void {
-  const { status, stderr } = spawnSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
-  assert.equal(status, 0, String(stderr));
-}
 
 /** Checks what the script has written. */
 async function checkContent(cluster: Cluster): Promise<void> {
@@ -62,7 +56,7 @@ interface HashKv {
 }
 
 test("nodes start with the data of an earlier release, and keep it", () =>
-  withCluster({ services: "etcd", prepare: unpack }, async (cluster) => {
+  withCluster({ services: "etcd", prepare }, async (cluster) => {
     await checkContent(cluster);
     await agree(cluster);
   }));
@@ -72,7 +66,7 @@ test(
   { skip: earlier === undefined && "QUORATE_EARLIER does not name an earlier release" },
   (t) => {
     const program = path.join(earlier ?? "", "apps/cli/bin/quorate.mjs");
-    return withCluster({ services: "etcd", prepare: unpack, program }, async (cluster) => {
+    return withCluster({ services: "etcd", prepare, program }, async (cluster) => {
       const load = new Load(cluster);
       load.start();
       await load.moves(50);

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Makes earlier-services.tar.gz for upgrade-services.long.test.ts: the data directories of three nodes with the services
+# other than etcd, written by an earlier commit. Needs the history of the repository.
+#
+#     tests/data/make-services.sh 4575a1df
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+work=$(mktemp -d)
+git -C "$here" worktree add --quiet --detach "$work/source" "$1"
+trap 'kill $(jobs -p) 2>/dev/null || true; wait; git -C "$here" worktree remove --force "$work/source"; rm -rf "$work"' EXIT
+cd "$work/source"
+node tools/setup.mjs >&2
+
+# Checkpoints are written soon, so that the directories contain checkpoints and logs.
+node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --keyspaces left,right \
+  --services zookeeper,chubby,transactions,documents,ethereum --checkpoint-bytes 65536 >"$work/log" 2>&1 &
+up=$!
+until curl --silent --fail 127.0.0.1:27000/health >/dev/null; do sleep 0.5; done
+
+node --input-type=module <<'END'
+import { execFileSync } from "node:child_process";
+import { connect } from "quorate";
+import { Transactions } from "quorate/transactions";
+import { createWalletClient, http, publicActions } from "viem";
+import { mnemonicToAccount } from "viem/accounts";
+import { hardhat } from "viem/chains";
+
+const quorate = (input, ...words) =>
+  execFileSync(process.execPath, ["apps/cli/bin/quorate.mjs", ...words, "--port-base", "27000"], { input });
+const endpoints = ["127.0.0.1:27000", "127.0.0.1:27020", "127.0.0.1:27040"];
+const stores = [connect("zookeeper://127.0.0.1:27003"), connect(endpoints.map((each) => `chubby://${each}`))];
+const transactions = new Transactions({ endpoints });
+const account = mnemonicToAccount(`${"test ".repeat(11)}junk`);
+const transport = http("http://127.0.0.1:27007");
+const wallet = createWalletClient({ account, chain: hardhat, transport }).extend(publicActions);
+let text = "";
+
+/** Uses each service. The sessions stay open. */
+async function write(name) {
+  for (const store of stores) {
+    await store.put(`config/${name}`, name);
+    await (await store.lease(30)).put(`nodes/${name}`, name);
+    await new Promise((held) => store.lock(name, () => new Promise(() => held())));
+  }
+  await transactions.run(async (tx) => {
+    for (const space of ["left", "right"]) await tx.keyspace(space).put(name, name);
+  }, { key: name });
+  quorate((text += `${name}\n`), "documents", "import", "notes", "--text", "text");
+  const hash = await wallet.sendTransaction({ to: `0x${"11".repeat(20)}`, value: 1n });
+  await wallet.waitForTransactionReceipt({ hash, pollingInterval: 200 });
+}
+
+/** Writes so much that each group has a checkpoint. */
+async function pad() {
+  const padding = "x".repeat(100_000);
+  for (const store of stores) await store.put("padding", padding);
+  quorate(padding, "documents", "import", "padding", "--text", "text");
+  for (let i = 0; i < 250; i++) {
+    await transactions.run(async (tx) => {
+      for (const space of ["left", "right"]) await tx.keyspace(space).put("padding", padding.slice(0, 200));
+    }, { key: String(i).padEnd(200, "x") });
+  }
+}
+
+await write("checkpoint");
+await pad();
+await write("log");
+process.exit();
+END
+
+kill "$up"
+wait "$up"
+rm -f "$work"/data/*.log
+tar --sparse --owner=0 --group=0 -C "$work/data" -czf "$here/earlier-services.tar.gz" .
