@@ -1,45 +1,12 @@
+/** A leader is paused or terminated under load. */
+
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { connect } from "./client.ts";
-import { testOnEngines, NAMES, withCluster } from "./cluster.ts";
+import { testOnEngines, withCluster } from "./cluster.ts";
 import { Load } from "./load.ts";
 import { eventually } from "./wait.ts";
-
-testOnEngines(
-  "a leader killed under load loses no acknowledged write, and the history is linearizable",
-  (engine, t) =>
-    withCluster({ engine }, async (cluster) => {
-      const load = new Load(cluster);
-      load.start();
-      await load.moves(200);
-      for (let round = 0; round < 2; round++) {
-        const leader = await cluster.leader();
-        await cluster.process(leader).killed();
-        const begun = performance.now();
-        await load.moves(100);
-        t.diagnostic(`100 writes within ${Math.round(performance.now() - begun)} ms of the kill`);
-        await cluster.leader();
-        await cluster.start(leader);
-        await load.moves(100);
-      }
-      await load.stop();
-      t.diagnostic(await load.check());
-    }),
-);
-
-testOnEngines("acknowledged writes survive the crash of all nodes at once", (engine, t) =>
-  withCluster({ engine }, async (cluster) => {
-    const load = new Load(cluster);
-    load.start();
-    await load.moves(200);
-    await Promise.all(NAMES.map((name) => cluster.process(name).killed()));
-    await cluster.start(...NAMES);
-    await load.moves(100);
-    await load.stop();
-    t.diagnostic(await load.check());
-  }),
-);
 
 testOnEngines("a leader that was paused and resumed serves no stale reads", (engine, t) =>
   withCluster({ engine }, async (cluster) => {

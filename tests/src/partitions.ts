@@ -1,0 +1,30 @@
+/** What the tests with a partitioned network share. */
+
+import { type Cluster, type EngineName, NAMES, type NodeName, withCluster } from "./cluster.ts";
+import { Load } from "./load.ts";
+import { eventually } from "./wait.ts";
+
+/** Runs a load while `body` changes the network. The history must be linearizable. */
+export function underLoad(
+  engine: EngineName,
+  body: (cluster: Cluster, load: Load) => Promise<void>,
+): Promise<string> {
+  return withCluster({ engine, wires: true }, async (cluster) => {
+    const load = new Load(cluster);
+    load.start();
+    await load.moves(100);
+    await body(cluster, load);
+    cluster.wires.repair("late");
+    await load.moves(100);
+    await cluster.caughtUp(...NAMES);
+    await load.stop();
+    return load.check();
+  });
+}
+
+/** Waits until another node leads. */
+export function replaced(cluster: Cluster, leader: NodeName): Promise<boolean> {
+  return eventually(`another node than ${leader} leads`, async () => {
+    return (await cluster.leader()) !== leader;
+  });
+}
