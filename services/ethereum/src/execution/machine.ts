@@ -82,7 +82,8 @@ export class Machine {
    * Runs `work` on the state of `base`.
    *
    * @param keep - Whether the changes are written to the trie. `work` has computed its new root then.
-   * Otherwise they are reverted.
+   * Otherwise they are reverted. If such work computes a root, the machine must not be used again: the caches of
+   * EthereumJS 10.1.3 keep the reverted values (findings/ethereumjs-reverted-write-still-read.sh).
    * @param limitMs - As in the options.
    */
   run<T>(
