@@ -5,7 +5,7 @@ import { after, before, test, type TestContext } from "node:test";
 
 import pg from "pg";
 
-import { type RunOptions, Transactions } from "../client/index.ts";
+import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
 import { branchId, txIdOf } from "../tx-id.ts";
@@ -189,6 +189,18 @@ test("a query without an answer frees its place in the pool", async (t) => {
   t.after(() => shutDown(orders));
   await assertReplacesConnections(orders, hang);
   await assertReplacesBranchConnections(orders, hangAt, "BEGIN", "RESET ALL");
+});
+
+test("the server limits the silence of a branch's link by TCP", async () => {
+  const names = ["tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_user_timeout"];
+  const text = "SELECT current_setting(name)::int AS value FROM unnest($1::text[]) AS name";
+  const limited = async (tx: Transaction): Promise<void> => {
+    const { rows } = await tx.postgres("orders").query<{ value: number }>(text, [names]);
+    const [idle = 0, interval, userTimeoutMs = 0] = rows.map(({ value }) => value);
+    assert.ok(userTimeoutMs > 0 && userTimeoutMs <= 60_000);
+    assert.deepEqual([idle, interval], [Math.ceil(userTimeoutMs / 1000), 1]);
+  };
+  await transactions.run(limited, { timeoutMs: 60_000 });
 });
 
 test("a query that exceeds its limit leaves no session that waits for a lock", async (t) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { PostgresParticipant } from "./postgres.ts";
 
@@ -12,17 +12,48 @@ function message(type: string, body: string): Buffer {
   return bytes;
 }
 
-test("a server that fails right after the login does not end the process", async (t) => {
-  const login = [message("R", "\0\0\0\0"), message("Z", "I")];
-  const failure = message("E", "SFATAL\0C57P01\0Munexpected postmaster exit\0\0");
-  const server = net.createServer((socket) => {
-    socket.on("error", () => {}).once("data", () => socket.end(Buffer.concat([...login, failure])));
-  });
+/** A participant with a server that passes each connection to `onSocket`. */
+async function serve(
+  t: TestContext,
+  onSocket: (socket: net.Socket) => void,
+): Promise<PostgresParticipant> {
+  const server = net.createServer((socket) => onSocket(socket.on("error", () => {})));
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
   // The server listens on TCP.
   const url = `postgres://bank@127.0.0.1:${(server.address() as net.AddressInfo).port}/bank`;
   const orders = new PostgresParticipant({ name: "orders", url, password: "", connections: 1 });
   t.after(() => orders.close());
+  return orders;
+}
+
+test("a server that fails right after the login does not end the process", async (t) => {
+  const login = [message("R", "\0\0\0\0"), message("Z", "I")];
+  const failure = message("E", "SFATAL\0C57P01\0Munexpected postmaster exit\0\0");
+  const orders = await serve(t, (socket) => {
+    socket.once("data", () => socket.end(Buffer.concat([...login, failure])));
+  });
   await assert.rejects(orders.inDoubt("l"), { name: "ParticipantError" });
+});
+
+test("a branch sets tcp_user_timeout only on servers that have this setting", async (t) => {
+  const firstQuery = async (version: string): Promise<string> => {
+    const reported = message("S", `server_version\0${version}\0`);
+    let query = "";
+    const orders = await serve(t, (socket) => {
+      socket.once("data", () => {
+        socket.write(Buffer.concat([message("R", "\0\0\0\0"), reported, message("Z", "I")]));
+        socket.on("data", (bytes) => {
+          query += bytes.toString();
+          socket.end();
+        });
+      });
+    });
+    await assert.rejects(orders.begin("q.l.1.1", { lockMs: 1, idleMs: 60_000 }));
+    return query;
+  };
+  assert.match(await firstQuery("12.1 (Debian)"), /tcp_user_timeout = 60000/);
+  const old = await firstQuery("11.22");
+  assert.match(old, /tcp_keepalives_idle = '60'/);
+  assert.doesNotMatch(old, /tcp_user_timeout/);
 });

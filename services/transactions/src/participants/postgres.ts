@@ -70,6 +70,12 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "25006": "the server is a standby: register the address of the primary",
 };
 
+/** A setting that the server reports at the login. */
+interface Parameter {
+  readonly parameterName: string;
+  readonly parameterValue: string;
+}
+
 export class PostgresParticipant implements Participant {
   readonly type = "postgres";
   private readonly name: string;
@@ -77,10 +83,12 @@ export class PostgresParticipant implements Participant {
   private readonly pool: pg.Pool;
   /** Connections with an open socket, also those that the pool has removed. */
   private readonly clients = new Set<pg.Client>();
+  /** Connections to PostgreSQL 12 or newer. Older servers reject the setting `tcp_user_timeout`. */
+  private readonly withUserTimeout = new WeakSet<pg.ClientBase>();
 
   constructor(options: ParticipantOptions) {
     const { name, url, connections, queryMs = QUERY_MS } = options;
-    const { clients } = this;
+    const { clients, withUserTimeout } = this;
     this.name = name;
     this.queryMs = queryMs;
     this.pool = new pg.Pool({
@@ -91,6 +99,10 @@ export class PostgresParticipant implements Participant {
           // An error can arrive with the end of the login, before `connect` of the pool has resolved.
           this.on("error", ignore);
           clients.add(this.once("end", () => clients.delete(this)));
+          this.connection.on("parameterStatus", ({ parameterName, parameterValue }: Parameter) => {
+            if (parameterName !== "server_version") return;
+            if (Number.parseInt(parameterValue, 10) >= 12) withUserTimeout.add(this);
+          });
         }
       },
       max: connections,
@@ -203,11 +215,16 @@ export class PostgresParticipant implements Participant {
       "quorate.branch": branch,
       lock_timeout: lockMs,
       idle_in_transaction_session_timeout: idleMs,
+      // A session is not idle while it receives a query or sends a result. Only TCP detects a silent link then.
+      tcp_keepalives_idle: Math.ceil(idleMs / 1000),
+      tcp_keepalives_interval: 1,
     };
     const set = Object.entries(settings).map(([name, value]) => `SET LOCAL ${name} = '${value}'`);
     let client: pg.PoolClient | undefined;
     try {
       client = await this.pool.connect();
+      // TCP sends no keepalives while data is unacknowledged.
+      if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
       await resultWithin(client, ["BEGIN", ...set].join("; "), idleMs);
     } catch (error) {
       client?.release(true);
