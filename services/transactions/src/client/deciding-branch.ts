@@ -15,26 +15,30 @@ import type { Participants } from "../participants/participants.ts";
 import { mayBeForgotten, parseBranchId } from "../tx-id.ts";
 import { TransactionAborted } from "./aborted.ts";
 import { pause, TimeLimit, within } from "../time.ts";
+import { deadlineOf } from "./time-limit.ts";
 import type { DecidingBranch } from "./transaction.ts";
 
-/** Timeout of the commit, and then of the queries for its outcome. */
-const ANSWER_MS = 5000;
-const RESOLVE_MS = 10_000;
 const POLL_MS = 100;
 
-/** Resolves to `unknown` if the participant does not answer. @throws if nothing was committed */
+/**
+ * Resolves to `unknown` if the participant does not answer.
+ *
+ * @param deadlineMs - The time limit of the transaction, by `performance.now`.
+ * @throws if nothing was committed
+ */
 export async function commitLast(
   { id, branch, markers }: DecidingBranch,
   participants: Participants,
+  deadlineMs: number,
 ): Promise<"committed" | "unknown"> {
   try {
-    const outcome = await within(performance.now() + ANSWER_MS, branch.commit(markers));
+    const outcome = await within(deadlineOf("commit", deadlineMs), branch.commit(markers));
     if (outcome === "committed") return outcome;
   } catch (error) {
     if (!(error instanceof TimeLimit)) throw error;
   }
   branch.abandon();
-  const resolved = resolveOutcome(id, participants, Date.now(), performance.now() + RESOLVE_MS);
+  const resolved = resolveOutcome(id, participants, Date.now(), deadlineOf("resolve", deadlineMs));
   const outcome = await resolved.catch(() => "unknown" as const);
   if (outcome === "committed") return outcome;
   if (outcome !== "aborted") return "unknown";

@@ -11,6 +11,7 @@ import { branchId } from "../tx-id.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
 import { within } from "../time.ts";
+import { deadlineOf } from "./time-limit.ts";
 
 type BranchOf<T extends OpenParticipant["type"]> = Awaited<
   ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>
@@ -159,15 +160,17 @@ export class Transaction {
   /**
    * For the client: commits or aborts all branches except the one that has decided. Resolves to the participants where
    * that is left to recovery.
+   *
+   * @param deadlineMs - The time limit of the transaction, by `performance.now`.
    */
-  async settle(outcome: Outcome, waitMs: number): Promise<readonly string[]> {
+  async settle(outcome: Outcome, deadlineMs: number): Promise<readonly string[]> {
     this.close();
     const pending: string[] = [];
-    const deadlineMs = performance.now() + waitMs;
+    const endMs = deadlineOf("settle", deadlineMs);
     const settle = async (name: string, begun: Promise<Branch>): Promise<void> => {
       try {
         await within(
-          deadlineMs,
+          endMs,
           begun.then(async (branch) => {
             // A rollback that overtakes the prepare would have no effect.
             await this.prepares.get(name)?.catch(() => {});

@@ -20,6 +20,7 @@ import type { ReadKeys } from "./keyspace-work.ts";
 import { SharedRequests } from "./shared-requests.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { pause, within } from "../time.ts";
+import { deadlineOf } from "./time-limit.ts";
 import { type DecidingBranch, Transaction } from "./transaction.ts";
 
 export interface TransactionsOptions {
@@ -41,7 +42,7 @@ export interface ParticipantAddress {
 }
 
 export interface RunOptions {
-  /** Timeout over all attempts, at most an hour. Default 10 s. */
+  /** Timeout over all attempts, at most an hour. `run` ends at most 5 s after it. Default 10 s. */
   readonly timeoutMs?: number;
   /** Idempotency key: of all runs with the same key within a day, at most one commits. */
   readonly key?: string;
@@ -67,9 +68,6 @@ export type RunResult<T> =
 const TIMEOUT_MS = 10_000;
 /** The list of registered participants is requested again after this time. */
 const VIEW_MS = 30_000;
-/** Timeout of the queries for the outcome of an unanswered commit. */
-const RESOLVE_MS = 10_000;
-const SETTLE_MS = 5000;
 /** Timeout of the query for an idempotency key after a failed attempt. */
 const KEY_MS = 1000;
 const LONGEST_PAUSE_MS = 500;
@@ -201,9 +199,9 @@ export class Transactions {
       // With an idempotency key, only the ledger can decide.
       const last = key === "" ? await tx.deciding() : undefined;
       await this.requests.prepare(() => within(deadlineMs, tx.prepare()));
-      if (last !== undefined) return await this.commitAt(last, tx, value);
+      if (last !== undefined) return await this.commitAt(last, tx, value, deadlineMs);
     } catch (error) {
-      const pending = await tx.settle("aborted", SETTLE_MS);
+      const pending = await tx.settle("aborted", deadlineMs);
       // With this abort, recovery does not wait for the deadline.
       if (pending.some((name) => name !== decidedBy)) {
         this.recordAbort(tx.id, decidedBy, deadlineMs).catch(() => {});
@@ -215,13 +213,13 @@ export class Transactions {
     if (names.length === 0 && !hasKeys) return { ...committed, pending: [] };
     const answer = await this.decide(tx, key, deadlineMs);
     if (answer?.outcome === "committed") {
-      return { ...committed, pending: await tx.settle("committed", SETTLE_MS) };
+      return { ...committed, pending: await tx.settle("committed", deadlineMs) };
     }
     if (answer?.outcome !== "aborted") {
       tx.abandon();
       return { outcome: "unknown", tx: id };
     }
-    await tx.settle("aborted", SETTLE_MS);
+    await tx.settle("aborted", deadlineMs);
     const { reason, by } = answer;
     if (reason === "repeated")
       return { outcome: "committed", tx: by, value: undefined, pending: [] };
@@ -246,11 +244,12 @@ export class Transactions {
     last: DecidingBranch,
     tx: Transaction,
     value: T,
+    deadlineMs: number,
   ): Promise<RunResult<T>> {
-    const outcome = await commitLast(last, this.participants);
+    const outcome = await commitLast(last, this.participants, deadlineMs);
     const { id } = last;
     if (outcome === "committed") {
-      return { outcome, tx: id, value, pending: await tx.settle(outcome, SETTLE_MS) };
+      return { outcome, tx: id, value, pending: await tx.settle(outcome, deadlineMs) };
     }
     tx.abandon();
     return { outcome, tx: id };
@@ -298,10 +297,11 @@ export class Transactions {
   ): Promise<DecidedAnswer | undefined> {
     const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
     try {
-      return await this.requests.commit(request, deadlineMs);
+      // A shared request may wait for transactions with later deadlines.
+      return await within(deadlineMs, this.requests.commit(request, deadlineMs));
     } catch (error) {
       const reason = error instanceof BadRequest ? error.message : "unavailable";
-      const endMs = performance.now() + RESOLVE_MS;
+      const endMs = deadlineOf("resolve", deadlineMs);
       const answer = await this.ledger.abort(tx.id, endMs).catch(() => undefined);
       return answer && { ...answer, reason };
     }
