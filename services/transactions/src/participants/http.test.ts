@@ -7,13 +7,23 @@ import { test, type TestContext } from "node:test";
 import { HttpParticipant } from "./http.ts";
 import { isTemporary } from "./temporary.ts";
 
-async function serve(t: TestContext, listener: http.RequestListener): Promise<HttpParticipant> {
+async function serve(
+  t: TestContext,
+  listener: http.RequestListener,
+  queryMs: number = 5000,
+): Promise<HttpParticipant> {
   const server = http.createServer(listener).listen(0, "127.0.0.1");
   t.after(() => server.close().closeAllConnections());
   await once(server, "listening");
   // The server listens on a port, not on a pipe.
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return new HttpParticipant({ name: "billing", url, password: undefined, connections: 1 });
+  return new HttpParticipant({
+    name: "billing",
+    url,
+    password: undefined,
+    connections: 1,
+    queryMs,
+  });
 }
 
 test("a redirect does not count as a prepare", async (t) => {
@@ -31,6 +41,29 @@ test("a connection that closes before the answer is a temporary error", async (t
   });
   const branch = await billing.begin("q.l.1.1");
   await assert.rejects(branch.prepare(), isTemporary);
+});
+
+test("a prepare that times out is a temporary error, and other requests are not", async (t) => {
+  const billing = await serve(t, () => {}, 10);
+  const branch = await billing.begin("q.l.1.1");
+  await assert.rejects(branch.prepare(), isTemporary);
+  // After a temporary error, recovery would skip the other branches of the service.
+  await assert.rejects(billing.settle("q.l.1.1", "aborted"), (error) => !isTemporary(error));
+});
+
+test("a rollback is left to recovery if the prepare may still arrive, but not after a refusal", async (t) => {
+  let isRefusing = false;
+  const billing = await serve(t, (request, response) => {
+    if (request.url === "/settle") response.end("{}");
+    else if (isRefusing) response.writeHead(409).end();
+    else request.resume().on("end", () => request.socket.end());
+  });
+  const [unanswered, refused] = [await billing.begin("q.l.1.1"), await billing.begin("q.l.1.2")];
+  await assert.rejects(unanswered.prepare());
+  await assert.rejects(unanswered.settle("aborted"), /may still prepare/);
+  isRefusing = true;
+  await assert.rejects(refused.prepare(), /status 409/);
+  await refused.settle("aborted");
 });
 
 test("commits that a service lists without a request for them are ignored", async (t) => {

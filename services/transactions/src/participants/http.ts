@@ -14,6 +14,7 @@ import {
   ParticipantError,
   type ParticipantOptions,
 } from "./participant.ts";
+import { isTemporary } from "./temporary.ts";
 
 const REQUEST_MS = 5000;
 
@@ -69,7 +70,7 @@ export class HttpParticipant implements Participant {
   }
 
   private async post(path: string, body: object): Promise<unknown> {
-    const { name, url, password } = this.options;
+    const { name, url, password, queryMs = REQUEST_MS } = this.options;
     try {
       const response = await fetch(`${url.replace(/\/$/, "")}/${path}`, {
         method: "POST",
@@ -80,13 +81,16 @@ export class HttpParticipant implements Participant {
         body: JSON.stringify(body),
         // After most redirects the request would be a GET without the body.
         redirect: "manual",
-        signal: AbortSignal.timeout(REQUEST_MS),
+        signal: AbortSignal.timeout(queryMs),
       });
       if (response.ok) return await response.json();
       const refusal = v.safeParse(refusalSchema, await response.json().catch(() => undefined));
       throw new Error(refusal.success ? refusal.output.error : `status ${response.status}`);
     } catch (error) {
-      throw new ParticipantError(name, `${path} failed: ${messageOf(error)}`, error);
+      const failure = new ParticipantError(name, `${path} failed: ${messageOf(error)}`, error);
+      // Another attempt may prepare in time. Other timeouts are not temporary, so that recovery goes on to the next branch.
+      const isLate = path === "prepare" && error instanceof Error && error.name === "TimeoutError";
+      throw isLate ? Object.assign(failure, { code: "ETIMEDOUT" }) : failure;
     }
   }
 }
@@ -96,6 +100,8 @@ export class HttpBranch implements Branch {
   private readonly tx: TxId;
   private readonly post: (path: string, body: object) => Promise<unknown>;
   private readonly work: unknown[] = [];
+  /** Whether the prepare got no answer. The service may then execute it after the rollback. */
+  private isUnanswered = false;
 
   constructor(tx: TxId, post: (path: string, body: object) => Promise<unknown>) {
     this.tx = tx;
@@ -109,11 +115,17 @@ export class HttpBranch implements Branch {
   }
 
   async prepare(): Promise<void> {
-    await this.post("prepare", { tx: this.tx, work: this.work });
+    try {
+      await this.post("prepare", { tx: this.tx, work: this.work });
+    } catch (error) {
+      this.isUnanswered = isTemporary(error);
+      throw error;
+    }
   }
 
   async settle(outcome: Outcome): Promise<void> {
     await this.post("settle", { tx: this.tx, outcome });
+    if (this.isUnanswered) throw new Error("the service may still prepare the transaction");
   }
 
   abandon(): void {

@@ -89,7 +89,7 @@ export interface ParticipantOptions {
   readonly password: string | undefined;
   /** Maximum number of connections. */
   readonly connections: number;
-  /** Time for a database to answer a query outside a branch. Default: {@link QUERY_MS}. */
+  /** Time for a database to answer a query outside a branch. Default: {@link QUERY_MS}; 5 s for a service. */
   readonly queryMs?: number;
 }
 
