@@ -9,6 +9,7 @@ import { clientRoutes } from "./coordinator/client-routes.ts";
 import { Coordinator } from "./coordinator/coordinator.ts";
 import { outcomeAt } from "./coordinator/decider.ts";
 import { inspectAtDecider } from "./coordinator/decider-inspection.ts";
+import { forgetLosses, withLosses } from "./coordinator/decider-losses.ts";
 import { inspect, type Listing, type TxView, view } from "./coordinator/inspection.ts";
 import { Participants } from "./participants/participants.ts";
 import { Recovery, type RecoveryEvent } from "./coordinator/recovery.ts";
@@ -88,9 +89,10 @@ export class TransactionServer {
     return [...this.coordinator.ledger.participants.values()];
   }
 
-  /** Transactions that have not ended everywhere. */
-  list(): Promise<Listing> {
-    return inspect(this.coordinator, this.participants);
+  /** Transactions that have not ended everywhere, or have heuristic outcomes. */
+  async list(): Promise<Listing> {
+    const { coordinator, participants } = this;
+    return withLosses(await inspect(coordinator, participants), coordinator, participants);
   }
 
   /** Undefined if the ledger cannot be read. */
@@ -102,7 +104,7 @@ export class TransactionServer {
         ...(await inspectAtDecider(this.participants, tx, this.coordinator)),
       };
     }
-    const { transactions } = await this.list();
+    const { transactions } = await inspect(this.coordinator, this.participants);
     const found = transactions.find((each) => each.tx === tx);
     return found ?? view(this.coordinator, tx);
   }
@@ -136,7 +138,7 @@ export class TransactionServer {
 
   /** Removes a participant. Rejected while it decides an open transaction, or still holds locks of one. */
   async unregister(name: string): Promise<Refusal> {
-    const { transactions } = await this.list();
+    const { transactions } = await inspect(this.coordinator, this.participants);
     const open = transactions.find(({ tx }) => parseTxId(tx)?.decider === name);
     if (open !== undefined) {
       const waiting = open.branches.map(({ participant }) => participant).join(", ");
@@ -190,8 +192,17 @@ export class TransactionServer {
   }
 
   /** Removes a transaction from the list after an administrator has resolved its heuristic outcomes. */
-  acknowledge(tx: TxId): Promise<Refusal> {
-    return this.execute({ type: "acknowledge", tx });
+  async acknowledge(tx: TxId): Promise<Refusal> {
+    const { ledger, decider } = parseTxId(tx) ?? {};
+    if (ledger !== this.coordinator.ledger.name || decider === undefined) {
+      return this.execute({ type: "acknowledge", tx });
+    }
+    try {
+      const hadLosses = await forgetLosses(this.participants, tx, this.coordinator);
+      return hadLosses ? "" : `${tx} needs no attention, or a participant does not answer`;
+    } catch (error) {
+      return messageOf(error);
+    }
   }
 
   async close(): Promise<void> {

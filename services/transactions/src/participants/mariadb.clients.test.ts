@@ -153,6 +153,7 @@ test("the database that decides records the other participants", async () => {
   alice.done.delete(tx);
   const lost = { participant: "alice", state: "contrary" };
   assert.deepEqual((await manager.server.show(tx))?.branches.at(-1), lost);
+  assert.equal(await manager.server.acknowledge(tx), "");
 });
 
 test("a query for the outcome of a one-phase commit aborts it unless it has committed", async () => {

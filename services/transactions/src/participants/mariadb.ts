@@ -20,6 +20,7 @@ import {
   type BranchLimits,
   codeOf,
   destroyAfter,
+  type Marker,
   messageOf,
   type Participant,
   ParticipantError,
@@ -166,6 +167,18 @@ export class MariaDbParticipant implements Participant {
       [olderThanMs / 1000, branchId(`q.${ledger}.%`, this.name)],
     );
     return rows.flatMap(({ branch }) => txOfBranch(branch, this.name, ledger) ?? []);
+  }
+
+  async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
+    const rows = await this.rows<{ branch: string; state: string } & RowDataPacket>(
+      `${LIMITED_SELECT} branch, state FROM quorate_branches
+        WHERE branch LIKE ? AND state <> 'refused' ORDER BY branch DESC LIMIT ${count}`,
+      [`q.${ledger}.%`],
+    );
+    return rows.flatMap(({ branch, state }) => {
+      const tx = txOfBranch(branch, this.name, ledger);
+      return tx === undefined ? [] : [{ tx, isDecision: state === "decides" }];
+    });
   }
 
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {

@@ -38,6 +38,8 @@ export interface Participant extends Recoverable {
   committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>>;
   /** Transactions that committed here more than `ageMs` ago and still have a marker row. The list may be incomplete. */
   markers(ledger: string, ageMs: number): Promise<readonly TxId[]>;
+  /** For databases: at most `count` marker rows, those with the latest deadlines. */
+  latestMarkers?(ledger: string, count: number): Promise<readonly Marker[]>;
   /** Removes the marker rows of the transactions, and decisions of this participant that are older than `ageMs`. */
   forget(txs: readonly TxId[], ageMs: number): Promise<void>;
   /**
@@ -51,6 +53,14 @@ export interface Participant extends Recoverable {
   close(): Promise<void>;
   /** Closes the sockets of all connections at once. Running calls fail. */
   destroy?(): void;
+}
+
+/** The marker row of a commit. */
+export interface Marker {
+  /** The name of the row without that of its database. */
+  readonly tx: TxId;
+  /** Whether the database has decided the transaction. */
+  readonly isDecision: boolean;
 }
 
 /** The work of one transaction at one participant, on a connection of its own. */

@@ -18,6 +18,7 @@ import {
   type BranchLimits,
   codeOf,
   destroyAfter,
+  type Marker,
   messageOf,
   type Participant,
   ParticipantError,
@@ -177,6 +178,19 @@ export class PostgresParticipant implements Participant {
         WHERE state = 'follows' AND ${OLDER_THAN} ${olderThanMs} AND branch LIKE ${pattern} LIMIT 1000`,
     );
     return rows.flatMap(({ branch }) => txOfBranch(branch, this.name, ledger) ?? []);
+  }
+
+  async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
+    const pattern = pg.escapeLiteral(`q.${ledger}.%`);
+    const rows = await this.rows<{ branch: string; state: string }>(
+      `SELECT branch, state FROM quorate_branches
+        WHERE branch LIKE ${pattern} AND state <> 'refused' ORDER BY branch DESC LIMIT ${count}`,
+      READ_LOCK_MS,
+    );
+    return rows.flatMap(({ branch, state }) => {
+      const tx = txOfBranch(branch, this.name, ledger);
+      return tx === undefined ? [] : [{ tx, isDecision: state === "decides" }];
+    });
   }
 
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {

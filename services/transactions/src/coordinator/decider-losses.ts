@@ -1,0 +1,124 @@
+/**
+ * Heuristic outcomes of transactions that a database decides, for administrators. The ledger has no record of these
+ * transactions, so the latest marker rows of each database are compared with the participants that they name:
+ *
+ * - The deciding database has a row for each other participant. The branch there must be prepared or committed.
+ * - The row of a committed branch names the deciding database. That database must have committed.
+ *
+ * The row is the only record of a loss, so an acknowledgement removes it.
+ */
+
+import type { TxId } from "@quorate/commit";
+
+import {
+  answerOf,
+  committedAt,
+  type Marker,
+  messageOf,
+  type Participant,
+} from "../participants/participant.ts";
+import type { Participants } from "../participants/participants.ts";
+import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../tx-id.ts";
+import type { Coordinator } from "./coordinator.ts";
+import { inspectAtDecider } from "./decider-inspection.ts";
+import { type Listing, type TxView, view } from "./inspection.ts";
+
+type Clock = Pick<Coordinator, "ledger" | "nowMs">;
+
+/** A branch that has ended against the outcome at the deciding database. */
+interface Loss {
+  readonly tx: TxId;
+  readonly state: "committed" | "aborted";
+  readonly participant: string;
+}
+
+/** Number of marker rows that are read from each database. */
+const CHECKED = 10_000;
+/** An age that no decision has: prepared branches may still need old ones. */
+const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
+
+/** Adds the losses to a listing. Participants that have not answered for the listing are left out. */
+export async function withLosses(
+  listing: Listing,
+  coordinator: Clock,
+  participants: Participants,
+): Promise<Listing> {
+  const problems = { ...listing.problems };
+  const names = participants.names.filter((name) => !Object.hasOwn(problems, name));
+  const ask = async <T>(name: string, query: (at: Participant) => Promise<readonly T[]>) => {
+    try {
+      const participant = await participants.get(name);
+      return participant === undefined ? [] : await answerOf(name, query(participant));
+    } catch (error) {
+      problems[name] = messageOf(error);
+      return [];
+    }
+  };
+  const found = names.map(async (name) => {
+    const markers = await ask(name, async (at) => {
+      return (await at.latestMarkers?.(coordinator.ledger.name, CHECKED)) ?? [];
+    });
+    const checks = names.map(async (other) => {
+      const named = markers.filter(({ tx }) => parseTxId(tx)!.decider === other);
+      return named.length === 0 ? [] : ask(other, (at) => compare(name, named, at, coordinator));
+    });
+    return (await Promise.all(checks)).flat();
+  });
+  const views = new Map<TxId, TxView>(listing.transactions.map((each) => [each.tx, each]));
+  for (const { tx, state, participant } of (await Promise.all(found)).flat()) {
+    const others = views.get(tx)?.branches.filter((each) => each.participant !== participant) ?? [];
+    const branches = [...others, { participant, state: "contrary" } as const];
+    views.set(tx, { ...view(coordinator, tx, branches), state });
+  }
+  return { transactions: [...views.values()], problems };
+}
+
+/**
+ * Removes the marker rows that show the losses of a transaction. Resolves to whether it had any.
+ * @throws ParticipantError
+ */
+export async function forgetLosses(
+  participants: Participants,
+  tx: TxId,
+  clock: Clock,
+): Promise<boolean> {
+  const { tx: id, participant: decider } = parseBranchId(tx)!;
+  const { state, branches } = await inspectAtDecider(participants, tx, clock);
+  const contrary = branches.filter((branch) => branch.state === "contrary");
+  for (const { participant } of contrary) {
+    const [name, row] =
+      state === "committed" ? [decider, branchId(id, participant)] : [participant, tx];
+    const database: Participant | undefined = await participants.get(name);
+    if (database !== undefined) await answerOf(name, database.forget([row], KEEP_DECISIONS_MS));
+  }
+  return contrary.length > 0;
+}
+
+/**
+ * @param markers - Rows of the database `name` that name the participant `other`.
+ * @throws ParticipantError, also if `other` lacks commits and may be a replica
+ */
+async function compare(
+  name: string,
+  markers: readonly Marker[],
+  other: Participant,
+  { ledger, nowMs }: Clock,
+): Promise<readonly Loss[]> {
+  // For each row, the transaction that `other` must have, and the loss if it does not.
+  const expected = new Map<TxId, Loss>();
+  for (const { tx: row, isDecision } of markers) {
+    if (mayBeForgotten(row, nowMs)) continue;
+    const { tx: id, participant } = parseBranchId(row)!;
+    const tx = isDecision ? branchId(id, name) : row;
+    if (isDecision) expected.set(tx, { tx, state: "committed", participant });
+    // Without a decision, the transaction is undecided until its deadline.
+    else if (parseTxId(tx)!.deadlineMs < nowMs) {
+      expected.set(id, { tx, state: "aborted", participant: name });
+    }
+  }
+  // In this order, a branch that commits between the queries does not appear as lost.
+  for (const tx of await other.inDoubt(ledger.name)) expected.delete(tx);
+  for (const tx of await committedAt(other, [...expected.keys()])) expected.delete(tx);
+  if (expected.size > 0) await other.checkPrimary?.();
+  return [...expected.values()];
+}
