@@ -12,6 +12,7 @@ import {
   putRequestMessage,
   putResponseMessage,
   rangeRequestMessage,
+  rangeResponseMessage,
   type RequestOpMessage,
   txnRequestMessage,
   txnResponseMessage,
@@ -162,6 +163,12 @@ test("unknown methods and services are unimplemented, with gRPC's messages", asy
     code: 12,
     details: "unknown service etcdserverpb.Nothing",
   });
+});
+
+test("RangeStream is unimplemented, the code after which Kubernetes falls back to Range", async () => {
+  const request = { key: bytesOf("a") };
+  const asked = leader.call("KV/RangeStream", rangeRequestMessage, rangeResponseMessage, request);
+  await assert.rejects(asked, { code: 12 });
 });
 
 test("malformed requests are internal errors", async () => {
