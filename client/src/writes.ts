@@ -126,8 +126,13 @@ class Attempt implements Transaction {
     const read = this.read(key, this.first);
     this.first ??= read;
     const [entry] = (await read).entries;
-    this.observed.set(key, { revision: entry?.revision ?? 0, value: entry?.value });
-    return entry?.value;
+    // Without snapshots, another read of the key may have returned an earlier value meanwhile: the commit checks that one.
+    const observed = this.observed.get(key) ?? {
+      revision: entry?.revision ?? 0,
+      value: entry?.value,
+    };
+    this.observed.set(key, observed);
+    return observed.value;
   };
 
   readonly put = (key: string, value: string | Uint8Array): void => {

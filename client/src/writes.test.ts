@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { Commit, Committed, Service, State } from "./service.ts";
+import { Writes } from "./writes.ts";
+
+test("without snapshots, two reads of a key at the same time do not hide a change between them", async () => {
+  let revision = 1;
+  const read = (): Promise<State> => {
+    const value = String(revision);
+    const state = { revision, entries: [{ key: "a", value, bytes: Buffer.from(value), revision }] };
+    // Another client changes the key after the first read.
+    revision = 2;
+    return Promise.resolve(state);
+  };
+  const commit = ({ conditions = [] }: Commit): Promise<Committed> => {
+    const holds = conditions.every((condition) => condition.revision === revision);
+    return Promise.resolve(
+      holds ? { type: "committed", revision, deleted: 0 } : { type: "conflict" },
+    );
+  };
+  // The parts of a service that a transaction uses.
+  const writes = new Writes({ hasSnapshots: false, read, commit } as unknown as Service);
+  const values = await writes.transact((tx) => Promise.all([tx.get("a"), tx.get("a")]));
+  assert.deepEqual(values, ["2", "2"]);
+});
