@@ -51,6 +51,7 @@ export class Quorate {
   private readonly writes: Writes;
   private readonly sessions = new Set<Session>();
   private readonly closing = new AbortController();
+  private ended: Promise<void> | undefined;
 
   /** @internal Use {@link connect}. */
   constructor(service: Service) {
@@ -167,7 +168,12 @@ export class Quorate {
   }
 
   /** Ends watches, leases and locks, and closes the connection. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.ended ??= this.end();
+    return this.ended;
+  }
+
+  private async end(): Promise<void> {
     this.closing.abort();
     await Promise.all(Array.from(this.sessions, (session) => session.end()));
     await this.service.close();

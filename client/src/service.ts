@@ -111,5 +111,5 @@ export interface Service {
   follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
   members(): Promise<readonly ClusterMember[]>;
   /** Calls that wait fail. */
-  close(): void | Promise<void>;
+  close(): Promise<void>;
 }

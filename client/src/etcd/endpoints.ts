@@ -55,6 +55,8 @@ const PASSING = /too many requests|invalid auth token|revision of auth store is 
 export class Endpoints {
   private readonly options: EndpointsOptions;
   private readonly failover: Failover<Route>;
+  /** Calls that end before the connection is closed. */
+  private readonly finishing = new Set<Promise<unknown>>();
 
   constructor(options: EndpointsOptions) {
     this.options = options;
@@ -140,8 +142,17 @@ export class Endpoints {
     return new QuorateError(code, status.message, outcome);
   }
 
-  /** Closes the connection. Calls that wait fail. */
-  close(): void {
+  /** Waits for a call, whatever becomes of it, and keeps the connection open until then. */
+  async finish(call: Promise<unknown>): Promise<void> {
+    const ended = call.catch(() => {});
+    this.finishing.add(ended);
+    await ended;
+    this.finishing.delete(ended);
+  }
+
+  /** Closes the connection. Calls that wait fail, except those of {@link finish}. */
+  async close(): Promise<void> {
+    await Promise.all(this.finishing);
     this.failover.close();
   }
 

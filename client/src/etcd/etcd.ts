@@ -90,7 +90,7 @@ export class Etcd implements Service {
     return members.map(({ name, clientUrls }) => ({ name, urls: clientUrls }));
   }
 
-  close(): void {
-    this.endpoints.close();
+  close(): Promise<void> {
+    return this.endpoints.close();
   }
 }

@@ -66,7 +66,7 @@ class EtcdSession implements Session {
   async end(): Promise<void> {
     this.validity.end();
     const options = { mayRepeat: true, timeoutMs: REVOKE_MS };
-    await this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options).catch(() => {});
+    await this.endpoints.finish(this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

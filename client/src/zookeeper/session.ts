@@ -94,6 +94,8 @@ export class EnsembleSession {
     const backoff = this.failover.backoff();
     for (;;) {
       const route = await this.failover.connected(deadline, backoff, { isBackground });
+      // A server would refuse what follows the request that ends the session.
+      if (this.closing.signal.aborted) throw closed();
       const leftMs = Math.max(1, deadline - performance.now());
       const timer = setTimeout(
         () => route.connection.close(),

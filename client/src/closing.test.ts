@@ -1,0 +1,40 @@
+/** The client when it is closed during a call. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
+
+for (const [server, start] of [
+  ["etcd", startNode],
+  ["ZooKeeper", startZooKeeperNode],
+  ["the lock service", startLockNode],
+] as const) {
+  test(`${server}: a lease that is ending when its client is closed ends at once`, async (t) => {
+    const { client } = await start(t);
+    const q = client();
+    const lease = await q.lease(30);
+    await lease.put("nodes/a", "1");
+    await Promise.all([lease.end(), q.close()]);
+    assert.equal(await client().get("nodes/a"), undefined);
+  });
+
+  test(`${server}: a second call of close waits until the leases have ended`, async (t) => {
+    const { client } = await start(t);
+    const q = client();
+    await (await q.lease(30)).put("nodes/a", "1");
+    const ended: string[] = [];
+    await Promise.all(["first", "second"].map((call) => q.close().then(() => ended.push(call))));
+    assert.deepEqual(ended, ["first", "second"]);
+    assert.equal(await client().get("nodes/a"), undefined);
+  });
+}
+
+test("ZooKeeper: a call that is interrupted by close is not reported as refused", async (t) => {
+  const q = (await startZooKeeperNode(t)).client();
+  await q.put("a", "1");
+  const closing = q.close();
+  // Follows the request that ends the session.
+  await new Promise(setImmediate);
+  await Promise.all([closing, assert.rejects(q.get("a"), { code: "closed" })]);
+});
