@@ -1,5 +1,6 @@
 /** A map that follows the keys under a prefix. */
 
+import { closed } from "./errors.ts";
 import type { Entry } from "./keys.ts";
 import type { Batch, Service, State } from "./service.ts";
 
@@ -11,15 +12,19 @@ export class LiveMap implements ReadonlyMap<string, string> {
   private readonly prefix: string;
   private readonly onChange: OnChange;
   private readonly stopping = new AbortController();
+  /** Aborts when the map or its client is closed. */
+  private readonly signal: AbortSignal;
   private readonly map = new Map<string, string>();
 
-  private constructor(prefix: string, onChange: OnChange) {
+  private constructor(prefix: string, onChange: OnChange, closing: AbortSignal) {
     this.prefix = prefix;
     this.onChange = onChange;
+    this.signal = AbortSignal.any([this.stopping.signal, closing]);
   }
 
   /**
    * Resolves when the map has all keys. `onChange` is called for later changes only.
+   * @throws QuorateError `closed` if the client is closed before
    * @internal
    */
   static async open(
@@ -28,14 +33,12 @@ export class LiveMap implements ReadonlyMap<string, string> {
     onChange: OnChange,
     closing: AbortSignal,
   ): Promise<LiveMap> {
-    const live = new LiveMap(prefix, onChange);
-    const signal = AbortSignal.any([live.stopping.signal, closing]);
-    const news = service.follow(prefix, signal);
+    const live = new LiveMap(prefix, onChange, closing);
+    const news = service.follow(prefix, live.signal);
     const { value: first } = await news.next();
     // The first one is the whole state, if the client was not closed meanwhile.
-    if (first !== undefined && "entries" in first) {
-      for (const [name, value] of live.named(first.entries)) live.map.set(name, value);
-    }
+    if (first === undefined || !("entries" in first)) throw closed();
+    for (const [name, value] of live.named(first.entries)) live.map.set(name, value);
     void live.run(news);
     return live;
   }
@@ -106,6 +109,8 @@ export class LiveMap implements ReadonlyMap<string, string> {
 
   /** Makes all changes before the first one is reported, since they belong together. */
   private update(changes: readonly (readonly [string, string | undefined])[]): void {
+    // A read may have been under way when the map was closed.
+    if (this.signal.aborted) return;
     const real = changes.filter(([name, value]) => this.map.get(name) !== value);
     for (const [name, value] of real) {
       if (value === undefined) this.map.delete(name);
@@ -115,6 +120,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private report(name: string, value: string | undefined): void {
+    if (this.signal.aborted) return;
     try {
       this.onChange(name, value);
     } catch (error) {
