@@ -46,7 +46,7 @@ export async function* follow(
   while (!isOver()) {
     const options = { signal, isBackground, timeoutMs: beginBy - performance.now() };
     const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, backoff, options));
-    if (stream === undefined) return;
+    if (stream === undefined || isOver()) return stream?.cancel();
     signal.addEventListener("abort", stream.cancel, { once: true });
     let hasOldToken = false;
     try {
@@ -79,11 +79,10 @@ export async function* follow(
   }
 }
 
-/** Undefined if the signal has aborted, whatever became of the promise. */
+/** Undefined if the promise fails after the signal has aborted. */
 async function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T | undefined> {
   try {
-    const value = await promise;
-    return signal.aborted ? undefined : value;
+    return await promise;
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;
