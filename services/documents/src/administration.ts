@@ -96,6 +96,8 @@ export class Administration {
     if (version === undefined) {
       return { type: "refused", reason: `${name} has no version of that time` };
     }
+    // Before the state is kept, so that the update deletes no edit that the kept version lacks.
+    const update = restoring(this.documents.read(name), version.packed);
     // Without a label, since those with one are few, and the operator's own.
     const kept = await this.keep(name, "");
     if (kept.type !== "done") return kept;
@@ -103,7 +105,6 @@ export class Administration {
     if (document?.exists !== true) {
       return { type: "refused", reason: `${name} was deleted meanwhile` };
     }
-    const update = restoring(document.open(), version.packed);
     return this.execute({ type: "edit", name, schema: document.schema, isFirst: false, update });
   }
 
