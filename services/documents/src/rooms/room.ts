@@ -10,7 +10,7 @@ import type { Session } from "./session.ts";
 export type Owner = Session | string;
 
 /**
- * Maximum number of clients that repeat their states after one has returned: each gets the answers of all. In a larger
+ * Maximum number of clients that repeat their states after one has connected: each gets the answers of all. In a larger
  * document they see each other after the next renewal, within 15 s.
  */
 const REPEATING = 100;
@@ -65,27 +65,32 @@ export class Room {
   }
 
   /**
-   * Merges an awareness update from another node. Returns whether a client has returned.
+   * Merges an awareness update from another node.
    *
    * @throws MalformedInput
    */
-  receive(update: Uint8Array, from: string, isFirst: boolean): boolean {
-    const states = readStates(update);
-    const hasReturned = isFirst && states.some(({ client }) => this.presence.knows(client));
-    this.show(this.presence.apply(states, { owner: from, nowMs: this.options.now() }));
-    return hasReturned;
+  receive(update: Uint8Array, from: string, isFirst: boolean): void {
+    const changed = this.presence.apply(readStates(update), {
+      owner: from,
+      nowMs: this.options.now(),
+    });
+    this.show(changed);
+    this.recall(changed.filter((client) => !this.presence.has(client)));
+    if (isFirst) this.refresh();
   }
 
   /** Removes the states of a connection or a node that has gone. Returns the clients. */
   leave(owner: Owner): readonly number[] {
     const gone = this.presence.remove(owner, this.options.now());
     this.show(gone);
+    this.recall(gone);
     return gone;
   }
 
   /**
    * Lets the clients repeat their states with higher clocks. After a short absence a client has removed the states of
-   * the others, and they have removed its state. All would ignore the same states until the next renewal.
+   * the others, and they have removed its state. All would ignore the same states until the next renewal. This follows
+   * each new connection: a node cannot tell a client that returns from a new one if it had no client of the document.
    */
   refresh(): void {
     this.refreshing ??= setTimeout(() => {
@@ -105,6 +110,13 @@ export class Room {
   close(): void {
     clearTimeout(this.refreshing);
     this.write.cancel();
+  }
+
+  /** Lets removed clients repeat their states if they are connected: the end of an earlier connection has removed them. */
+  private recall(removed: readonly number[]): void {
+    if (removed.length === 0) return;
+    const clients = new Set<number | undefined>(removed);
+    for (const session of this.sessions) if (clients.has(session.client)) this.renew(session);
   }
 
   private get pauseMs(): number {

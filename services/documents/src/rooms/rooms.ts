@@ -81,7 +81,7 @@ export class Rooms {
       // Other nodes are owners by name.
       const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
-    } else if (room.receive(message.update, from, message.isFirst)) room.refresh();
+    } else room.receive(message.update, from, message.isFirst);
   }
 
   /** Removes clients that were silent for too long. */

@@ -199,7 +199,6 @@ export class Session {
     const [first] = states;
     // A client begins with its own state; later it also repeats those of others.
     const isFirst = this.client === undefined && states.length === 1;
-    const hasReturned = isFirst && room.presence.knows(first!.client);
     if (isFirst) this.client = first!.client;
     const own = this.client === undefined ? {} : { own: this.client };
     const merging = { owner: this, ...own, nowMs: options.now() };
@@ -208,9 +207,10 @@ export class Session {
     // An ignored state also tells the other nodes that the client has returned.
     const shown = isFirst && changed.length === 0 ? [first!.client] : changed;
     if (shown.length > 0) options.onShown(shown, isFirst);
-    if (hasReturned) room.refresh();
+    if (!isFirst) return;
+    room.refresh();
     // Other clients ignore states with the clock 0.
-    else if (isFirst && first!.clock === 0) room.renew(this);
+    if (first!.clock === 0) room.renew(this);
   }
 }
 

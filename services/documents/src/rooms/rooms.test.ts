@@ -1,0 +1,131 @@
+/** Awareness states of clients that change their connection. */
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { Awareness } from "@quorate/crdt/document";
+import { bytes, Reader, uint } from "@quorate/kernel";
+
+import { awarenessMessage, MESSAGE } from "../wire/messages.ts";
+import { Rooms } from "./rooms.ts";
+import { Session, type SessionOptions } from "./session.ts";
+
+/** Nodes by name, and a function that delivers all messages and runs all timers. */
+function startNodes(t: TestContext) {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const nodes = new Map<string, Rooms>();
+  const inFlight: (() => void)[] = [];
+  for (const from of ["n1", "n2"]) {
+    const rooms = new Rooms({
+      atEnd: (write) => inFlight.push(write),
+      now: () => 0,
+      nodes: () => 2,
+      tell: (message, to = [...nodes.keys()].filter((name) => name !== from)) => {
+        for (const name of to) {
+          inFlight.push(() => nodes.get(name)!.onPeer({ type: "received", from, message }));
+        }
+      },
+    });
+    nodes.set(from, rooms);
+  }
+  const settle = (): void => {
+    do {
+      while (inFlight.length > 0) inFlight.shift()!();
+      t.mock.timers.tick(1000);
+    } while (inFlight.length > 0);
+  };
+  const connect = (name: string, user: Awareness) => {
+    const connection = connectTo(nodes.get(name)!, user, (step) => inFlight.push(step));
+    settle();
+    return connection;
+  };
+  return { connect, settle };
+}
+
+/** As hocuspocus: the client sends its state when it connects and when it is asked, and removes the others at the end. */
+function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => void) {
+  let isOpen = true;
+  const own = (): Uint8Array => awarenessMessage(user.encode([user.client]));
+  const receive = (message: Uint8Array): void => {
+    if (!isOpen) return;
+    const reader = new Reader(message);
+    if (uint.read(reader) === MESSAGE.awareness) user.apply(bytes.read(reader), 0);
+    else session.receive(new Reader(own()));
+  };
+  const socket = {
+    send: (messages: readonly Uint8Array[]) => later(() => messages.forEach(receive)),
+    // One short frame: a header of two bytes, and the message.
+    write: (frame: Uint8Array) => later(() => receive(frame.subarray(2))),
+  };
+  const room = rooms.open("a");
+  const onShown = (clients: readonly number[], isFirst: boolean) =>
+    rooms.tell(room, clients, isFirst);
+  const options = { room, socket, address: "", prefix: new Uint8Array(0), now: () => 0, onShown };
+  // The options that awareness states need.
+  const session = new Session(options as unknown as SessionOptions);
+  room.sessions.add(session);
+  session.receive(new Reader(Uint8Array.of(MESSAGE.queryAwareness)));
+  session.receive(new Reader(own()));
+  return {
+    /** The client gives the connection up. Returns a function that lets a last state arrive late. */
+    lose: (): (() => void) => {
+      isOpen = false;
+      user.remove(
+        [...user.states.keys()].filter((client) => client !== user.client),
+        0,
+      );
+      const late = own();
+      return () => session.receive(new Reader(late));
+    },
+    /** The node notices the end of the connection. */
+    end: () => rooms.leave(session),
+  };
+}
+
+function users(): readonly [Awareness, Awareness] {
+  const both = [new Awareness({ client: 1 }), new Awareness({ client: 2 })] as const;
+  for (const user of both) user.show({}, 0);
+  return both;
+}
+
+test("a user that was alone on its node is visible again at once after a break", (t) => {
+  const { connect, settle } = startNodes(t);
+  const [ann, bob] = users();
+  connect("n1", bob);
+  const first = connect("n2", ann);
+  first.lose();
+  first.end();
+  settle();
+  assert.deepEqual([ann.states.size, bob.states.size], [1, 1]);
+  connect("n2", ann);
+  assert.deepEqual([ann.states.size, bob.states.size], [2, 2]);
+});
+
+test("users that all change to another node see each other again at once", (t) => {
+  const { connect, settle } = startNodes(t);
+  const both = users();
+  const connections = both.map((user) => connect("n1", user));
+  for (const { lose } of connections) lose();
+  for (const { end } of connections) end();
+  settle();
+  for (const user of both) connect("n2", user);
+  assert.deepEqual(
+    both.map(({ states }) => states.size),
+    [2, 2],
+  );
+});
+
+for (const node of ["n1", "n2"]) {
+  test(`a user at ${node} stays visible when its earlier connection to n1 delivers a state and ends`, (t) => {
+    const { connect, settle } = startNodes(t);
+    const [ann, bob] = users();
+    connect("n1", bob);
+    const first = connect("n1", ann);
+    const deliver = first.lose();
+    connect(node, ann);
+    deliver();
+    first.end();
+    settle();
+    assert.deepEqual([ann.states.size, bob.states.size], [2, 2]);
+  });
+}
