@@ -66,6 +66,10 @@ export class SharedDocument {
   private unstored = 0;
   /** Whether the cluster has asked for missing edits on this connection. The first answer is counted when it begins. */
   private wasAsked = false;
+  /** Number of connections that have ended. */
+  private ended = 0;
+  /** What the program could read at the last call of `onChange`. */
+  private reported: string;
 
   constructor(options: SharedDocumentOptions) {
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
@@ -80,6 +84,7 @@ export class SharedDocument {
       this.early = [before];
       this.unstored = 1;
     }
+    this.reported = this.summary;
     this.stops.push(doc.onUpdate((update, origin) => this.onEdit(update, origin)));
     const links: Links = {
       endpoints,
@@ -94,7 +99,7 @@ export class SharedDocument {
     this.start().catch((error: unknown) => {
       this.early = undefined;
       this.onStorageFault(error);
-      if (!this.isClosed) this.link.connect();
+      this.connect();
     });
   }
 
@@ -116,23 +121,29 @@ export class SharedDocument {
     return this.refusal === "" ? this.storageFault : this.refusal;
   }
 
-  /** Connects again after a refusal, with a new token. */
+  private get summary(): string {
+    return `${this.status} ${this.isStored} ${this.problem}`;
+  }
+
+  /** Connects again after a refusal, with a new token. Has no effect after {@link close}. */
   reconnect(): void {
+    if (this.isClosed) return;
     this.refusal = "";
     // What was refused is sent again.
     this.count(Math.max(1, this.unstored));
     this.link.close();
-    this.link.connect();
+    this.connect();
   }
 
   /** Ends the connection. Edits that are not stored yet are lost unless there is a storage. */
   close(): void {
     if (this.isClosed) return;
+    this.current = "closed";
     this.awareness.close();
     for (const stop of this.stops) stop();
     this.link.close();
     this.copy?.close();
-    this.change("closed");
+    this.report();
   }
 
   private async start(): Promise<void> {
@@ -140,15 +151,19 @@ export class SharedDocument {
     if (storage !== undefined) {
       const copy = await storage.open(name);
       const known = await copy.load();
-      if (this.isClosed) return copy.close();
-      if (known !== undefined) {
+      if (known !== undefined && !this.isClosed) {
         doc.apply(known, this);
         this.count(Math.max(1, this.unstored));
       }
       this.copy = copy;
       for (const update of this.early ?? []) this.keep(update);
+      if (this.isClosed) copy.close();
     }
     this.early = undefined;
+    this.connect();
+  }
+
+  private connect(): void {
     if (!this.isClosed) this.link.connect();
   }
 
@@ -160,7 +175,7 @@ export class SharedDocument {
   private onStorageFault(error: unknown): void {
     const reason = error instanceof Error ? error.message : String(error);
     this.storageFault = `the storage has failed: ${reason}`;
-    this.options.onChange?.();
+    this.report();
   }
 
   private onEdit(update: Uint8Array, origin: unknown): void {
@@ -176,22 +191,25 @@ export class SharedDocument {
 
   private async begin(): Promise<void> {
     const { token = "", doc } = this.options;
+    const { ended } = this;
     let own: string;
     try {
       own = typeof token === "string" ? token : await token();
     } catch {
-      return this.link.retry();
+      if (ended === this.ended) this.link.retry();
+      return;
     }
-    if (this.isClosed) return;
-    this.change("loading");
+    // The connection has ended meanwhile. A later one has a token of its own.
+    if (ended !== this.ended) return;
     this.wasAsked = false;
     // If the reason persists, the cluster rejects the next edit, too.
     this.refusal = "";
     // The answer to the server's question counts as one edit.
-    this.count(1);
+    this.unstored = 1;
     this.send(authMessage(AUTH.token, own));
     this.send(syncMessage(SYNC.step1, doc.stateVector()));
     this.showStates([doc.client]);
+    this.change("loading");
   }
 
   /** A message that cannot be applied ends the connection, not the program. */
@@ -244,6 +262,7 @@ export class SharedDocument {
   }
 
   private onClosed(): void {
+    this.ended++;
     this.awareness.forgetOthers(this);
     if (this.current === "loading" || this.current === "open") this.change("offline");
   }
@@ -261,14 +280,20 @@ export class SharedDocument {
   }
 
   private change(status: DocumentStatus): void {
-    if (this.current === status) return;
+    if (this.isClosed) return;
     this.current = status;
-    this.options.onChange?.();
+    this.report();
   }
 
   private count(unstored: number): void {
-    const wasStored = this.isStored;
     this.unstored = unstored;
-    if (wasStored !== this.isStored) this.options.onChange?.();
+    this.report();
+  }
+
+  private report(): void {
+    const { summary } = this;
+    if (summary === this.reported) return;
+    this.reported = summary;
+    this.options.onChange?.();
   }
 }
