@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { on, once } from "node:events";
 import { test } from "node:test";
+
+import { WebSocket } from "ws";
 
 import { startNode } from "../clients/node.fixture.ts";
 import { Subscriptions } from "./subscriptions.ts";
@@ -7,8 +10,29 @@ import { Subscriptions } from "./subscriptions.ts";
 test("a connection that has ended gets no further subscriptions", async (t) => {
   const { node } = await startNode(t);
   const subscriptions = new Subscriptions(node.client, () => {});
-  const subscribe = subscriptions.methods["eth_subscribe"]!;
+  const subscribe = subscriptions.methods(Promise.resolve())["eth_subscribe"]!;
   assert.match(String(subscribe(["newHeads"])), /^0x/);
   subscriptions.close();
   assert.throws(() => subscribe(["newHeads"]), /closed/);
+});
+
+test("a client has the id of a subscription before its first notification, also in a batch", async (t) => {
+  const { webSocketUrl } = await startNode(t);
+  const socket = new WebSocket(webSocketUrl);
+  t.after(() => socket.terminate());
+  await once(socket, "open");
+  // Other events run during a long batch.
+  const methods = ["eth_subscribe", "evm_mine", ...Array<string>(200).fill("eth_chainId")];
+  const batch = methods.map((method, id) => {
+    return { jsonrpc: "2.0", id, method, params: id === 0 ? ["newHeads"] : [] };
+  });
+  socket.send(JSON.stringify(batch));
+  const messages: string[] = [];
+  for await (const [data] of on(socket, "message")) {
+    if (messages.push(String(data)) === 2) break;
+  }
+  assert.deepEqual(
+    messages.map((text) => text.includes("eth_subscription")),
+    [false, true],
+  );
 });

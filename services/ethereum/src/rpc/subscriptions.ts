@@ -14,7 +14,6 @@ import { fields } from "./parameters.ts";
 const SUBSCRIPTIONS = 1000;
 
 export class Subscriptions {
-  readonly methods: Methods;
   private readonly client: ExecutionClient;
   private readonly send: (text: string) => void;
   private readonly open = new Map<string, () => void>();
@@ -23,8 +22,12 @@ export class Subscriptions {
   constructor(client: ExecutionClient, send: (text: string) => void) {
     this.client = client;
     this.send = send;
-    this.methods = {
-      eth_subscribe: ([type, options]) => this.subscribe(type, options),
+  }
+
+  /** The methods for one request. @param answered - Resolves when its response was sent, which for a batch may take long. */
+  methods(answered: Promise<void>): Methods {
+    return {
+      eth_subscribe: ([type, options]) => this.subscribe(type, options, answered),
       eth_unsubscribe: ([id]) => this.unsubscribe(id),
     };
   }
@@ -35,19 +38,18 @@ export class Subscriptions {
     this.open.clear();
   }
 
-  private subscribe(type: unknown, options: unknown): string {
+  private subscribe(type: unknown, options: unknown, answered: Promise<void>): string {
     // A call that was under way when the connection ended: nothing would remove the subscription.
     if (this.isClosed) throw refused("the connection is closed");
     if (this.open.size >= SUBSCRIPTIONS) throw refused("too many subscriptions");
     const id = `0x${randomBytes(16).toString("hex")}`;
-    // The client must have the id before the first notification.
-    const notify = (result: unknown): void => {
-      setImmediate(() => {
-        if (!this.open.has(id)) return;
-        const params = { subscription: id, result };
-        this.send(JSON.stringify({ jsonrpc: "2.0", method: "eth_subscription", params }));
-      });
+    const send = (result: unknown): void => {
+      if (!this.open.has(id)) return;
+      const params = { subscription: id, result };
+      this.send(JSON.stringify({ jsonrpc: "2.0", method: "eth_subscription", params }));
     };
+    // The client must have the id before the first notification.
+    const notify = (result: unknown): void => void answered.then(() => setImmediate(send, result));
     this.open.set(id, this.listen(type, options, notify));
     return id;
   }

@@ -118,10 +118,13 @@ export class RpcServer {
     const answer = async (request: string): Promise<void> => {
       running++;
       if (running >= IN_FLIGHT) connection.pause();
-      const response = await dispatcher.answer(request, address, subscriptions.methods);
+      let onAnswered = (): void => {};
+      const answered = new Promise<void>((resolve) => (onAnswered = resolve));
+      const response = await dispatcher.answer(request, address, subscriptions.methods(answered));
       running--;
       if (connection.isPaused) connection.resume();
       if (response !== undefined) send(response);
+      onAnswered();
     };
     // ws passes text as a Buffer by default.
     connection.on("message", (data: Buffer) => void answer(data.toString("utf8")));
