@@ -34,6 +34,8 @@ export type Answer<T> =
 export class Administration {
   private readonly documents: DocumentStore;
   private readonly calls: GroupCalls<DocumentResult>;
+  /** The last restore or deletion of each document, until it has ended. */
+  private readonly changing = new Map<string, Promise<unknown>>();
 
   constructor(documents: DocumentStore, calls: GroupCalls<DocumentResult>) {
     this.documents = documents;
@@ -81,11 +83,26 @@ export class Administration {
   }
 
   delete(name: string): Promise<Answer<undefined>> {
-    return this.execute({ type: "delete", name });
+    return this.inTurn(name, () => this.execute({ type: "delete", name }));
   }
 
   /** Gives a document the content of a version, as an edit. The current state is kept as a version before. */
-  async restore(name: string, timeMs: number): Promise<Answer<undefined>> {
+  restore(name: string, timeMs: number): Promise<Answer<undefined>> {
+    return this.inTurn(name, () => this.restoreNow(name, timeMs));
+  }
+
+  /** A restore takes several commands. Another one between them would double the content, and a deletion would miss it. */
+  private async inTurn<T>(name: string, change: () => Promise<T>): Promise<T> {
+    const own = (this.changing.get(name) ?? Promise.resolve()).then(change, change);
+    this.changing.set(name, own);
+    try {
+      return await own;
+    } finally {
+      if (this.changing.get(name) === own) this.changing.delete(name);
+    }
+  }
+
+  private async restoreNow(name: string, timeMs: number): Promise<Answer<undefined>> {
     // Read first: keeping another version may remove this one.
     const found = await this.read(() => {
       const { versions = [] } = this.documents.documents.get(name) ?? {};
