@@ -70,6 +70,11 @@ export class Presence<Owner> {
   /** Bytes of all states. */
   private bytes = 0;
 
+  /** Whether the client has, or had, a state. */
+  knows(client: number): boolean {
+    return this.entries.has(client);
+  }
+
   /** Whether the client has a state. */
   has(client: number): boolean {
     return !isAbsent(this.entries.get(client)?.state ?? ABSENT);

@@ -10,10 +10,12 @@ import type { Session } from "./session.ts";
 export type Owner = Session | string;
 
 /**
- * Maximum number of clients that repeat their states after one has connected: each gets the answers of all. In a larger
+ * Maximum number of clients that repeat their states after one has returned: each gets the answers of all. In a larger
  * document they see each other after the next renewal, within 15 s.
  */
 const REPEATING = 100;
+/** Up to this number of users, each new connection counts as a return. The traffic of one grows with their square. */
+const FEW_USERS = 20;
 const REFRESH_MS = 50;
 
 /**
@@ -70,13 +72,12 @@ export class Room {
    * @throws MalformedInput
    */
   receive(update: Uint8Array, from: string, isFirst: boolean): void {
-    const changed = this.presence.apply(readStates(update), {
-      owner: from,
-      nowMs: this.options.now(),
-    });
+    const states = readStates(update);
+    const isReturn = isFirst && states.some(({ client }) => this.mayHaveReturned(client));
+    const changed = this.presence.apply(states, { owner: from, nowMs: this.options.now() });
     this.show(changed);
     this.recall(changed.filter((client) => !this.presence.has(client)));
-    if (isFirst) this.refresh();
+    if (isReturn) this.refresh();
   }
 
   /** Removes the states of a connection or a node that has gone. Returns the clients. */
@@ -87,10 +88,14 @@ export class Room {
     return gone;
   }
 
+  /** For a new connection. A node cannot tell a client that returns from a new one if it had no client of the document. */
+  mayHaveReturned(client: number): boolean {
+    return this.presence.knows(client) || this.presence.count < FEW_USERS;
+  }
+
   /**
    * Lets the clients repeat their states with higher clocks. After a short absence a client has removed the states of
-   * the others, and they have removed its state. All would ignore the same states until the next renewal. This follows
-   * each new connection: a node cannot tell a client that returns from a new one if it had no client of the document.
+   * the others, and they have removed its state. All would ignore the same states until the next renewal.
    */
   refresh(): void {
     this.refreshing ??= setTimeout(() => {

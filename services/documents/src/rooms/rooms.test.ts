@@ -129,3 +129,19 @@ for (const node of ["n1", "n2"]) {
     assert.deepEqual([ann.states.size, bob.states.size], [2, 2]);
   });
 }
+
+test("in a document with many users, the others repeat their states after a return, but not for a new user", (t) => {
+  const { connect } = startNodes(t);
+  const all = Array.from({ length: 22 }, (_, i) => new Awareness({ client: i + 1 }));
+  for (const user of all) user.show({}, 0);
+  const [first, last] = [all[0]!, all[21]!];
+  for (const user of all.slice(0, -1)) connect("n1", user);
+  const repeated = t.mock.method(first, "encode");
+  const connection = connect("n1", last);
+  assert.deepEqual([repeated.mock.callCount(), last.states.size], [0, 22]);
+  connection.lose();
+  connection.end();
+  connect("n1", last);
+  assert.ok(repeated.mock.callCount() > 0);
+  assert.equal(last.states.size, 22);
+});

@@ -199,6 +199,7 @@ export class Session {
     const [first] = states;
     // A client begins with its own state; later it also repeats those of others.
     const isFirst = this.client === undefined && states.length === 1;
+    const isReturn = isFirst && room.mayHaveReturned(first!.client);
     if (isFirst) this.client = first!.client;
     const own = this.client === undefined ? {} : { own: this.client };
     const merging = { owner: this, ...own, nowMs: options.now() };
@@ -207,10 +208,9 @@ export class Session {
     // An ignored state also tells the other nodes that the client has returned.
     const shown = isFirst && changed.length === 0 ? [first!.client] : changed;
     if (shown.length > 0) options.onShown(shown, isFirst);
-    if (!isFirst) return;
-    room.refresh();
+    if (isReturn) room.refresh();
     // Other clients ignore states with the clock 0.
-    if (first!.clock === 0) room.renew(this);
+    if (isFirst && first!.clock === 0) room.renew(this);
   }
 }
 
