@@ -103,10 +103,10 @@ class Client implements GatewayClient {
 suite("the lock service passes the suite for gateways", () => {
   const cases = gatewayConformance<CellResult, Cell>({
     createMachine: () => new Cell(),
-    start: async ({ group, machine, timeoutMs }) => {
+    start: async ({ group, machine, timeoutMs, clock }) => {
       // Sessions outlive the tests.
-      const settings = { ...SETTINGS, leaseMs: 60_000 };
-      const { address, close } = await serve(group, machine, { timeoutMs, settings });
+      const settings = { ...SETTINGS, leaseMs: 60 * timeoutMs };
+      const { address, close } = await serve(group, machine, { timeoutMs, clock, settings });
       return { address, connect: () => new Client(address).connect(), close };
     },
   });

@@ -32,11 +32,12 @@ const LARGE_BYTES = 1 << 20;
 
 /** Serves requests of one byte; the first byte of an answer is the outcome. */
 async function start(
-  { group, timeoutMs }: GatewayHost<number, Journal>,
+  { group, timeoutMs, clock }: GatewayHost<number, Journal>,
   bug?: Bug,
 ): Promise<Gateway> {
   const calls = new GroupCalls(group, {
     timeoutMs: bug === "a call waits for ever" ? 1e9 : timeoutMs,
+    clock,
     onError: () => {},
   });
   const connections = new Set<FramedConnection<Uint8Array>>();

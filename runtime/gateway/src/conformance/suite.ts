@@ -13,7 +13,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { ReplicaResponse, StateMachine } from "@quorate/consensus";
 import { type Group, Node } from "@quorate/host";
 
+import type { Clock } from "../clock.ts";
 import { type ControlledGroup, controlled } from "./controlled-group.ts";
+import { FakeClock } from "./fake-clock.ts";
 
 /** The outcome that a client received: the call was executed, had no effect, or may have been executed. */
 export type Reported = "done" | "refused" | "unknown";
@@ -40,6 +42,8 @@ export interface GatewayHost<Result, Machine> {
   readonly machine: Machine;
   /** How long a call may wait for the group. */
   readonly timeoutMs: number;
+  /** Must measure that time. */
+  readonly clock: Clock;
 }
 
 export interface GatewaySubject<Result, Machine extends StateMachine<Result>> {
@@ -57,11 +61,13 @@ interface Setup<Result> {
   readonly gateway: Gateway;
   readonly control: ControlledGroup<Result>;
   readonly connect: () => Promise<GatewayClient>;
+  /** Runs by itself, and a case can advance it. */
+  readonly clock: FakeClock;
 }
 
-/** Only for the case about timeouts. In all others, a call cannot time out before the case fails. */
-const SHORT_TIMEOUT_MS = 300;
-const ATTEMPTS = 50;
+/** So long that a call times out only if a case advances the clock. */
+const TIMEOUT_MS = 60_000;
+const TICK_MS = 10;
 const FLOOD_BYTES = 16 << 20;
 
 /**
@@ -73,9 +79,9 @@ export function gatewayConformance<Result, Machine extends StateMachine<Result>>
   subject: GatewaySubject<Result, Machine>,
   deadlineMs: number = 30_000,
 ): readonly GatewayCase[] {
-  return cases<Result>().map(([title, play, timeoutMs = 2 * deadlineMs]) => ({
+  return cases<Result>().map(([title, play]) => ({
     title,
-    run: () => withSetup(subject, timeoutMs, (setup) => inTime(play(setup), deadlineMs)),
+    run: () => withSetup(subject, (setup) => inTime(play(setup), deadlineMs)),
   }));
 }
 
@@ -88,16 +94,10 @@ async function inTime(work: Promise<void>, limitMs: number): Promise<void> {
 
 type Play<Result> = (setup: Setup<Result>) => Promise<void>;
 
-type Case<Result> = readonly [title: string, play: Play<Result>, timeoutMs?: number];
-
-function cases<Result>(): readonly Case<Result>[] {
+function cases<Result>(): readonly (readonly [string, Play<Result>])[] {
   return [
     ["calls get answers", answered],
-    [
-      "a call without an answer from the group times out, and a late answer has no effect",
-      bounded,
-      SHORT_TIMEOUT_MS,
-    ],
+    ["a call without an answer from the group times out, and a late answer has no effect", bounded],
     ["an unknown outcome is never reported as a refusal, nor a refusal as success", honest],
     ["an error while a call is answered only ends that call", contained],
     ["a client that does not read does not delay others", undelayed],
@@ -112,28 +112,19 @@ async function answered<Result>({ connect }: Setup<Result>): Promise<void> {
   assert.deepEqual([await client.write(), await client.read()], ["done", "done"]);
 }
 
-async function bounded<Result>({ connect, control }: Setup<Result>): Promise<void> {
-  const client = await connectAndWrite(connect);
+async function bounded<Result>({ connect, control, clock }: Setup<Result>): Promise<void> {
+  const client = await connect();
   const late: ((response: ReplicaResponse<Result>) => void)[] = [];
-  control.intercept((respond) => late.push(respond));
+  control.intercept((respond) => {
+    late.push(respond);
+    setImmediate(() => clock.pass(2 * TIMEOUT_MS));
+  });
   const [write, read] = await Promise.all([client.write(), client.read()]);
   assert.equal(write, "unknown");
   assert.notEqual(read, "done");
   for (const respond of late) respond({ type: "readable", index: 1 });
   control.intercept(undefined);
-  await connectAndWrite(connect);
-}
-
-/** Retries, since a slow disk can exceed the short timeout. */
-async function connectAndWrite(connect: () => Promise<GatewayClient>): Promise<GatewayClient> {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    const client = await connect().catch(() => undefined);
-    if (client === undefined) continue;
-    const write = await client.write();
-    if (write === "done") return client;
-    assert.equal(write, "unknown");
-  }
-  return assert.fail(`no write succeeded in ${ATTEMPTS} attempts`);
+  assert.equal(await (await connect()).write(), "done");
 }
 
 async function honest<Result>({ connect, control }: Setup<Result>): Promise<void> {
@@ -214,7 +205,6 @@ async function closed<Result>({ gateway, connect, control }: Setup<Result>): Pro
 
 async function withSetup<Result, Machine extends StateMachine<Result>>(
   subject: GatewaySubject<Result, Machine>,
-  timeoutMs: number,
   play: Play<Result>,
 ): Promise<void> {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-gateway-"));
@@ -231,7 +221,9 @@ async function withSetup<Result, Machine extends StateMachine<Result>>(
   const clients: GatewayClient[] = [];
   await node.start();
   await control.group.read("linearizable");
-  const host = { node, group: control.group, machine, timeoutMs };
+  const clock = new FakeClock();
+  const ticking = setInterval(() => clock.pass(TICK_MS), TICK_MS).unref();
+  const host = { node, group: control.group, machine, timeoutMs: TIMEOUT_MS, clock };
   const gateway = await subject.start(host);
   const connect = async (): Promise<GatewayClient> => {
     const client = await gateway.connect();
@@ -239,11 +231,12 @@ async function withSetup<Result, Machine extends StateMachine<Result>>(
     return client;
   };
   try {
-    await play({ gateway, control, connect });
+    await play({ gateway, control, connect, clock });
     assert.deepEqual(failures, [], "the node runs");
   } finally {
     for (const client of clients) client.close();
     await gateway.close();
+    clearInterval(ticking);
     await node.stop({ graceMs: 1 });
     await rm(dataDir, { recursive: true });
   }

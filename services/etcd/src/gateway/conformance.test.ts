@@ -74,10 +74,10 @@ async function report(call: Promise<unknown>): Promise<Reported> {
 suite("the etcd gateway passes the suite for gateways", () => {
   const cases = gatewayConformance<EtcdResult, EtcdStore>({
     createMachine: () => new EtcdStore(),
-    start: async ({ node, group, machine, timeoutMs }) => {
+    start: async ({ node, group, machine, timeoutMs, clock }) => {
       const members = new Map([["n1", { peerUrls: ["http://n1:2380"], clientUrls: [] }]]);
       const options = { node, group, store: machine, members, requestTimeoutMs: timeoutMs };
-      const server = new EtcdServer(options);
+      const server = new EtcdServer({ ...options, requestClock: clock });
       const address = await server.listen({ host: "127.0.0.1", port: 0 });
       return {
         address,

@@ -70,6 +70,8 @@ export interface EtcdServerOptions {
    * timeout.
    */
   readonly requestTimeoutMs?: number;
+  /** Measures that timeout. Tests supply their own. */
+  readonly requestClock?: Clock;
   /**
    * Time without a leader, plus up to a third, after which streams of clients that require one end.
    * Default 3 s, as in etcd with its default election timeout.
@@ -150,6 +152,7 @@ export class EtcdServer {
     const headers = new Headers(memberList, () => group.log.term);
     this.calls = new GroupCalls(group, {
       timeoutMs: options.requestTimeoutMs ?? 7000,
+      clock: options.requestClock ?? systemClock,
       commandBytes: requestBytes + COMMAND_OVERHEAD,
       onError: (error) => node.logger.error({ err: error }, "a call failed"),
     });

@@ -63,8 +63,11 @@ suite("the ZooKeeper gateway passes the suite for gateways", () => {
   const context = { after: () => {} } as unknown as TestContext;
   const cases = gatewayConformance<StoreResult, ZooKeeperStore>({
     createMachine: () => new ZooKeeperStore(),
-    start: async ({ group, machine, timeoutMs }) => {
-      const server = new ZooKeeperServer("n1", group, machine, { requestMs: timeoutMs });
+    start: async ({ group, machine, timeoutMs, clock }) => {
+      const server = new ZooKeeperServer("n1", group, machine, {
+        requestMs: timeoutMs,
+        requestClock: clock,
+      });
       const address = await server.listen({ host: "127.0.0.1", port: 0 });
       return {
         address,

@@ -3,7 +3,7 @@
  * to any request that could show the change.
  */
 
-import { GroupCalls, Quota, systemClock } from "@quorate/gateway";
+import { type Clock, GroupCalls, Quota, systemClock } from "@quorate/gateway";
 import type { Group } from "@quorate/host";
 import type { PeerWarnings } from "@quorate/net";
 
@@ -32,6 +32,8 @@ export type TreeGroup = Pick<
 export interface CallLimits {
   /** Timeout of a request that waits for the log; its connection is closed then. */
   readonly requestMs: number;
+  /** Measures that timeout. Tests supply their own. */
+  readonly requestClock?: Clock;
   /** The largest packet that a client may send, in bytes. */
   readonly maxPacketBytes: number;
   /** Memory of the tree at which writes are refused that add data, in bytes. */
@@ -71,6 +73,7 @@ export class ReplicatedTree {
     this.group = group;
     this.calls = new GroupCalls(group, {
       timeoutMs: limits.requestMs,
+      clock: limits.requestClock ?? systemClock,
       commandBytes: limits.maxPacketBytes + ORIGIN_BYTES,
       onError: (error) => limits.warnings?.warn("zookeeper", "a reply failed", error),
     });
