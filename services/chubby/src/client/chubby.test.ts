@@ -198,6 +198,21 @@ test("a client that is closed waits no longer for a lock", async (t) => {
   assert.equal((await holder.lockStatus("/x")).waiting, 0);
 });
 
+test("a write that arrives after close has ended the session fails as closed", async (t) => {
+  const closing = (await setUp(t)).client();
+  const file = await closing.open("/x", { create: "must" });
+  const master = Reflect.get(closing, "master") as MasterClient;
+  const ask = master.ask.bind(master);
+  // The connection stays open until the write has its answer.
+  t.mock.method(master, "close", () => {}, { times: 1 });
+  t.mock.method(master, "ask", async (name: string, call: object, waitMs: number) => {
+    if (name === "set") await closing.close();
+    return ask(name, call, waitMs);
+  });
+  t.after(() => master.close());
+  await assert.rejects(file.write("late"), fails("closed"));
+});
+
 test("a lock can be acquired after its file could not be opened", async (t) => {
   const { client } = await setUp(t);
   const [first, second] = [client(), client()];

@@ -227,6 +227,8 @@ export class Chubby {
         if (answer.type !== "notMaster") return answer;
       } catch (error) {
         const hasExpired = error instanceof ChubbyError && error.code === "expired";
+        // `close` has ended the session.
+        if (hasExpired && this.isClosed) throw closed();
         if (hasExpired && "session" in body && body.session === this.live?.name)
           this.live?.expire();
         throw error;
