@@ -80,6 +80,7 @@ const LAYERS = {
     "runtime/host",
   ],
   "services/chubby": [
+    "kernel",
     "protocols/locks",
     "runtime/net",
     "runtime/http",

@@ -30,6 +30,7 @@ export { HeldEffects } from "./held-effects.ts";
 export { invariant, InvariantViolation, unreachable } from "./invariant.ts";
 export { type Broken, type Invariant, InvariantChecker } from "./invariants.ts";
 export { MultiMap } from "./multi-map.ts";
+export { OneAtATime } from "./one-at-a-time.ts";
 export { PendingMap } from "./pending-map.ts";
 export type {
   Context,

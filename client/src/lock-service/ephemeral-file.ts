@@ -1,6 +1,7 @@
 /** A key of a lease on the lock service: a file that stays open, and is deleted with its session. */
 
 import type { Chubby, OpenFile } from "@quorate/chubby/client";
+import { OneAtATime } from "@quorate/kernel";
 
 import { isCode } from "./errors.ts";
 
@@ -11,7 +12,7 @@ export class EphemeralFile {
   /** Of a creation with an unknown outcome. Another handle would find that the file exists. */
   private handle: number | undefined;
   /** Each write waits for the one before it, so that only one creates the file. */
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly writes = new OneAtATime();
 
   constructor(cell: Chubby, path: string) {
     this.cell = cell;
@@ -23,9 +24,7 @@ export class EphemeralFile {
    * @throws ChubbyError `exists` if another session has created it.
    */
   write(contents: Uint8Array): Promise<number> {
-    const written = this.last.then(() => this.writeNow(contents));
-    this.last = written.catch(() => {});
-    return written;
+    return this.writes.run(() => this.writeNow(contents));
   }
 
   private async writeNow(contents: Uint8Array): Promise<number> {

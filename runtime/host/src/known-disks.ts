@@ -7,7 +7,7 @@ import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } f
 import { open } from "node:fs/promises";
 import path from "node:path";
 
-import { crc32c, type DiskState, type NodeId, utf8 } from "@quorate/kernel";
+import { crc32c, type DiskState, type NodeId, OneAtATime, utf8 } from "@quorate/kernel";
 import { syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "./errors.ts";
@@ -26,7 +26,7 @@ export class RecordedDisks implements KnownDisks {
   private version = 0;
   /** The version on disk. */
   private saved = 0;
-  private saving: Promise<void> = Promise.resolve();
+  private readonly saves = new OneAtATime();
 
   /** @throws HostError if the file is damaged. */
   constructor(directory: string) {
@@ -68,8 +68,7 @@ export class RecordedDisks implements KnownDisks {
 
   /** Writes positions without blocking the event loop. */
   save(): Promise<void> {
-    this.saving = this.saving.catch(() => undefined).then(() => this.write());
-    return this.saving;
+    return this.saves.run(() => this.write());
   }
 
   private async write(): Promise<void> {

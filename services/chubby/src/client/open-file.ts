@@ -3,6 +3,7 @@
  * while it is repeated. So changes wait while the file waits for its lock.
  */
 
+import { OneAtATime } from "@quorate/kernel";
 import { type Acl, type EventName, type LockMode, sequencerText, type Stat } from "@quorate/locks";
 
 import { callHandler, ChubbyError } from "./errors.ts";
@@ -43,7 +44,7 @@ export class OpenFile {
   private readonly handle: number;
   private readonly listener: FileListener | undefined;
   private sequence = 0;
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly changes = new OneAtATime();
   private lock: HeldLock | undefined;
   /** How often a lock was given up, lost or no longer certain. */
   private losses = 0;
@@ -109,7 +110,7 @@ export class OpenFile {
       // Earlier changes may take long.
       const onAbort = (): void => reject(signal?.reason as Error);
       signal?.addEventListener("abort", onAbort, { once: true });
-      const lock = this.inOrder(() => {
+      const lock = this.changes.run(() => {
         signal?.removeEventListener("abort", onAbort);
         return this.wait(mode, signal);
       });
@@ -119,7 +120,7 @@ export class OpenFile {
 
   /** Undefined if another client holds the lock. */
   tryAcquire(mode: LockMode = "exclusive"): Promise<HeldLock | undefined> {
-    return this.inOrder(async () => {
+    return this.changes.run(async () => {
       try {
         return await this.take(mode, false, ++this.sequence);
       } catch (error) {
@@ -132,7 +133,7 @@ export class OpenFile {
   /** Gives up the lock. To stop waiting for it, abort the signal of {@link acquire}. */
   async release(): Promise<void> {
     this.endLock();
-    await this.inOrder(() => {
+    await this.changes.run(() => {
       // An earlier call may have acquired it again.
       this.endLock();
       return this.send("release", {}, ++this.sequence);
@@ -229,14 +230,7 @@ export class OpenFile {
   }
 
   private change(name: string, body: object): Promise<JsonAnswer> {
-    return this.inOrder(() => this.send(name, body, ++this.sequence));
-  }
-
-  /** Does something after all earlier changes. */
-  private inOrder<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.last.then(work);
-    this.last = result.catch(() => {});
-    return result;
+    return this.changes.run(() => this.send(name, body, ++this.sequence));
   }
 
   private async send(name: string, body: object, sequence: number): Promise<JsonAnswer> {

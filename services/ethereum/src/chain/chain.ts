@@ -6,10 +6,9 @@
  */
 
 import { ForeignChain } from "@quorate/blockchain";
-import { invariant } from "@quorate/kernel";
+import { invariant, OneAtATime } from "@quorate/kernel";
 
 import type { Hex } from "../execution/transactions.ts";
-import { OneAtATime } from "../execution/one-at-a-time.ts";
 import type { BlockStore, Mark } from "../storage/block-store.ts";
 import type { Change } from "../storage/store.ts";
 import type { TrieNodes } from "../storage/trie-nodes.ts";

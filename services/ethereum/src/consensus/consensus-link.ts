@@ -15,12 +15,11 @@ import {
   ForeignChain,
   type Hash,
 } from "@quorate/blockchain";
-import { decode, encode, invariant, unreachable } from "@quorate/kernel";
+import { decode, encode, invariant, OneAtATime, unreachable } from "@quorate/kernel";
 import { type Address, createAddressFromString } from "@ethereumjs/util";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { type BuildTime, encodePayload, type Proposal } from "../chain/executor.ts";
-import { OneAtATime } from "../execution/one-at-a-time.ts";
 import type { Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { powersIn } from "../staking/contract.ts";

@@ -6,10 +6,10 @@
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Address, createZeroAddress } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
+import { OneAtATime } from "@quorate/kernel";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { nextBaseFee, type Proposal } from "../chain/executor.ts";
-import { OneAtATime } from "../execution/one-at-a-time.ts";
 import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { Rejection } from "../pool/rejection.ts";

@@ -4,9 +4,9 @@
  */
 
 import { bytesToHex, setLengthLeft } from "@ethereumjs/util";
+import { OneAtATime } from "@quorate/kernel";
 
 import { numberOf } from "../chain/executed-block.ts";
-import { OneAtATime } from "../execution/one-at-a-time.ts";
 import { type AccountOverride, applyOverrides } from "../execution/overrides.ts";
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import { invalidParams, refused } from "../rpc/errors.ts";

@@ -14,10 +14,10 @@ import { MerklePatriciaTrie } from "@ethereumjs/mpt";
 import { Caches, MerkleStateManager } from "@ethereumjs/statemanager";
 import { hexToBytes, ValueEncoding } from "@ethereumjs/util";
 import { createVM, type VM } from "@ethereumjs/vm";
+import { OneAtATime } from "@quorate/kernel";
 
 import type { TrieNodes } from "../storage/trie-nodes.ts";
 import { limitRounds } from "./blake2.ts";
-import { OneAtATime } from "./one-at-a-time.ts";
 import { Precompiles } from "./overrides.ts";
 import type { Hex } from "./transactions.ts";
 

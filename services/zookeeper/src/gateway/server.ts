@@ -8,6 +8,7 @@ import { TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
 
 import { type ExpiringSet, Expiry, systemClock } from "@quorate/gateway";
+import { OneAtATime } from "@quorate/kernel";
 import {
   type Address,
   FramedConnection,
@@ -124,8 +125,7 @@ export class ZooKeeperServer {
   private reaping: NodeJS.Timeout | undefined;
   private readonly reaper: Reaper;
   private readonly expiry: Expiry<Session>;
-  /** The latest import. */
-  private restoring: Promise<unknown> = Promise.resolve();
+  private readonly imports = new OneAtATime();
 
   /** @param name - The name of this node in the group. */
   constructor(
@@ -189,9 +189,7 @@ export class ZooKeeperServer {
   /** Replaces the tree and ends all sessions. Resolves to the new zxid, which is greater than `lastZxid`. */
   restore(records: Iterable<FullRecord>, lastZxid: number = 0): Promise<number> {
     // An import continues if its client has given up. The parts of two would be mixed.
-    const restored = this.restoring.then(() => importTree(this.tree, records, lastZxid));
-    this.restoring = restored.catch(() => {});
-    return restored;
+    return this.imports.run(() => importTree(this.tree, records, lastZxid));
   }
 
   /** False while the server waits to be added to its ensemble, and so has no tree. */
