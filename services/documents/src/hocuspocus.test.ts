@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { HocuspocusProvider, HocuspocusProviderWebsocket } from "@hocuspocus/provider";
+import { SharedText } from "@quorate/crdt/document";
 import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 import type * as Y from "yjs";
@@ -61,6 +62,42 @@ test(
     await until(() => bob.provider.awareness.getStates().size === 2);
   },
 );
+
+/** Makes 300 edits of 10 kB before the connection is open: more than a node reads or stores at once. */
+function editOffline(t: TestContext, url: string) {
+  const socket = new HocuspocusProviderWebsocket({
+    url,
+    WebSocketPolyfill: WebSocket,
+    autoConnect: false,
+  });
+  t.after(() => socket.destroy());
+  const { provider, text } = open(t, url, { name: "a", socket });
+  for (let i = 0; i < 300; i++) text.insert(0, "x".repeat(10_000));
+  void socket.connect();
+  return { socket, provider, text };
+}
+
+test("edits without a connection count as unsynced until all are stored", limits, async (t) => {
+  const { url, documents } = await startService(t);
+  const { provider, text } = editOffline(t, url);
+  const stored = await new Promise((resolve) => {
+    provider.on("unsyncedChanges", () => {
+      if (!provider.hasUnsyncedChanges)
+        resolve(documents.read("a").root("text", SharedText).length);
+    });
+  });
+  assert.equal(stored, text.length);
+  text.insert(0, "later");
+  await until(() => !provider.hasUnsyncedChanges);
+});
+
+test("edits without a connection count as unsynced if only some have room", limits, async (t) => {
+  const { url, documents } = await startService(t, { quotaBytes: 1 });
+  const { socket, provider } = editOffline(t, url);
+  await new Promise((resolve) => socket.on("close", resolve));
+  assert.equal(documents.size, 1);
+  assert.ok(provider.hasUnsyncedChanges);
+});
 
 test("several copies of a document on one connection are all synced", limits, async (t) => {
   const { url } = await startService(t);

@@ -14,6 +14,7 @@ import {
   syncMessage,
   syncStatus,
 } from "../wire/messages.ts";
+import { Acknowledgements } from "./acknowledgements.ts";
 import type { EditOutcome, Editing } from "./editing.ts";
 import { readStates } from "./presence.ts";
 import type { Room } from "./room.ts";
@@ -57,6 +58,7 @@ export class Session {
   /** A client may renew its token. */
   permission: Granted;
   private readonly options: SessionOptions;
+  private readonly acknowledgements = new Acknowledgements();
   private hasEdited = false;
   private storing = 0;
 
@@ -93,7 +95,7 @@ export class Session {
     const messages: Uint8Array[] = [];
     // Others are asked with the answer to their own question.
     if (isLate || !this.isAcknowledged) {
-      messages.push(syncMessage(SYNC.step1, this.doc.stateVector()));
+      messages.push(this.ask());
     }
     if (isLate) messages.push(syncMessage(SYNC.step2, this.doc.encode()), QUERY_AWARENESS);
     if (present.length > 0) messages.push(awarenessMessage(presence.encode(present)));
@@ -133,13 +135,20 @@ export class Session {
       this.options.onAsked(missing.length);
       const answer = [syncMessage(SYNC.step2, missing)];
       // A hocuspocus client that asks again waits for a question, too.
-      if (this.isAcknowledged) answer.push(syncMessage(SYNC.step1, this.doc.stateVector()));
+      if (this.isAcknowledged) answer.push(this.ask());
       return this.send(answer);
     }
     if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
-    if (!this.isNew(type, payload)) return this.acknowledge(true);
+    if (type === SYNC.step2) this.acknowledgements.onAnswered();
+    if (!this.isNew(type, payload)) return this.acknowledge();
     if (!this.permission.canWrite) return this.refuse("this token allows only reading");
     this.store(payload, type === SYNC.update);
+  }
+
+  /** Returns sync step 1, which must be sent. */
+  private ask(): Uint8Array {
+    this.acknowledgements.onAsked();
+    return syncMessage(SYNC.step1, this.doc.stateVector());
   }
 
   /** Whether an update may have something that the document lacks. */
@@ -159,17 +168,18 @@ export class Session {
     editing.store({ name: this.room.name, schema, isFirst, update }, (outcome) => {
       if (this.storing-- === STORING) this.socket.release();
       // The answer to step 1 is complete: the client lacks what is still missing, too.
-      if (outcome.type === "stored" && !isUpdate) this.acknowledge(true);
+      if (outcome.type === "stored" && !isUpdate) this.acknowledge();
       else this.onStored(outcome);
     });
   }
 
   private onStored(outcome: EditOutcome): void {
+    if (outcome.type !== "stored" && outcome.type !== "refused") this.acknowledgements.stop();
     switch (outcome.type) {
       case "stored":
         // The client has edits that this node lacks: it may have shared them with another tab only.
-        if (outcome.isWaiting) this.send([syncMessage(SYNC.step1, this.doc.stateVector())]);
-        return this.acknowledge(true);
+        if (outcome.isWaiting) this.send([this.ask()]);
+        return this.acknowledge();
       case "refused":
         return this.refuse(outcome.reason);
       case "full":
@@ -183,13 +193,17 @@ export class Session {
     }
   }
 
-  private acknowledge(isStored: boolean): void {
-    if (this.isAcknowledged) this.send([syncStatus(isStored)]);
+  private acknowledge(): void {
+    if (!this.isAcknowledged) return;
+    this.acknowledgements.onStored();
+    let due = this.acknowledgements.take(this.storing);
+    while (due-- > 0 && this.socket.isOpen) this.send([syncStatus(true)]);
   }
 
   /** Tells the client that its edit was not taken. Clients of y-websocket have no message for that. */
   private refuse(reason: string): void {
-    if (this.isAcknowledged) this.acknowledge(false);
+    this.acknowledgements.onRefused();
+    if (this.isAcknowledged) this.send([syncStatus(false)]);
     else this.socket.close(CLOSE.forbidden, reason);
   }
 

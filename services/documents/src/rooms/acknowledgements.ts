@@ -1,0 +1,53 @@
+/**
+ * Determines when the edits of a hocuspocus client are acknowledged.
+ *
+ * An acknowledgement names no edit: the client counts down, and reports everything as stored at zero. It sets the count
+ * to one when it synchronises, and then sends the edits that it has queued without a connection. The acknowledgement of
+ * the first would stand for all. So acknowledgements are withheld from sync step 1 of this node until the client has
+ * answered it and none of its edits is in progress.
+ */
+
+/** Maximum number of withheld acknowledgements: a client may never answer. */
+const WITHHELD = 10_000;
+
+export class Acknowledgements {
+  /** Messages with sync step 1 that the client has not answered. */
+  private unanswered = 0;
+  private isWithholding = false;
+  private due = 0;
+  private hasStopped = false;
+
+  onAsked(): void {
+    this.unanswered++;
+    this.isWithholding = true;
+  }
+
+  onAnswered(): void {
+    if (this.unanswered > 0) this.unanswered--;
+  }
+
+  /** The document has an edit of the client. */
+  onStored(): void {
+    if (!this.hasStopped) this.due++;
+  }
+
+  /** An edit was refused: withheld acknowledgements must not count for it. */
+  onRefused(): void {
+    this.due = 0;
+  }
+
+  /** An edit was not stored, and the session ends: no acknowledgement must count for it. */
+  stop(): void {
+    this.due = 0;
+    this.hasStopped = true;
+  }
+
+  /** Returns the number of acknowledgements to send now, while `storing` edits are in progress. */
+  take(storing: number): number {
+    if (this.unanswered === 0 && storing === 0) this.isWithholding = false;
+    if (this.isWithholding && this.due < WITHHELD) return 0;
+    const { due } = this;
+    this.due = 0;
+    return due;
+  }
+}
