@@ -15,7 +15,7 @@ const PIECE_BYTES = 256 << 10;
 /** Maximum length of an item. */
 const ITEM_BYTES = 1 << 30;
 
-/** An item that is ignored. */
+/** An item that readers may ignore. Its body can hold data that earlier releases do not need. */
 export const PADDING = 0;
 const HEADER = 1;
 const END = 4;
@@ -41,6 +41,7 @@ export interface RowSink {
   readonly format: number;
   readHeader(reader: Reader): void;
   readRow(kind: number, reader: Reader): void;
+  readPadding?(reader: Reader): void;
   readEnd(reader: Reader): void;
 }
 
@@ -183,6 +184,7 @@ export class ImageSink<Rows extends RowSink> implements SnapshotSink {
       this.rows.readEnd(reader);
       if (uint.read(reader) !== this.checksum) throw new MalformedInput("the checksum is wrong");
       this.isEnded = true;
-    } else if (kind !== PADDING) this.rows.readRow(kind, reader);
+    } else if (kind === PADDING) this.rows.readPadding?.(reader);
+    else this.rows.readRow(kind, reader);
   }
 }
