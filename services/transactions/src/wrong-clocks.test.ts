@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { Transactions } from "./client/index.ts";
+import { STEP_MS } from "./ledger/retained-keys.ts";
 import { Account, type Manager, startManager, until } from "./services.fixture.ts";
 import { branchId, txIdOf } from "./tx-id.ts";
 
@@ -18,6 +19,45 @@ async function afterWrongClock(t: TestContext): Promise<{ manager: Manager; acco
   wrong.mock.restore();
   return { manager, account };
 }
+
+/** A payment that has committed with the key `invoice`, and a function that moves the clock forward. */
+async function afterPayment(t: TestContext): Promise<{
+  manager: Manager;
+  account: Account;
+  first: string;
+  pay: () => Promise<string>;
+  step: (ms: number) => void;
+}> {
+  const [manager, account] = [await startManager(), new Account(0)];
+  t.after(() => manager.stop().then(() => account.stop()));
+  await account.start();
+  await manager.register({ name: "alice", type: "http", url: account.url }, "");
+  const pay = async (): Promise<string> => {
+    const transactions = new Transactions({ endpoints: [manager.endpoint] });
+    t.after(() => transactions.close());
+    return (await transactions.run((tx) => tx.http("alice").add(1), { key: "invoice" })).tx;
+  };
+  const first = await pay();
+  await until("the commit is confirmed", () => manager.ledger.unfinished.size === 0);
+  const { now } = Date;
+  const step = (ms: number): void => void t.mock.method(Date, "now", () => now() + ms);
+  return { manager, account, first, pay, step };
+}
+
+test("a key does not commit again after a clock has stepped forward", async (t) => {
+  const { manager, account, first, pay, step } = await afterPayment(t);
+  step(2 * DAY_MS);
+  await manager.server.abort(manager.newTx());
+  assert.equal(manager.ledger.state(first), "forgotten");
+  assert.deepEqual([await pay(), account.balance], [first, 1]);
+});
+
+test("the leader records the time of an idle ledger with keys", async (t) => {
+  const { manager, step } = await afterPayment(t);
+  const { timeMs } = manager.ledger;
+  step(STEP_MS * 0.6);
+  await until("the log has a later time", () => manager.ledger.timeMs > timeMs + STEP_MS / 2);
+});
 
 test("recovery ends prepared branches after a clock was ahead", async (t) => {
   const { manager, account } = await afterWrongClock(t);

@@ -11,6 +11,7 @@ import type { Group } from "@quorate/host";
 
 import type { AbortReason, LedgerCommand, LedgerResult } from "../ledger/commands.ts";
 import { encodeCommand, KEYSPACE, type Ledger } from "../ledger/ledger.ts";
+import { REMEMBERED_MS } from "../ledger/retained-keys.ts";
 import type { Keyspace, KeyPrepared, KeyWork } from "../participants/keyspace.ts";
 import { parseTxId } from "../tx-id.ts";
 
@@ -111,10 +112,17 @@ export class Coordinator {
     if (ledger.name === "") return { outcome: "unknown", reason: "the ledger has no name yet" };
     // Recovery ignores names of other ledgers, so nothing may be prepared under one.
     if (parseTxId(tx)?.ledger !== ledger.name) return aborted("foreign");
+    if (this.mayOutliveKey(tx, key)) {
+      // Brings the time of this replica up to date.
+      const result = await this.execute({ type: "report", branches: [] });
+      if (result.type !== "done") return answerOf(result);
+    }
     const names = [...keyspaces.keys()];
     const attempt = `${this.name}.${(this.attempts++).toString(36)}`;
     const isDecided = ledger.decision(tx) !== undefined;
-    const refusal = isDecided ? undefined : await this.prepare(tx, attempt, keyspaces);
+    const refusal =
+      this.checkKey(tx, key) ??
+      (isDecided ? undefined : await this.prepare(tx, attempt, keyspaces));
     const all = [...participants, ...names.map((name) => KEYSPACE + name)];
     // Another coordinator may have committed the transaction, so an abort is recorded before branches are rolled back.
     const command: LedgerCommand =
@@ -126,6 +134,21 @@ export class Coordinator {
     this.settle(tx, names, result);
     const answer = answerOf(result);
     return answer.outcome === "aborted" ? (refusal ?? answer) : answer;
+  }
+
+  /** Whether another commit with the key, which this replica has not applied, could be dropped before the deadline. */
+  private mayOutliveKey(tx: TxId, key: string): boolean {
+    return key !== "" && parseTxId(tx)!.deadlineMs > this.ledger.timeMs + REMEMBERED_MS;
+  }
+
+  /**
+   * The reason for an abort because of the idempotency key. The ledger checks the key, too, but only among its decisions,
+   * and a step of a clock may drop those before it applies the commit.
+   */
+  private checkKey(tx: TxId, key: string): Refusal | undefined {
+    const earlier = this.ledger.committedWith(key);
+    if (earlier !== undefined && earlier !== tx) return aborted("repeated", earlier);
+    return this.mayOutliveKey(tx, key) ? aborted("foreign") : undefined;
   }
 
   /** Resolves to the reason for an abort; undefined once all key spaces have prepared. */

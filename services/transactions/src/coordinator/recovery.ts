@@ -12,6 +12,7 @@ import type { Outcome, TxId } from "@quorate/commit";
 
 import type { BranchReport } from "../ledger/commands.ts";
 import { KEYSPACE } from "../ledger/ledger.ts";
+import { STEP_MS } from "../ledger/retained-keys.ts";
 import {
   committedAt,
   messageOf,
@@ -129,7 +130,8 @@ export class Recovery {
 
   /**
    * While the time of the ledger is ahead of the clocks, other nodes and restarted ones continue it from the last
-   * command. Empty reports keep that command recent.
+   * command. Empty reports keep that command recent. They also let the keys of an idle ledger expire, since a long time
+   * without commands would count as a step of a clock.
    */
   private recordTime(): void {
     const { coordinator, intervalMs, onEvent } = this.options;
@@ -138,7 +140,9 @@ export class Recovery {
     const isAhead = aheadMs > (this.isAhead ? SKEW_MS / 2 : SKEW_MS);
     if (isAhead && !this.isAhead) onEvent({ type: "ahead", aheadMs });
     this.isAhead = isAhead;
-    if (!isAhead || performance.now() < this.recordMs) return;
+    const { ledger, nowMs } = coordinator;
+    const isIdle = ledger.hasKeys && nowMs - ledger.timeMs > STEP_MS / 2;
+    if (!(isAhead || isIdle) || performance.now() < this.recordMs) return;
     this.recordMs = performance.now() + intervalMs;
     void coordinator.execute({ type: "report", branches: [] });
   }

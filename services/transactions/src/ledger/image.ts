@@ -1,6 +1,9 @@
-/** Snapshots of a ledger: a header, then one row for each decision. */
+/**
+ * Snapshots of a ledger: a header, one row for each decision, and then the retained keys. These are in items of padding,
+ * which earlier releases skip.
+ */
 
-import type { RowSink, RowSource } from "@quorate/consensus";
+import { PADDING, type RowSink, type RowSource } from "@quorate/consensus";
 import {
   type Codec,
   list,
@@ -13,10 +16,13 @@ import {
 } from "@quorate/kernel";
 
 import { type Decision, decisionCodec, type Registration, registrationCodec } from "./records.ts";
+import type { RetainedKey } from "./retained-keys.ts";
 
 const FORMAT = 1;
 /** The type of a row. Persisted: never renumber. */
 const DECISION = 2;
+/** Number of retained keys in one item. */
+const KEYS = 1000;
 
 interface Header {
   readonly name: string;
@@ -32,16 +38,28 @@ const headerCodec: Codec<Header> = struct<Header>({
   participants: list(registrationCodec),
 });
 
+interface Retained {
+  readonly untilMs: number;
+  readonly keys: readonly RetainedKey[];
+}
+
+const retainedCodec: Codec<Retained> = struct<Retained>({
+  untilMs: uint,
+  keys: list(struct<RetainedKey>({ key: text, tx: text })),
+});
+
 export interface LedgerImage {
   readonly header: Header;
   /** Finished ones first, in the order in which they were finished. */
   readonly decisions: readonly Decision[];
+  readonly retained: Retained;
 }
 
 export class LedgerRows implements RowSource {
   readonly format: number = FORMAT;
   private readonly image: LedgerImage;
   private next = 0;
+  private nextKey = 0;
 
   constructor(image: LedgerImage) {
     this.image = image;
@@ -53,7 +71,7 @@ export class LedgerRows implements RowSource {
 
   writeRow(writer: Writer): number | undefined {
     const decision = this.image.decisions[this.next++];
-    if (decision === undefined) return undefined;
+    if (decision === undefined) return this.writeRetained(writer);
     decisionCodec.write(writer, decision);
     return DECISION;
   }
@@ -65,12 +83,22 @@ export class LedgerRows implements RowSource {
   close(): void {
     // The decisions are shared and never change.
   }
+
+  /** Writes at least one item, since its time also applies to keys that are dropped later. */
+  private writeRetained(writer: Writer): number | undefined {
+    const { untilMs, keys } = this.image.retained;
+    if (this.nextKey > keys.length) return undefined;
+    retainedCodec.write(writer, { untilMs, keys: keys.slice(this.nextKey, this.nextKey + KEYS) });
+    this.nextKey += KEYS;
+    return PADDING;
+  }
 }
 
 export class LedgerReader implements RowSink, LedgerImage {
   readonly format: number = FORMAT;
   header: Header = { name: "", forgottenMs: 0, timeMs: 0, participants: [] };
   readonly decisions: Decision[] = [];
+  readonly retained: { untilMs: number; readonly keys: RetainedKey[] } = { untilMs: 0, keys: [] };
 
   readHeader(reader: Reader): void {
     this.header = headerCodec.read(reader);
@@ -79,6 +107,12 @@ export class LedgerReader implements RowSink, LedgerImage {
   readRow(kind: number, reader: Reader): void {
     if (kind !== DECISION) throw new MalformedInput("a row of a later release");
     this.decisions.push(decisionCodec.read(reader));
+  }
+
+  readPadding(reader: Reader): void {
+    const { untilMs, keys } = retainedCodec.read(reader);
+    this.retained.untilMs = untilMs;
+    for (const each of keys) this.retained.keys.push(each);
   }
 
   readEnd(reader: Reader): void {

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { ImageSink, type SnapshotSink, type SnapshotSource } from "@quorate/consensus";
+
 import { txIdOf } from "../tx-id.ts";
 import type { LedgerCommand, LedgerResult } from "./commands.ts";
+import { LedgerReader } from "./image.ts";
 import { encodeCommand, Ledger } from "./ledger.ts";
 
 const NOW = 1_800_000_000_000;
@@ -28,6 +31,33 @@ class TestLedger {
     return this.do({ type: "commit", tx, attempt, key, participants: ["a", "b"] });
   }
 
+  /** Lets the time pass with a command every five minutes, as from an idle leader. */
+  wait(ms: number): void {
+    for (const endMs = this.timeMs + ms; this.timeMs < endMs;) {
+      this.timeMs += 300_000;
+      this.do({ type: "report", branches: [] });
+    }
+  }
+
+  /** Lets the time pass between two commands. */
+  step(ms: number): void {
+    this.timeMs += ms;
+    this.do({ type: "report", branches: [] });
+  }
+
+  /** Commits a transaction with a key at both participants. */
+  finish(tx: string, key: string): void {
+    this.commit(tx, key);
+    this.report(tx, "done", "a", "b");
+  }
+
+  /** Replaces the ledger by one from its snapshot. */
+  restart(): void {
+    const ledger = new Ledger();
+    ledger.install(copied(this.ledger.snapshot(), ledger.receive()));
+    this.ledger = ledger;
+  }
+
   report(tx: string, state: "done" | "contrary", ...participants: readonly string[]): void {
     const branches = participants.map((participant) => ({ tx, participant, state }));
     this.do({ type: "report", branches });
@@ -36,6 +66,12 @@ class TestLedger {
 
 function tx(random: string, timeoutMs: number = 10_000, ledger: string = "home"): string {
   return txIdOf({ ledger, deadlineMs: NOW + timeoutMs }, random);
+}
+
+function copied(source: SnapshotSource, sink: SnapshotSink): SnapshotSink {
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
+  sink.finish?.();
+  return sink;
 }
 
 test("a decision is final: later requests for the opposite do not change it", () => {
@@ -98,14 +134,57 @@ test("decisions are kept while branches are pending, and for a day afterwards", 
   home.commit(tx("1"), "invoice");
   home.commit(tx("2"));
   home.report(tx("1"), "done", "a", "b");
-  home.timeMs += 2 * DAY;
-  home.do({ type: "unregister", name: "nothing" });
+  home.wait(2 * DAY);
   assert.deepEqual(
     [home.ledger.state(tx("1")), home.ledger.state(tx("2"))],
     ["forgotten", "committed"],
   );
   assert.equal(home.ledger.committedWith("invoice"), undefined);
   assert.equal(home.do({ type: "abort", tx: tx("1") }).type, "forgotten");
+});
+
+test("a key is retained for a day after the last step of the time", () => {
+  const home = new TestLedger();
+  home.finish(tx("1"), "invoice");
+  for (const stepMs of [DAY, 365 * DAY]) {
+    home.step(stepMs);
+    home.wait(DAY);
+    assert.equal(home.ledger.committedWith("invoice"), tx("1"));
+  }
+  home.wait(1);
+  assert.deepEqual([home.ledger.committedWith("invoice"), home.ledger.hasKeys], [undefined, false]);
+});
+
+test("a snapshot restores retained keys, and the step for keys that are dropped later", () => {
+  const home = new TestLedger();
+  const keys = Array.from({ length: 2500 }, (_, index) => String(index));
+  for (const key of keys) home.finish(tx(key), key);
+  home.wait(DAY / 2);
+  home.step(DAY / 2);
+  home.restart();
+  for (const _ of keys) home.step(1);
+  home.restart();
+  assert.equal(home.ledger.state(tx(keys.at(-1)!)), "forgotten");
+  assert.deepEqual(
+    keys.map((key) => home.ledger.committedWith(key)),
+    keys.map((key) => tx(key)),
+  );
+});
+
+test("a replica that skips the retained keys of a snapshot makes the same decisions", () => {
+  const [home, earlier] = [new TestLedger(), new TestLedger()];
+  home.finish(tx("1"), "invoice");
+  home.step(2 * DAY);
+  const reader = Object.assign(new LedgerReader(), { readPadding: () => {} });
+  earlier.ledger.install(copied(home.ledger.snapshot(), new ImageSink(reader)));
+  earlier.timeMs = home.timeMs;
+  assert.deepEqual(
+    [home, earlier].map(({ ledger }) => ledger.committedWith("invoice")),
+    [tx("1"), undefined],
+  );
+  const again = tx("2", 2 * DAY + 10_000);
+  assert.deepEqual(home.commit(again, "invoice"), earlier.commit(again, "invoice"));
+  assert.equal(home.ledger.digest(), earlier.ledger.digest());
 });
 
 test("old decisions are dropped again after all were, but not one that has become heuristic", () => {
@@ -185,10 +264,7 @@ test("a snapshot restores everything", () => {
   const digest = home.ledger.digest();
   home.commit(tx("later"));
   const copy = new Ledger();
-  const sink = copy.receive();
-  for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
-  sink.finish?.();
-  copy.install(sink);
+  copy.install(copied(source, copy.receive()));
   assert.deepEqual([copy.digest(), copy.unfinished.size, copy.name], [digest, 4999, "home"]);
   assert.deepEqual([...copy.participants], [...home.ledger.participants]);
   assert.deepEqual([copy.state(tx("7")), copy.state(tx("later"))], ["committed", "undecided"]);

@@ -47,9 +47,9 @@ import {
   type Registration,
   registrationCodec,
 } from "./records.ts";
+import { REMEMBERED_MS, RetainedKeys } from "./retained-keys.ts";
 
-/** Finished decisions are remembered for a day, and fewer than that if there are this many. */
-const REMEMBERED_MS = 86_400_000;
+/** Maximum number of finished decisions and retained keys together. */
 const REMEMBERED = 1_000_000;
 /** Number of decisions that {@link sweep} examines after each command. */
 const SWEPT = 4;
@@ -74,6 +74,7 @@ export class Ledger implements StateMachine<LedgerResult> {
   private younger: Iterator<Decision, undefined> | undefined;
   /** Committed transactions by idempotency key. */
   private readonly keys: Map<string, TxId> = new Map();
+  private retained = new RetainedKeys();
   /** For each participant, a superset of {@link confirmedAt}, of at most twice its limit. Not a part of snapshots. */
   private readonly confirmed: Map<string, Set<TxId>> = new Map();
   /** For each participant, the latest decision that it has ever confirmed. Not a part of snapshots. */
@@ -85,8 +86,10 @@ export class Ledger implements StateMachine<LedgerResult> {
   timeMs = 0;
 
   apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): LedgerResult {
+    this.retained.advance(this.timeMs, timeMs);
     this.timeMs = timeMs;
     this.sweep();
+    this.retained.trim(REMEMBERED - this.finished.size);
     try {
       return this.execute(decode(commandCodec, command));
     } catch (error) {
@@ -99,9 +102,14 @@ export class Ledger implements StateMachine<LedgerResult> {
     return this.unfinished.get(tx) ?? this.finished.get(tx);
   }
 
-  /** The transaction that has committed with an idempotency key. */
+  /** Whether any idempotency key is stored. */
+  get hasKeys(): boolean {
+    return this.keys.size + this.retained.size > 0;
+  }
+
+  /** The transaction that has committed with an idempotency key. Commands must not use this: see {@link RetainedKeys}. */
   committedWith(key: string): TxId | undefined {
-    return this.keys.get(key);
+    return this.keys.get(key) ?? this.retained.get(key);
   }
 
   /** The latest transactions with a confirmed commit at a database or service, in the order of their decisions. */
@@ -134,7 +142,8 @@ export class Ledger implements StateMachine<LedgerResult> {
     const { name, participants, unfinished, finished, forgottenMs, timeMs } = this;
     const decisions = [...finished.values(), ...unfinished.values()];
     const header = { name, forgottenMs, timeMs, participants: [...participants.values()] };
-    return new ImageSource(new LedgerRows({ header, decisions }));
+    const retained = { untilMs: this.retained.untilMs, keys: this.retained.list() };
+    return new ImageSource(new LedgerRows({ header, decisions, retained }));
   }
 
   receive(): SnapshotSink {
@@ -143,7 +152,7 @@ export class Ledger implements StateMachine<LedgerResult> {
 
   install(state: SnapshotSink): void {
     // `receive` created it.
-    const { header, decisions }: LedgerImage = (state as ImageSink<LedgerReader>).rows;
+    const { header, decisions, retained }: LedgerImage = (state as ImageSink<LedgerReader>).rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
     this.confirmed.clear();
     this.latest.clear();
@@ -151,6 +160,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.name = header.name;
     this.forgottenMs = header.forgottenMs;
     this.timeMs = header.timeMs;
+    this.retained = new RetainedKeys(retained.untilMs, retained.keys);
     for (const each of header.participants) this.participants.set(each.name, each);
     for (const each of decisions) this.record(each);
     // The order of the snapshot is nearly that of the decisions.
@@ -320,7 +330,10 @@ export class Ledger implements StateMachine<LedgerResult> {
         continue;
       }
       this.finished.delete(tx);
-      if (this.keys.get(key) === tx) this.keys.delete(key);
+      if (this.keys.get(key) === tx) {
+        this.keys.delete(key);
+        if (isOld) this.retained.add(decision);
+      }
       this.forgottenMs = Math.max(this.forgottenMs, deadlineMs);
     }
   }

@@ -1,0 +1,70 @@
+/**
+ * Idempotency keys that may have expired too early. The ledger drops a decision and its key after a day by the time of
+ * the log, which one command from a wrong clock moves forward. The ledger cannot tell such a step from a time without
+ * commands, so after either it retains the dropped keys here, until a day has passed without another step.
+ *
+ * No result of a command depends on these keys, and they are not a part of the digest: replicas of earlier releases lack
+ * them, and must make the same decisions. Instead, a coordinator reads them before it proposes a commit.
+ */
+
+import type { TxId } from "@quorate/commit";
+
+/** Finished decisions and their keys are stored for a day. */
+export const REMEMBERED_MS = 86_400_000;
+/** A longer time between two commands counts as a step of a clock. */
+export const STEP_MS = 600_000;
+
+export interface RetainedKey {
+  readonly key: string;
+  readonly tx: TxId;
+}
+
+export class RetainedKeys {
+  /** A day after the last step, by the time of the log; 0 once that time has passed. */
+  untilMs: number;
+  /** In the order in which they were dropped. */
+  private readonly keys = new Map<string, RetainedKey>();
+  /** An iterator before the first of {@link keys}. A new one would pass all deleted entries each time. */
+  private oldest: Iterator<string, undefined> | undefined;
+
+  constructor(untilMs: number = 0, keys: readonly RetainedKey[] = []) {
+    this.untilMs = untilMs;
+    for (const each of keys) this.add(each);
+  }
+
+  get size(): number {
+    return this.keys.size;
+  }
+
+  /** Takes the times of two successive commands. */
+  advance(fromMs: number, toMs: number): void {
+    if (toMs - fromMs > STEP_MS) this.untilMs = toMs + REMEMBERED_MS;
+    if (this.untilMs === 0 || toMs <= this.untilMs) return;
+    this.untilMs = 0;
+    this.keys.clear();
+    this.oldest = undefined;
+  }
+
+  /** Has no effect unless there was a step within the last day. */
+  add({ key, tx }: RetainedKey): void {
+    if (this.untilMs === 0) return;
+    this.keys.delete(key);
+    this.keys.set(key, { key, tx });
+  }
+
+  /** Removes the oldest keys until at most `limit` are left. */
+  trim(limit: number): void {
+    while (this.keys.size > Math.max(0, limit)) {
+      this.oldest ??= this.keys.keys();
+      this.keys.delete(this.oldest.next().value!);
+    }
+  }
+
+  get(key: string): TxId | undefined {
+    return this.keys.get(key)?.tx;
+  }
+
+  list(): readonly RetainedKey[] {
+    return [...this.keys.values()];
+  }
+}
