@@ -23,6 +23,7 @@ import {
   onlyMySql,
   participant,
   prepared,
+  resetSession,
   rows,
   server,
   transactions,
@@ -36,11 +37,7 @@ test(
   async () => {
     const tx = manager.newTx();
     const branch = await prepared(tx);
-    // The reset that pools perform on a released connection. The client never releases one with a prepared branch.
-    const { held } = branch as unknown as {
-      readonly held: { readonly connection: { reset(onDone: () => void): void } };
-    };
-    await new Promise<void>((resolve) => held.connection.reset(resolve));
+    await resetSession(branch);
     await manager.commit(tx, "stock");
     // The answer is OK, so only the marker row shows the loss.
     await assert.rejects(branch.settle("committed"));

@@ -107,6 +107,14 @@ export async function prepared(tx: string): Promise<MariaDbBranch> {
   return branch;
 }
 
+/** The reset that pools perform on a released connection. The client never releases one with a prepared branch. */
+export function resetSession(branch: MariaDbBranch): Promise<void> {
+  const { held } = branch as unknown as {
+    readonly held: { readonly connection: { reset(onDone: () => void): void } };
+  };
+  return new Promise((resolve) => held.connection.reset(resolve));
+}
+
 export function untilNothingIsInDoubt(): Promise<void> {
   return until("nothing is in doubt", async () => {
     return (await manager.server.list()).transactions.length === 0;

@@ -4,6 +4,10 @@
  * While the session that prepared a branch is open in MariaDB, other sessions cannot end the branch: they get the error
  * that it does not exist. So that error does not prove that the branch has ended; only the list of prepared branches and
  * the marker row do.
+ *
+ * A session that closes releases the name of its branch first, then its user locks and its entry in the process list, and
+ * the transaction in InnoDB last. Meanwhile `XA COMMIT` and `XA ROLLBACK` of other sessions answer OK and remove only the
+ * name: the transaction stays prepared, and is not listed. A lost rollback is repeated; a lost commit needs a restart.
  */
 
 import { randomUUID } from "node:crypto";
@@ -47,6 +51,9 @@ const READ_ONLY = "SELECT @@global.read_only AS setting";
  */
 const LIMITED_SELECT =
   "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
+/** Does not wait, since a table lock may itself wait for the branches that recovery ends next. */
+const MARKER_NOW = `SET STATEMENT lock_wait_timeout = 0 FOR
+  SELECT branch FROM quorate_branches WHERE branch = ? AND state = 'follows'`;
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of marker rows that are removed together. */
 const SWEPT = 1000;
@@ -153,11 +160,42 @@ export class MariaDbParticipant implements Participant {
   }
 
   async settle(tx: TxId, outcome: Outcome): Promise<void> {
+    let wasEmpty = false;
     try {
       await this.query([[`${endOf(outcome)} ${xid(tx, this.name)}`]]);
     } catch (error) {
-      if (codeOf(error) !== "ER_XAER_NOTA") throw this.explain(error);
+      if (codeOf(error) === "ER_XAER_NOTA") return;
+      wasEmpty = outcome === "aborted" && codeOf(error) === "ER_XA_RBROLLBACK";
+      if (!wasEmpty) throw this.explain(error);
     }
+    if (outcome === "aborted") await this.verifyRollback(tx, wasEmpty);
+  }
+
+  /**
+   * If MariaDB has lost a rollback, prepares an empty branch of the same name. The server lists that one, and its rollback
+   * ends the lost transaction, too. This cannot repeat a commit: `XA COMMIT` of an empty branch is a rollback.
+   *
+   * @param wasEmpty - Whether the rollback was that of such a branch.
+   * @throws ParticipantError if the rollback was lost
+   */
+  private async verifyRollback(tx: TxId, wasEmpty: boolean): Promise<void> {
+    if ((await this.rows("SELECT 1 FROM DUAL WHERE version() LIKE '%MariaDB%'")).length === 0)
+      return;
+    const markers = await this.query([
+      ["SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
+      [MARKER_NOW, [branchId(tx, this.name)]],
+    ]).catch(() => undefined);
+    // If the marker row cannot be read, the rollback is repeated once.
+    if (markers === undefined ? wasEmpty : markers.length === 0) return;
+    const name = xid(tx, this.name);
+    try {
+      await this.query([[`XA START ${name}`], [`XA END ${name}`], [`XA PREPARE ${name}`]]);
+    } catch (error) {
+      throw this.explain(error);
+    }
+    if (markers === undefined) return;
+    const reason = "the server answered OK and rolled back nothing; recovery repeats the rollback";
+    throw new ParticipantError(this.name, reason);
   }
 
   async markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {

@@ -1,0 +1,66 @@
+/**
+ * Rollbacks that MariaDB loses while the session that prepared the branch closes. A reset leaves a session in the same
+ * state until it is closed, so these tests do not depend on timing.
+ */
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { until } from "../services.fixture.ts";
+import type { MariaDbBranch } from "./mariadb-branch.ts";
+import {
+  admin,
+  countItems,
+  manager,
+  onlyMariaDb,
+  participant,
+  prepared,
+  resetSession,
+  server,
+  untilNothingIsInDoubt,
+} from "./mariadb.fixture.ts";
+import { MariaDbParticipant } from "./mariadb.ts";
+import { messageOf } from "./participant.ts";
+
+async function closing(t: TestContext, tx: string): Promise<MariaDbBranch> {
+  const branch = await prepared(tx);
+  t.after(() => branch.abandon());
+  await resetSession(branch);
+  return branch;
+}
+
+/** Lets the session close, and waits until recovery has released the locks of the branch. */
+async function assertRecovers(tx: string, branch: MariaDbBranch): Promise<void> {
+  branch.abandon();
+  await manager.server.abort(tx);
+  await admin.query("INSERT INTO items VALUES ('lamp', 2)");
+  await untilNothingIsInDoubt();
+  assert.deepEqual([await countItems(), (await participant.committed([tx])).size], [1, 0]);
+}
+
+test("a lost rollback is listed and repeated until its locks are free", onlyMariaDb, async (t) => {
+  const tx = manager.newTx();
+  const branch = await closing(t, tx);
+  await assert.rejects(participant.settle(tx, "aborted"), /answered OK and rolled back nothing/);
+  assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
+  await until("the second rollback is lost, too", async () => {
+    const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
+    return problem.includes("rolled back nothing");
+  });
+  await assertRecovers(tx, branch);
+});
+
+test("a rollback is repeated if its marker row cannot be read", onlyMariaDb, async (t) => {
+  const tx = manager.newTx();
+  const branch = await closing(t, tx);
+  // A lock of the table would wait for the branch, so the participant gets a database without the table.
+  await admin.query("CREATE DATABASE empty");
+  await admin.query("GRANT ALL ON empty.* TO bank");
+  const { url, password } = server;
+  const options = { name: "stock", url: url.replace(/bank$/, "empty"), password, connections: 1 };
+  const blind = new MariaDbParticipant(options);
+  t.after(() => blind.close());
+  await blind.settle(tx, "aborted");
+  assert.deepEqual(await participant.inDoubt(manager.ledger.name), [tx]);
+  await assertRecovers(tx, branch);
+});
