@@ -37,13 +37,19 @@ export class MariaDbServer {
     const { directory } = this.process;
     const start = MariaDbServer.isMySql ? START_MYSQL : START;
     fs.writeFileSync(path.join(directory, "start.sql"), start, { mode: 0o644 });
-    const place = ["--no-defaults", `--datadir=${path.join(directory, "data")}`];
+    const { place } = this;
     if (MariaDbServer.isMySql) {
       this.process.run(PROGRAM, [...place, "--initialize-insecure"]);
     } else {
       const flags = ["--auth-root-authentication-method=normal", "--skip-test-db"];
       this.process.run("mariadb-install-db", [...place, ...flags]);
     }
+  }
+
+  /** Flags for the directories. A server that starts deletes temporary tables, so each has its own `tmpdir`. */
+  private get place(): readonly string[] {
+    const { directory } = this.process;
+    return ["--no-defaults", `--datadir=${path.join(directory, "data")}`, `--tmpdir=${directory}`];
   }
 
   /** The authority of the certificate that MySQL has made for itself, as PEM. */
@@ -55,8 +61,7 @@ export class MariaDbServer {
   async start(settings: readonly string[] = []): Promise<void> {
     const { directory } = this.process;
     this.process.start(PROGRAM, [
-      "--no-defaults",
-      `--datadir=${path.join(directory, "data")}`,
+      ...this.place,
       `--socket=${path.join(directory, "socket")}`,
       `--init-file=${path.join(directory, "start.sql")}`,
       `--bind-address=${this.host}`,
