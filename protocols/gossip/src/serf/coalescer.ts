@@ -17,8 +17,8 @@ export class MemberEventCoalescer {
   private readonly windowMs: number;
   private readonly quietMs: number;
   private readonly latest: Map<Name, MemberEvent> = new Map();
-  /** The last change that was delivered of each member: its repetition is not delivered. */
-  private readonly delivered: Map<Name, MemberChange> = new Map();
+  /** The last event that was delivered of each member. */
+  private readonly delivered: Map<Name, MemberEvent> = new Map();
 
   constructor({ coalesceMs, quietMs }: SerfConfig) {
     this.windowMs = coalesceMs;
@@ -32,17 +32,20 @@ export class MemberEventCoalescer {
     }
     if (this.latest.size === 0) ctx.setTimer("coalesce", this.windowMs);
     ctx.setTimer("quiet", this.quietMs);
-    this.latest.set(member.name, event);
+    const isJoining = change === "update" && this.latest.get(member.name)?.change === "join";
+    this.latest.set(member.name, isJoining ? { change: "join", member } : event);
   }
 
   flush(ctx: Ctx): void {
     ctx.cancelTimer("coalesce");
     ctx.cancelTimer("quiet");
     const byChange = new Map<MemberChange, Member[]>();
-    for (const [name, { change, member }] of this.latest) {
-      if (this.delivered.get(name) === change && change !== "update") continue;
+    for (const [name, event] of this.latest) {
+      const { member } = event;
+      const change = changeSince(this.delivered.get(name), event);
+      if (change === undefined) continue;
       if (change === "reap") this.delivered.delete(name);
-      else this.delivered.set(name, change);
+      else this.delivered.set(name, event);
       const members = byChange.get(change);
       if (members === undefined) byChange.set(change, [member]);
       else members.push(member);
@@ -52,6 +55,22 @@ export class MemberEventCoalescer {
       ctx.outputEagerly({ type: "members", change, members });
     }
   }
+}
+
+/** The change to deliver for the latest event of a window; undefined if the window has reverted its changes. */
+function changeSince(
+  last: MemberEvent | undefined,
+  { change, member }: MemberEvent,
+): MemberChange | undefined {
+  if (last?.change !== change || change === "update") return change;
+  if (change !== "join") return undefined;
+  if (member.address !== last.member.address) return "join";
+  return sameTags(member.tags, last.member.tags) ? undefined : "update";
+}
+
+function sameTags(a: Member["tags"], b: Member["tags"]): boolean {
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }
 
 /** Coalesces user events that allow it: of several with one name the latest is delivered. */

@@ -23,6 +23,12 @@ function statuses(harness: SerfHarness): { [name: string]: string } {
   return Object.fromEntries(harness.node.memberList().map(({ name, status }) => [name, status]));
 }
 
+function deliveredChanges(harness: SerfHarness): readonly unknown[] {
+  return harness
+    .outputsOf("members")
+    .flatMap(({ change, members }) => members.map(({ address, tags }) => [change, address, tags]));
+}
+
 const EMPTY_STATE: SerfState = {
   ltime: 1,
   statusLTimes: [],
@@ -163,6 +169,32 @@ test("changes within a window are delivered together, without those that were re
   harness.receive("b", aliveMessage("b", 2));
   harness.runFor(3000);
   assert.deepEqual(harness.outputsOf("members"), []);
+});
+
+test("a join is delivered with the tags that follow it within the window", () => {
+  const harness = serfHarness([], { coalesceMs: 3000, quietMs: 1000 });
+  harness.fire("quiet");
+  harness.outputs = [];
+  harness.addMembers("b");
+  harness.receive("b", aliveMessage("b", 2, { meta: plainWire.packTags({ role: "web" }) }));
+  harness.fire("quiet");
+  assert.deepEqual(deliveredChanges(harness), [["join", "b", { role: "web" }]]);
+});
+
+test("a member that returns within the window with other tags or another address is delivered", () => {
+  const returns = [
+    [{ meta: plainWire.packTags({ v: "2" }) }, ["update", "b", { v: "2" }]],
+    [{ address: "elsewhere" }, ["join", "elsewhere", {}]],
+  ] as const;
+  for (const [changes, expected] of returns) {
+    const harness = serfHarness(["b"], { coalesceMs: 3000, quietMs: 1000 });
+    harness.fire("quiet");
+    harness.outputs = [];
+    harness.receive("b", { type: "dead", node: "b", incarnation: 1, from: "b" });
+    harness.receive("b", aliveMessage("b", 2, changes));
+    harness.fire("quiet");
+    assert.deepEqual(deliveredChanges(harness), [expected]);
+  }
 });
 
 test("new tags are gossiped and delivered as an update", () => {
