@@ -19,7 +19,9 @@ import {
   type Query,
   type QueryRequest,
   type QueryResponse,
+  type QueryTimer,
   type SerfMessage,
+  type SerfTimer,
   type SerfVocabulary,
 } from "./messages.ts";
 import { RecentMessages } from "./recent-messages.ts";
@@ -230,6 +232,11 @@ export class Queries {
 /** Sends a message without broadcasts beside it, as Serf does. */
 export function sendMessage(ctx: Ctx, to: Address, body: SerfMessage): void {
   ctx.sendEagerly(to, { type: "packet", parts: [{ type: "user", body }], checksum: false });
+}
+
+/** Whether a timer ends an open query. */
+export function isQueryTimer(timer: SerfTimer): timer is QueryTimer {
+  return timer.startsWith("query:");
 }
 
 function queryKey(ltime: LTime, id: number): `${LTime}/${number}` {

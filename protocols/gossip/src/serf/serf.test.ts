@@ -410,6 +410,38 @@ test("a restarted node tries the members of its snapshot in turn until one answe
   assert.ok(!harness.timers.has("rejoin"));
 });
 
+/** A node that has restarted with b and c in its snapshot, and has reached b only. */
+function rejoinedThroughB(): SerfHarness {
+  const serf = new Serf(serfDefaults(lan({ name: "a", wire: plainWire }), { snapshot: true }));
+  for (const name of ["b", "c"]) serf.recover({ type: "alive", name, address: name });
+  const harness = new Harness<SerfVocabulary, Serf>(serf, serf.swim);
+  harness.addMembers("b");
+  harness.fire("rejoin");
+  return harness;
+}
+
+function reconnects(harness: SerfHarness): readonly string[] {
+  harness.sent = [];
+  harness.fire("reconnect");
+  return harness.streams().map(({ to }) => to);
+}
+
+test("a restarted node reconnects to members of its snapshot that its cluster does not list", () => {
+  const harness = rejoinedThroughB();
+  exchange(harness, { statusLTimes: [["b", 1]] });
+  assert.deepEqual([reconnects(harness), reconnects(harness)], [["c"], ["c"]]);
+  harness.now += serfDefaults(lan({ name: "a", wire: plainWire })).reconnectTimeoutMs;
+  assert.deepEqual(reconnects(harness), []);
+  assert.deepEqual(harness.records.at(-1), { type: "notAlive", name: "c" });
+});
+
+test("a restarted node does not reconnect to a member that has left meanwhile", () => {
+  const harness = rejoinedThroughB();
+  exchange(harness, { statusLTimes: [["c", 1]], left: ["c"] });
+  assert.deepEqual(reconnects(harness), []);
+  assert.deepEqual(harness.records.at(-1), { type: "notAlive", name: "c" });
+});
+
 test("a node that left does not rejoin after a restart unless rejoinAfterLeave is set", () => {
   const records = [{ type: "alive", name: "b", address: "b" }, { type: "leave" }] as const;
   for (const rejoinAfterLeave of [false, true]) {

@@ -42,7 +42,6 @@ import {
   type Member,
   type Query,
   type QueryRequest,
-  type QueryTimer,
   type SerfMessage,
   type SerfNote,
   type SerfRecord,
@@ -52,8 +51,8 @@ import {
   type SerfTimer,
   type SerfVocabulary,
 } from "./messages.ts";
-import { type OpenQuery, Queries, sendMessage } from "./queries.ts";
-import { clockRecords, type ClockTimes, Snapshot, SNAPSHOT_MS } from "./snapshot.ts";
+import { isQueryTimer, type OpenQuery, Queries, sendMessage } from "./queries.ts";
+import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapshot.ts";
 
 type Ctx = Context<SerfVocabulary>;
 
@@ -258,6 +257,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private publish(ctx: Ctx, events: readonly MemberEvent[]): void {
     for (const event of events) {
       const { name, address } = event.member;
+      this.snapshot.forget(name);
       if (event.change === "reap") {
         this.coordinates.remove(name);
         ctx.note({ type: "reaped", node: name });
@@ -307,11 +307,15 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private onReconnect(ctx: Ctx): void {
     ctx.setTimer("reconnect", this.config.reconnectMs);
     if (!this.isStaying) return;
+    if (this.swim.members.present > 1) this.reconnectToPrevious(ctx);
     const failed = this.members.withStatus("failed");
     if (failed.length === 0) return;
     const present = Math.max(1, this.members.withStatus("alive", "leaving").length);
     if (ctx.choose(present) >= failed.length) return;
-    const { address } = failed[ctx.choose(failed.length)]!;
+    this.reconnect(ctx, failed[ctx.choose(failed.length)]!.address);
+  }
+
+  private reconnect(ctx: Ctx, address: Address): void {
     this.swim.pushPull(this.inner(ctx), { address, purpose: "join", replay: true });
   }
 
@@ -363,8 +367,9 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     const left = new Set(state.left);
     for (const [node, ltime] of state.statusLTimes) {
       const hasLeft = left.has(node);
-      const { isStaying } = this;
-      this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, isStaying));
+      this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, this.isStaying));
+      // The member has left or failed while this node was down.
+      if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (ignorePast) this.events.ignoreBefore(state.eventLTime);
     for (const { ltime, events } of state.events) {
@@ -409,15 +414,10 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     return undefined;
   }
 
-  private onKeyRequest(
-    ctx: Ctx,
-    request: RequestId,
-    operation: KeyOperation,
-    key: Uint8Array,
-  ): void {
+  private onKeyRequest(ctx: Ctx, id: RequestId, operation: KeyOperation, key: Uint8Array): void {
     const query = internalQuery(keyQueryName(operation), this.config.wire.packKey(key));
-    const refusal = this.sendQuery(ctx, query, { type: "key", request });
-    if (refusal !== undefined) refuse(ctx, request, refusal);
+    const refusal = this.sendQuery(ctx, query, { type: "key", request: id });
+    if (refusal !== undefined) refuse(ctx, id, refusal);
   }
 
   /** Another address claims the name `name`. */
@@ -462,14 +462,20 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
 
   /** Rejoins through the members of the snapshot until one is reached. */
   private onRejoin(ctx: Ctx): void {
-    if (this.swim.members.present > 1 || !this.isStaying) return this.snapshot.forgetPrevious();
+    if (this.swim.members.present > 1 || !this.isStaying) return;
     const next = this.snapshot.next(this.name, ctx.self);
     if (next === undefined) return;
     // The clocks of the snapshot separate the events that this node has delivered from those that it missed.
-    const exchange = { address: next.address, purpose: "join", replay: true } as const;
-    this.swim.pushPull(this.inner(ctx), exchange);
-    const delayMs = next.pause ? this.config.reconnectMs : SNAPSHOT_MS;
-    ctx.setTimer("rejoin", delayMs, SNAPSHOT_MS);
+    this.reconnect(ctx, next.address);
+    ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : SNAPSHOT_MS, SNAPSHOT_MS);
+  }
+
+  /** gossip-G48 */
+  private reconnectToPrevious(ctx: Ctx): void {
+    const expired = this.snapshot.expire(ctx.now, this.config.reconnectTimeoutMs);
+    for (const name of expired) this.write(ctx, { type: "notAlive", name });
+    const next = this.snapshot.next(this.name, ctx.self);
+    if (next !== undefined) this.reconnect(ctx, next.address);
   }
 
   private onSnapshot(ctx: Ctx): void {
@@ -483,16 +489,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     ctx.persist(record);
     if (!this.snapshot.countRecord(this.members.size)) return;
     const present = this.members.withStatus("alive", "leaving");
-    ctx.checkpoint([
-      ...present.map(({ name, address }) => ({ type: "alive", name, address }) as const),
-      ...clockRecords(this.clockTimes),
-      ...(this.isStaying ? [] : [{ type: "leave" } as const]),
-    ]);
+    ctx.checkpoint(compactRecords(present, this.clockTimes, this.isStaying));
   }
-}
-
-function isQueryTimer(timer: SerfTimer): timer is QueryTimer {
-  return timer.startsWith("query:");
 }
 
 function refuse(ctx: Ctx, id: RequestId, reason: string): void {

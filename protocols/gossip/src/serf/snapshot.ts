@@ -3,7 +3,7 @@
  * restart it rejoins through these members.
  */
 
-import type { Address, Name } from "../swim/member.ts";
+import type { Address, MemberRecord, Name } from "../swim/member.ts";
 import type { LTime, SerfRecord } from "./messages.ts";
 
 /** Serf's three clocks: times of the next intent, event and query. */
@@ -13,9 +13,11 @@ export type ClockTimes = readonly [intents: LTime, events: LTime, queries: LTime
 export const SNAPSHOT_MS = 500;
 
 export class Snapshot {
-  /** Members in the recovered snapshot that this node may rejoin through. */
+  /** Members in the recovered snapshot that neither this node nor its cluster has listed since. */
   private readonly previous: Map<Name, Address> = new Map();
   private attempts = 0;
+  /** Time of the first call of {@link expire}. */
+  private reconnectsSince: number | undefined;
   private written: ClockTimes = [1, 1, 1];
   private count = 0;
 
@@ -29,8 +31,17 @@ export class Snapshot {
     else if (record.type === "alive") this.previous.set(record.name, record.address);
   }
 
-  forgetPrevious(): void {
+  /** Ends the attempts to reach a member. Returns whether there were any. */
+  forget(name: Name): boolean {
+    return this.previous.delete(name);
+  }
+
+  /** Ends all attempts `timeoutMs` after the first call. Returns the members that were not reached. */
+  expire(now: number, timeoutMs: number): readonly Name[] {
+    if (!this.hasPrevious || now - (this.reconnectsSince ??= now) <= timeoutMs) return [];
+    const names = [...this.previous.keys()];
     this.previous.clear();
+    return names;
   }
 
   /**
@@ -67,8 +78,21 @@ export class Snapshot {
   }
 }
 
+/** The records that replace all others in the file. */
+export function compactRecords(
+  present: readonly MemberRecord[],
+  times: ClockTimes,
+  isStaying: boolean,
+): readonly SerfRecord[] {
+  return [
+    ...present.map(({ name, address }) => ({ type: "alive", name, address }) as const),
+    ...clockRecords(times),
+    ...(isStaying ? [] : [{ type: "leave" } as const]),
+  ];
+}
+
 /** The snapshot has the times of the last messages. */
-export function clockRecords([intents, events, queries]: ClockTimes): readonly SerfRecord[] {
+function clockRecords([intents, events, queries]: ClockTimes): readonly SerfRecord[] {
   return [
     { type: "clock", ltime: intents - 1 },
     { type: "eventClock", ltime: events - 1 },
