@@ -179,7 +179,7 @@ export class NetworkNode {
     this.open = await openExecution(dataDir, settings, this.genesis);
     this.onOpen(this.open);
     const { client } = this.open;
-    const own = new OwnTransactions(client.pool, (transaction) => {
+    const own = new OwnTransactions(client, (transaction) => {
       this.gossip.request({ type: "send", transaction }, () => {});
     });
     this.own = own;

@@ -1,6 +1,6 @@
 /**
- * Sends new transactions to all other nodes. Each node forwards only those of its own clients, since
- * it is connected to all others.
+ * Sends new transactions to all other nodes. A node does not relay those that it receives, since
+ * their sender is connected to all others.
  */
 
 import {
