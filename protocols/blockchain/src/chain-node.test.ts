@@ -65,3 +65,18 @@ test("one clock that is ahead does not delay the other signers", () => {
   simulation.runFor(60_000);
   assert.ok(simulation.process("b")!.head.height > 45);
 });
+
+test("a node that lacks several batches of blocks reports the heights between which it catches up", () => {
+  const simulation = start({ a: 0, b: 0, c: 0 }, () => true);
+  simulation.runFor(5000);
+  assert.equal(simulation.process("c")!.catchUp, undefined);
+  simulation.crash("c");
+  simulation.runFor(400_000);
+  const { height } = simulation.process("a")!.head;
+  simulation.start("c");
+  simulation.request("c", { type: "clock", unixMs: 405_000 }, () => {});
+  simulation.runFor(10_000);
+  const { catchUp, head } = simulation.process("c")!;
+  assert.ok(catchUp !== undefined && catchUp.from <= 5, "it began at its own head");
+  assert.ok(catchUp.to >= height && catchUp.to <= head.height, "it has reached that of its peer");
+});

@@ -60,6 +60,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   protected readonly config: C;
   readonly rules: Rules<S>;
   tree: BlockTree<S>;
+  catchUp: Engine["catchUp"];
   private readonly invalid: BoundedMap<Hash, true> = new BoundedMap(INVALID_MAX);
   /** Unix time when `ctx.now` was 0; undefined until execution has sent the time. */
   private epochMs: number | undefined;
@@ -431,6 +432,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     for (const block of blocks) this.receive(ctx, from, block);
     const last = blocks.at(-1);
     if (last === undefined || last.height >= height) return;
+    const { catchUp, head } = this;
+    const isUnderWay = catchUp !== undefined && head.height < catchUp.to;
+    this.catchUp = { from: isUnderWay ? catchUp.from : head.height, to: height };
     this.next = { peer: from, from: last.height + 1 };
     this.fetchNext(ctx);
   }

@@ -193,6 +193,8 @@ export type EngineVocabulary = VocabularyOf<{
 export interface Engine extends Process<EngineVocabulary> {
   readonly head: BlockId;
   readonly finalized: BlockId;
+  /** The last time that this node lacked more than one batch of blocks: the heights of its own head then, and of the peer's. */
+  readonly catchUp: { readonly from: number; readonly to: number } | undefined;
   /** Those that may propose and vote on the next block. Empty for proof of work. */
   readonly validators: readonly Validator[];
 }

@@ -188,6 +188,7 @@ export class NetworkNode {
       version,
       send: (tx) => own.add(tx),
       peers: () => [...host.peers.values()].filter(Boolean).length,
+      catchUp: () => this.engine.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({

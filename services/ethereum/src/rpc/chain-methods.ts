@@ -10,7 +10,7 @@ import { formatBlock, formatReceipt, formatTransaction, hex } from "./format.ts"
 import type { Methods, RpcNode } from "./method.ts";
 import { bytes, hash, quantity, required } from "./parameters.ts";
 
-export function chainMethods({ client, version, peers }: RpcNode): Methods {
+export function chainMethods({ client, version, peers, catchUp }: RpcNode): Methods {
   const { chain, pool, rules } = client;
   const byHash = (params: readonly unknown[]) => chain.get(hash(required(params, 0), "block hash"));
   const byNumber = (params: readonly unknown[]) => findBlock(client, required(params, 0));
@@ -23,8 +23,12 @@ export function chainMethods({ client, version, peers }: RpcNode): Methods {
     eth_chainId: () => hex(rules.chainId()),
     eth_protocolVersion: () => "0x44",
     eth_blockNumber: () => hex(numberOf(chain.head)),
-    // A node serves clients when it has caught up.
-    eth_syncing: () => false,
+    eth_syncing: () => {
+      const [range, current] = [catchUp?.(), numberOf(chain.head)];
+      if (range === undefined || current >= range.to) return false;
+      const startingBlock = hex(Math.min(range.from, current));
+      return { startingBlock, currentBlock: hex(current), highestBlock: hex(range.to) };
+    },
     eth_capabilities: () => capabilities(chain),
     eth_getBlockByHash: async (params) => show(await byHash(params), params[1] === true),
     eth_getBlockByNumber: async (params) => {

@@ -20,4 +20,6 @@ export interface RpcNode {
   readonly version: string;
   /** Number of connected peers. */
   readonly peers: () => number;
+  /** The heights between which the node catches up with a peer, or has last done so. */
+  readonly catchUp?: () => { readonly from: number; readonly to: number } | undefined;
 }
