@@ -58,6 +58,8 @@ interface ValidBlock {
 }
 
 export class ConsensusLink {
+  /** Whether the head is one that the engine has reported in this run, and not the stored one. */
+  isFollowing = false;
   private readonly options: LinkOptions;
   private readonly turns = new OneAtATime();
   private archived = 0;
@@ -165,6 +167,7 @@ export class ConsensusLink {
     const others = [...lost, ...gained, ...this.later];
     this.later = [];
     await chain.adopt(executed.hash, { safe: final, finalized: final }, others);
+    this.isFollowing = true;
     if (finalized.height <= this.archived) return;
     this.archived = finalized.height;
     this.options.ask({ type: "archived", height: finalized.height });

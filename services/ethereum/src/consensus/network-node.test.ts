@@ -3,7 +3,8 @@ import { test, type TestContext } from "node:test";
 
 import { call } from "../clients/node.fixture.ts";
 import type { EngineKind } from "./engines.ts";
-import { type Running, startNetwork, transfer, until } from "./network.fixture.ts";
+import { addressOf } from "./identity.ts";
+import { keyOf, type Running, startNetwork, transfer, until } from "./network.fixture.ts";
 
 function isIn(url: string, hash: unknown): () => Promise<boolean> {
   return async () => (await call(url, "eth_getTransactionReceipt", hash)).result !== null;
@@ -30,6 +31,28 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   for (const other of others) assert.deepEqual(other, receipt);
   assert.deepEqual(network.problems, []);
 }
+
+test("clients of a node that restarts at once see none of its earlier blocks as new", async (t) => {
+  // With a single validator, no block is replaced.
+  const validators = [addressOf(keyOf("n1"))];
+  const network = await startNetwork(t, { kind: "proof-of-authority", validators });
+  const first = network.running.get("n1")!;
+  const heightOf = ({ chain }: Running): number => chain.figures()["height"]!;
+  await until("the chain has some blocks", () => Promise.resolve(heightOf(first) >= 5));
+  const { result } = await call(first.url, "eth_getBlockByNumber", "latest", false);
+  const last = result as { readonly number: string; readonly timestamp: string };
+  await first.stop();
+  const clock = t.mock.method(Date, "now", () => Number(last.timestamp) * 1000);
+  const again = await network.start("n1");
+  clock.mock.restore();
+  const lowest = new Set<number>();
+  await until("the chain goes on", async () => {
+    const height = Number((await call(again.url, "eth_blockNumber")).result);
+    if (height < Number(last.number)) lowest.add(height);
+    return height > Number(last.number);
+  });
+  assert.deepEqual([...lowest], []);
+});
 
 const KINDS = ["proof-of-stake", "proof-of-authority", "proof-of-work"] as const;
 const isLong = process.env["QUORATE_SEEDS"] === undefined;

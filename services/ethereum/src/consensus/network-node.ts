@@ -177,8 +177,9 @@ export class NetworkNode {
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
     const settings = { ...chain, ...(history && { history }) };
     this.open = await openExecution(dataDir, settings, this.genesis);
-    this.onOpen(this.open);
     const { client } = this.open;
+    const storedHeight = numberOf(client.chain.head);
+    this.onOpen(this.open);
     const own = new OwnTransactions(client, (transaction) => {
       this.gossip.request({ type: "send", transaction }, () => {});
     });
@@ -201,6 +202,7 @@ export class NetworkNode {
     });
     this.inform();
     this.repeating = setInterval(() => this.inform(), ENVIRONMENT_MS);
+    await this.replayed(client, storedHeight);
     await this.caughtUp(client);
     return this.endpoint.listen(address);
   }
@@ -258,6 +260,20 @@ export class NetworkNode {
     if (this.open === undefined) return;
     await this.link.close();
     await this.open.client.close();
+  }
+
+  /**
+   * Waits until the head has its stored height again: the engine begins at the last archived block, and has the later ones
+   * executed again. Ends if the head stays lower, since a shorter branch may have replaced them.
+   */
+  private async replayed({ chain }: ExecutionClient, height: number): Promise<void> {
+    let deadline = performance.now() + CATCH_UP_MS;
+    while (performance.now() < deadline) {
+      const { head } = chain;
+      if (this.link.isFollowing && numberOf(head) >= height) return;
+      await pause(POLL_MS);
+      if (chain.head !== head) deadline = performance.now() + CATCH_UP_MS;
+    }
   }
 
   /**
