@@ -49,6 +49,19 @@ export class Dispatcher {
     } catch {
       return failure(null, new RpcError(CODES.parse, "parse error"));
     }
+    const response = await this.answerAll(request, client, own);
+    // Messages to other nodes are written at the end of the turn. If a hash left first, a crash could lose its transaction.
+    const calls: readonly unknown[] = Array.isArray(request) ? request : [request];
+    if (calls.some((call) => readCall(call)?.method === "eth_sendRawTransaction"))
+      await otherEvents();
+    return response;
+  }
+
+  private async answerAll(
+    request: unknown,
+    client: string,
+    own: Methods,
+  ): Promise<string | undefined> {
     if (!Array.isArray(request)) return this.answerOne(request, client, own);
     if (request.length === 0) return failure(null, new RpcError(CODES.request, "empty batch"));
     if (request.length > BATCH) {

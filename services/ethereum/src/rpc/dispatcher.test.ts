@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Turn } from "@quorate/net";
+
+import { Dispatcher } from "./dispatcher.ts";
+
+test("the hash of a transaction is returned after the writes to other nodes, which a batch shares", async () => {
+  const turn = new Turn();
+  let events: string[] = [];
+  const send = (): string => {
+    events.push("added");
+    turn.atEnd(() => events.push("written"));
+    return "0x01";
+  };
+  const onBug = (method: string): never => assert.fail(method);
+  const dispatcher = new Dispatcher({ methods: { eth_sendRawTransaction: send }, onBug });
+  const call = { jsonrpc: "2.0", id: 1, method: "eth_sendRawTransaction", params: [] };
+  await dispatcher.answer(JSON.stringify(call), "");
+  assert.deepEqual(events, ["added", "written"]);
+  events = [];
+  await dispatcher.answer(JSON.stringify([call, call]), "");
+  assert.deepEqual(events, ["added", "added", "written", "written"]);
+});
