@@ -104,12 +104,19 @@ test("each decided block is stored with its signatures, also if the heads arrive
 });
 
 test("a miner continues with a payload that has new transactions", async (t) => {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+  // Mock timers would also replace `clearTimeout`, with which `fetch` ends the timers of earlier tests in this process.
+  const refreshes: (() => void)[] = [];
+  const real = setTimeout;
+  t.mock.method(globalThis, "setTimeout", (...args: Parameters<typeof real>) => {
+    if (args[1] !== 500) return real(...args);
+    refreshes.push(args[0]);
+    return real(() => {}, 0);
+  });
   const { client, asked, output } = await start(t);
   await output({ type: "mine", header: "first", target: 1n });
   await new Promise((resolve) => setImmediate(resolve));
   for (const from of [0, 1]) await client.pool.add(transfer(from, 0, addresses[2]!));
   assert.deepEqual(asked, []);
-  t.mock.timers.tick(500);
+  for (const refresh of refreshes) refresh();
   assert.deepEqual(asked, [{ type: "propose" }]);
 });
