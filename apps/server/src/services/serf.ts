@@ -10,14 +10,11 @@ import { isLoopback } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 import { agentConfig, readKeyring, SerfService } from "@quorate/serf";
 
-import { reasonOf } from "../errors.ts";
 import { pause } from "../pause.ts";
 import type { PreparedService, ServiceHost } from "../service.ts";
 import type { SerfSettings } from "./catalogue.ts";
+import { joinAll } from "./serf-join.ts";
 
-const RETRY_MS = 1000;
-/** Number of attempts to join before a warning. */
-const PATIENCE = 10;
 /** For nodes of one site. */
 const PROTOCOL = {
   // With these values leaving takes about 0.4 s, so that nodes stop quickly.
@@ -99,22 +96,16 @@ class NodeAgent {
     return rpc === undefined ? { serf } : { serf, "serf-rpc": rpc };
   }
 
-  /** Retries until one other node has answered. The other members are learned by gossip. */
-  private async joinOthers(service: SerfService): Promise<void> {
+  private joinOthers({ agent }: SerfService): Promise<void> {
     const { members, node, addressOf } = this.host;
+    const { signal } = this.stopping;
     const others = members.filter(({ name }) => name !== node.name);
-    if (others.length === 0) return;
-    for (let attempt = 1; !this.stopping.signal.aborted; attempt++) {
-      const addresses = others.map((member) => addressOf(member, "serf"));
-      try {
-        await service.agent.join(addresses, false);
-        return;
-      } catch (error) {
-        // At first, the other nodes may still be starting.
-        if (attempt > PATIENCE) node.warnings.warn("serf", reasonOf(error));
-      }
-      await pause(RETRY_MS, this.stopping.signal);
-    }
+    return joinAll(agent, {
+      addresses: new Map(others.map((other) => [other.name, () => addressOf(other, "serf")])),
+      signal,
+      pause: (ms) => pause(ms, signal),
+      warn: (reason) => node.warnings.warn("serf", reason),
+    });
   }
 
   async stop(graceMs: number): Promise<void> {
