@@ -226,16 +226,18 @@ export class Chubby {
         const answer = await this.master.ask(name, sent, waitMs);
         if (answer.type !== "notMaster") return answer;
       } catch (error) {
-        const hasExpired = error instanceof ChubbyError && error.code === "expired";
-        // `close` has ended the session.
-        if (hasExpired && this.isClosed) throw closed();
-        if (hasExpired && "session" in body && body.session === this.live?.name)
-          this.live?.expire();
+        if (error instanceof ChubbyError && error.code === "expired") this.onExpired(body);
         throw error;
       }
       if (this.clock.now() > deadline) throw this.master.unreachable();
       await this.master.rest();
     }
+  }
+
+  /** The master has refused a call since its session is over. @throws ChubbyError `closed` if {@link close} has ended it. */
+  private onExpired(body: object): void {
+    if (this.isClosed) throw closed();
+    if ("session" in body && body.session === this.live?.name) this.live?.expire();
   }
 
   /** The session, or a new one if it has expired. */
