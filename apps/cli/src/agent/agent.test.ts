@@ -102,7 +102,8 @@ test("SIGHUP reloads handlers, tags and log level; an invalid file changes nothi
   const write = (content: unknown): void => fs.writeFileSync(config, JSON.stringify(content));
   write({ tags: { version: "1" } });
   const agent = start(t, "-node=n1", `-config-file=${config}`);
-  await agent.prints(/agent started/);
+  // New tags within the coalescing window of the join would be delivered with the join (gossip-G47).
+  await agent.prints(/"msg":"member-join"/);
   write({
     tags: { version: "2" },
     event_handlers: [`member-update=echo $SERF_TAG_VERSION >> ${heard}`],
