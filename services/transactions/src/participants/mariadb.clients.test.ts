@@ -137,8 +137,8 @@ test("a transaction with no other participant commits in one phase, and its mark
     await tx.mariadb("stock").query("INSERT INTO items VALUES ('lamp', 1)");
   });
   assert.deepEqual(
-    [outcome, await countItems(), manager.ledger.unfinished.size],
-    ["committed", 1, 0],
+    [outcome, await countItems(), manager.ledger.decision(tx)],
+    ["committed", 1, undefined],
   );
   assert.equal(await transactions.outcome(tx), "committed");
 });
