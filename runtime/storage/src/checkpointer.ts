@@ -1,6 +1,6 @@
 /**
- * Writes checkpoints beside the log, one at a time and in slices, so that a large one delays no
- * heartbeats. These steps make it atomic:
+ * Writes checkpoints beside the log, one at a time and in slices with pauses, so that a large one
+ * delays no heartbeats and few requests. These steps make it atomic:
  *
  * 1. The file is written under a temporary name and synced.
  * 2. The log is durable up to the start of the checkpoint, so that the
@@ -22,11 +22,13 @@ import { StorageError } from "./errors.ts";
 import { checkpointName, sortNames, unfinishedName } from "./layout.ts";
 import { type Retention } from "./retention.ts";
 import { FLUSH_BYTES } from "./segment-writer.ts";
-import { type WalStatistics } from "./wal-options.ts";
+import { type StartTimer, type WalStatistics } from "./wal-options.ts";
 
 /** A slice ends after this many ms; the time is checked once per some records. */
 const SLICE_MS = 3;
 const RECORDS_PER_LOOK = 32;
+/** A checkpoint pauses only while it has grown this many times as much as the log, which it must shorten in time. */
+const MIN_LEAD = 4;
 
 /** The log's functions and settings that checkpoints need. */
 export interface CheckpointSettings {
@@ -35,8 +37,11 @@ export interface CheckpointSettings {
   /** Seed of the checksums of the log. */
   readonly seed: number;
   readonly retention: Retention;
-  /** Size of a slice in bytes. Between slices other work can run. */
+  /** Size of a slice in bytes. */
   readonly sliceBytes: number;
+  /** Pause between slices in ms, or 0 for one turn of the event loop. */
+  readonly slicePauseMs: number;
+  readonly startTimer: StartTimer;
   /** Resolves to true when all records before `sequence` are durable, or to false after a failure. */
   durableBelow(sequence: number): Promise<boolean>;
   /** Appends the manifest and returns its sequence number. */
@@ -62,6 +67,8 @@ export class Checkpointer {
   private readonly waiting: Map<number, Job> = new Map<number, Job>();
   private running: Promise<void> | undefined;
   private stopped = false;
+  /** Ends the current pause early. */
+  private endPause: (() => void) | undefined;
 
   constructor(settings: CheckpointSettings) {
     this.settings = settings;
@@ -90,6 +97,7 @@ export class Checkpointer {
     this.stopped = true;
     for (const job of this.waiting.values()) job.records.return?.();
     this.waiting.clear();
+    this.endPause?.();
     await this.running;
   }
 
@@ -145,6 +153,7 @@ export class Checkpointer {
   private async writeSlices(job: Job, file: OpenFile): Promise<boolean> {
     const { seed, sliceBytes, statistics } = this.settings;
     const encoder = new CheckpointEncoder(seed, job.group, job.sequence, sliceBytes);
+    const logBytesBefore = statistics.bytes;
     let offset = 0;
     let unsynced = 0;
     for (let more = true; more;) {
@@ -159,9 +168,23 @@ export class Checkpointer {
         unsynced = 0;
       }
       statistics.checkpointBytes += slice.length;
-      await nextTurn();
+      const isAhead = offset >= MIN_LEAD * (statistics.bytes - logBytesBefore);
+      await (more && isAhead ? this.pause() : nextTurn());
     }
     return true;
+  }
+
+  /** A request takes several turns of the event loop. Without pauses it would wait for a slice in each. */
+  private pause(): Promise<void> {
+    const { slicePauseMs, startTimer } = this.settings;
+    if (slicePauseMs === 0 || this.stopped) return nextTurn();
+    return new Promise((resolve) => {
+      const cancel = startTimer(slicePauseMs, resolve);
+      this.endPause = () => {
+        cancel();
+        resolve();
+      };
+    });
   }
 
   /** Adds records until the slice is full or its time is up. Returns false after the last record. */

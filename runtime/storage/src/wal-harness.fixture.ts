@@ -164,6 +164,7 @@ export async function open(
       segmentBytes: 2048,
       batchBytes: 1024,
       sliceBytes: 256,
+      slicePauseMs: 0,
       idleMarkMs: 0,
       startTimer: (_, callback) => {
         timer = callback;

@@ -24,6 +24,8 @@ export interface WalOptions {
   readonly batchBytes?: number;
   /** Bytes of a checkpoint written per turn of the event loop; default 1 MiB. */
   readonly sliceBytes?: number;
+  /** Pause in ms between these slices, omitted while the log grows quickly; default 10. */
+  readonly slicePauseMs?: number;
   /** Idle time in ms after which a mark is written, so that damage of the last batch can be detected; default 100. */
   readonly idleMarkMs?: number;
   /** Whether a missing log is an error (`missingSegment`). Default false. */

@@ -16,6 +16,7 @@ import {
   settle,
   turns,
 } from "./wal-harness.fixture.ts";
+import { type Wal } from "./wal.ts";
 
 async function reopen(disk: SimulatedDisk, model: Model): Promise<Opened> {
   const opened = await open(disk, model);
@@ -185,6 +186,57 @@ test("a checkpoint is written in slices, one per turn of the event loop", async 
   await turns(4);
   assert.ok(pulled > 0 && pulled < 10, `${pulled} pulled`);
   await wal.close();
+  assert.ok(!disk.names(DIRECTORY).some((name) => name.startsWith("checkpoint")));
+});
+
+/** Opens a log whose checkpoint of 30 slices is in its first pause. Pauses end only when the test calls them. */
+async function pausedCheckpoint(disk: SimulatedDisk): Promise<[Wal, Set<() => void>]> {
+  const slicePauseMs = 7;
+  const pauses = new Set<() => void>();
+  const { wal } = await open(disk, new Model(), {
+    slicePauseMs,
+    startTimer: (delayMs, callback) => {
+      if (delayMs === slicePauseMs) pauses.add(callback);
+      return () => pauses.delete(callback);
+    },
+  });
+  wal.checkpoint(
+    0,
+    Array.from({ length: 30 }, () => payload(0, 300)),
+  );
+  await turns(50);
+  assert.equal(pauses.size, 1);
+  return [wal, pauses];
+}
+
+async function endPauses(pauses: Set<() => void>): Promise<void> {
+  for (const end of pauses) end();
+  pauses.clear();
+  await turns(200);
+}
+
+test("a checkpoint pauses after each slice but the last", async () => {
+  const [wal, pauses] = await pausedCheckpoint(new SimulatedDisk());
+  let count = 0;
+  for (; pauses.size > 0; count++) await endPauses(pauses);
+  assert.deepEqual([count, wal.statistics.checkpoints], [30, 1]);
+  await wal.close();
+});
+
+test("a checkpoint does not pause while the log grows quickly", async () => {
+  const [wal, pauses] = await pausedCheckpoint(new SimulatedDisk());
+  wal.append(1, payload(1, 3000));
+  await settle(wal);
+  await endPauses(pauses);
+  assert.deepEqual([pauses.size, wal.statistics.checkpoints], [0, 1]);
+  await wal.close();
+});
+
+test("close abandons a checkpoint without waiting for the end of its pause", async () => {
+  const disk = new SimulatedDisk();
+  const [wal, pauses] = await pausedCheckpoint(disk);
+  await wal.close();
+  assert.equal(pauses.size, 0);
   assert.ok(!disk.names(DIRECTORY).some((name) => name.startsWith("checkpoint")));
 });
 

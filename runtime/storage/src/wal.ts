@@ -147,13 +147,15 @@ export class Wal {
     this.idleMarkMs = options.idleMarkMs ?? 100;
     this.startTimer = options.startTimer ?? startTimer;
     this.segments = segments(this);
-    const { directory, sliceBytes = 1024 * 1024 } = options;
+    const { directory, sliceBytes = 1024 * 1024, slicePauseMs = 10 } = options;
     this.checkpointer = new Checkpointer({
       files,
       directory,
       seed: this.seed,
       retention: this.retention,
       sliceBytes,
+      slicePauseMs,
+      startTimer: this.startTimer,
       durableBelow: (sequence) => this.durableBelow(sequence),
       appendManifest: () => {
         // The manifest is small but important, so a second copy serves as its placeholder.
