@@ -189,7 +189,7 @@ test("a checkpoint is written in slices, one per turn of the event loop", async 
   assert.ok(!disk.names(DIRECTORY).some((name) => name.startsWith("checkpoint")));
 });
 
-/** Opens a log whose checkpoint of 30 slices is in its first pause. Pauses end only when the test calls them. */
+/** Opens a log with a checkpoint of 30 slices in its first pause. Pauses end only when the test calls them. */
 async function pausedCheckpoint(disk: SimulatedDisk): Promise<[Wal, Set<() => void>]> {
   const slicePauseMs = 7;
   const pauses = new Set<() => void>();
