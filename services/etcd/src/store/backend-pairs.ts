@@ -18,7 +18,7 @@ export function writeStoredPair(writer: Writer, kv: KeyValue): void {
 }
 
 function writeBigEndian(writer: Writer, value: number): void {
-  for (let scale = 56; scale >= 0; scale -= 8) {
-    writer.byte(Math.floor(value / 2 ** scale) % 256);
-  }
+  const high = Math.floor(value / 2 ** 32);
+  for (let shift = 24; shift >= 0; shift -= 8) writer.byte((high >>> shift) & 0xff);
+  for (let shift = 24; shift >= 0; shift -= 8) writer.byte((value >>> shift) & 0xff);
 }
