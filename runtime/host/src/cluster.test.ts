@@ -121,6 +121,16 @@ test("commands from every node are executed once, in one order", async () => {
   });
 });
 
+test("a request resets the idle time of a group", async () => {
+  await withCluster(async (cluster) => {
+    const { group } = cluster.member("n1");
+    const startMs = performance.now();
+    await group.execute(bytes("line"));
+    const { idleMs } = group;
+    assert.ok(idleMs >= 0 && idleMs <= performance.now() - startMs, `${idleMs} ms`);
+  });
+});
+
 test("a stopped leader is replaced, and catches up from a snapshot when it returns", async () => {
   await withCluster(async (cluster) => {
     await cluster.member("n1").group.execute(bytes("before"));

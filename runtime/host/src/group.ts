@@ -122,6 +122,11 @@ export class Group<Result> {
     return this.replica.log.role === "leader";
   }
 
+  /** Time since the last request, message or timer of the group on this node. */
+  get idleMs(): number {
+    return performance.now() - this.driver.now;
+  }
+
   /** Whether the log was sealed and no other engine continues it: no command is executed any more. */
   get hasEnded(): boolean {
     return this.replica.seal !== undefined;

@@ -1,4 +1,5 @@
 export { type Ports } from "./announced-ports.ts";
+export { BACKGROUND_SLICE_MS, yieldToRequests } from "./background.ts";
 export { changeGroup, type ChangeMembers, type MemberProblem } from "./change-members.ts";
 export { type HostTls, mutualTls, type PeerTls } from "./transport/certificates.ts";
 export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./driver.ts";

@@ -5,7 +5,6 @@ import type { GroupState, OpenGroupState } from "@quorate/host";
 import * as v from "valibot";
 
 import { parseJson } from "../http/requests.ts";
-import { pause } from "../pause.ts";
 import { isEtcdSnapshot, readEtcdSnapshot } from "./etcd-snapshot.ts";
 import { damaged, type Frame, FRAME, FrameWriter, readFrames } from "./frames.ts";
 
@@ -52,21 +51,17 @@ const groupSchema = v.object({
 });
 
 /** Encodes a backup. Releases the states at the end, and also if the reader ends early. */
-export async function* writeBackup(
+export function* writeBackup(
   cluster: SavedFrom,
   groups: readonly OpenGroupState[],
-): AsyncGenerator<Uint8Array, void> {
+): Generator<Uint8Array, void> {
   const writer = new FrameWriter();
   const text = (value: object): Uint8Array => Buffer.from(JSON.stringify(value));
   try {
     yield writer.write(FRAME.cluster, text(cluster));
     for (const { pieces, ...group } of groups) {
       yield writer.write(FRAME.group, text(group));
-      for (const piece of pieces) {
-        yield writer.write(FRAME.piece, piece);
-        // Requests of clients are served in between.
-        await pause(0);
-      }
+      for (const piece of pieces) yield writer.write(FRAME.piece, piece);
     }
     yield writer.write(FRAME.end, text({ groups: groups.length }));
   } finally {

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 
-import type { Group, Node, OpenGroupState } from "@quorate/host";
+import { type Group, type Node, type OpenGroupState, yieldToRequests } from "@quorate/host";
 import * as v from "valibot";
 
 import { type Operation, operation, refused } from "../http/operations.ts";
@@ -18,9 +18,15 @@ export function backupOperation(
   { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
 ): Operation {
   let isRunning = false;
-  async function* once(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  async function* inBackground(frames: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     try {
-      yield* body;
+      let startMs = performance.now();
+      for (const frame of frames) {
+        const sliceMs = performance.now() - startMs;
+        yield frame;
+        await yieldToRequests(node.groups, sliceMs);
+        startMs = performance.now();
+      }
     } finally {
       isRunning = false;
     }
@@ -46,7 +52,7 @@ export function backupOperation(
       const id = randomBytes(6).toString("hex");
       const origin = { id, created, release: version(), node: name, clusterId, clusterToken };
       const cluster = { ...origin, services, accessFlags: kept.accessFlags };
-      return { type: "stream", body: once(writeBackup(cluster, states)) };
+      return { type: "stream", body: inBackground(writeBackup(cluster, states)) };
     },
   );
 }

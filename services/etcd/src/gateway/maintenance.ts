@@ -155,7 +155,8 @@ export class MaintenanceService {
     await this.group.read("linearizable", READ_MS).catch(() => undefined);
     // The first check may have used a state from before the read.
     if (call.done || this.calls.refuses(call, needsRoot)) return;
-    new SnapshotStream(call, this.store.database(), this.header(), ETCD_VERSION).continue();
+    const database = this.store.database();
+    new SnapshotStream(call, this.group, database, this.header(), ETCD_VERSION).continue();
   }
 
   private hashKv(call: ServerCall, message: Buffer): void {

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 
 import { type ServerCall, Status } from "@quorate/grpc";
+import { BACKGROUND_SLICE_MS, type Group, yieldToRequests } from "@quorate/host";
 
 import type { DatabaseWriter } from "../snapshot/etcd-buckets.ts";
 import { snapshotResponse } from "../wire/maintenance-messages.ts";
@@ -15,13 +16,12 @@ import type { HeaderMessage } from "../wire/header.ts";
 const PART_BYTES = 64 << 10;
 /** Bytes that may wait for the client. */
 const WAITING_BYTES = 1 << 20;
-/** Time for the writer in a turn of the event loop. */
-const SLICE_MS = 3;
 /** Time for the client to read something. Until the end, the store keeps what was compacted meanwhile. */
 const STALLED_MS = 60_000;
 
 export class SnapshotStream {
   private readonly call: ServerCall;
+  private readonly group: Group<unknown>;
   private readonly database: DatabaseWriter;
   private readonly header: HeaderMessage;
   private readonly version: string;
@@ -33,8 +33,15 @@ export class SnapshotStream {
   /** Set while the client has too much to read. */
   private stalled: NodeJS.Timeout | undefined;
 
-  constructor(call: ServerCall, database: DatabaseWriter, header: HeaderMessage, version: string) {
+  constructor(
+    call: ServerCall,
+    group: Group<unknown>,
+    database: DatabaseWriter,
+    header: HeaderMessage,
+    version: string,
+  ) {
     this.call = call;
+    this.group = group;
     this.database = database;
     this.header = header;
     this.version = version;
@@ -50,13 +57,15 @@ export class SnapshotStream {
   continue(): void {
     clearTimeout(this.stalled);
     this.stalled = undefined;
-    const end = performance.now() + SLICE_MS;
+    const startMs = performance.now();
     while (!this.call.done) {
       if (this.call.writableBytes() > WAITING_BYTES) return this.wait();
       const { done, value } = this.steps.next();
       if (done === true) return this.finish();
       if (value !== undefined) this.add(value);
-      if (performance.now() > end) return void setImmediate(() => this.continue());
+      const sliceMs = performance.now() - startMs;
+      if (sliceMs < BACKGROUND_SLICE_MS) continue;
+      return void yieldToRequests([this.group], sliceMs).then(() => this.continue());
     }
     this.release();
   }

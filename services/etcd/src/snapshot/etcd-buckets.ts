@@ -19,7 +19,7 @@ import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type BucketRows, type Row } from "./bolt-writer.ts";
 
 /** Rows, or changes that are skipped, between two pauses. */
-const ROWS_PER_STEP = 500;
+const ROWS_PER_STEP = 100;
 /** Length of a revision as a key: the revision, `_`, and the number in it. */
 const REVISION_BYTES = 17;
 const TOMBSTONE = "t".charCodeAt(0);
