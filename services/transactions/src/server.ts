@@ -95,6 +95,11 @@ export class TransactionServer {
     return withLosses(await inspect(coordinator, participants), coordinator, participants);
   }
 
+  /** "" for a transaction of this cluster. */
+  whyForeign(tx: TxId): Refusal {
+    return this.coordinator.whyForeign(tx);
+  }
+
   /** Undefined if the ledger cannot be read. */
   async show(tx: TxId): Promise<TxView | undefined> {
     const { ledger, decider } = parseTxId(tx) ?? {};
@@ -157,8 +162,9 @@ export class TransactionServer {
 
   /** Aborts a transaction if it is undecided, and resolves to its state. */
   async abort(tx: TxId): Promise<TxView | Refusal> {
-    const { ledger, decider } = parseTxId(tx) ?? {};
-    if (ledger !== this.coordinator.ledger.name) return this.foreign(tx);
+    const refusal = this.whyForeign(tx);
+    if (refusal !== "") return refusal;
+    const { decider } = parseTxId(tx)!;
     if (decider !== undefined) return this.abortAt(decider, tx);
     const { outcome } = await this.coordinator.abort(tx);
     if (outcome === "unknown") return "the ledger does not answer: try again";
@@ -217,10 +223,6 @@ export class TransactionServer {
     if (outcome.type !== "done")
       return "the ledger does not answer; whether it was done is unknown";
     return outcome.result.type === "refused" ? outcome.result.reason : "";
-  }
-
-  private foreign(tx: TxId): Refusal {
-    return `${tx} is not a transaction of this cluster, with the ledger ${this.coordinator.ledger.name}`;
   }
 }
 

@@ -35,6 +35,11 @@ export function parseTxId(tx: string): TxName | undefined {
 const TX =
   /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
 
+/** A client names its ledger in this HTTP header. Nodes of other clusters reject the request with {@link WRONG_LEDGER}. */
+export const LEDGER_HEADER = "quorate-ledger";
+/** The status Misdirected Request. */
+export const WRONG_LEDGER = 421;
+
 /** Names of participants and key spaces. */
 export const PARTICIPANT_NAME: RegExp = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 

@@ -37,8 +37,15 @@ test("participants are registered, transactions in doubt listed and resolved", a
     /Billing is not a valid name for a participant/,
   );
   assert.match((await tx("add", "billing", "ftp://x")).stderr, /must begin with postgres:/);
-  const open = "postgres://app@db/shop?password=secret";
-  assert.match((await tx("add", "shop", open)).stderr, /must not have a password/);
+  for (const open of [
+    "postgres://app:secret@db/shop",
+    "postgres://app@db/shop?password=secret",
+    "mysql://app@db/shop?password1=secret",
+    'mysql://app@db/shop?ssl={"passphrase":"secret"}',
+  ]) {
+    assert.match((await tx("add", "shop", open)).stderr, /must not have a password/);
+  }
+  assert.match((await tx("show", "q.0ther.1.x")).stderr, /not a transaction of this cluster/);
   // Not a participant: the node's own port.
   assert.match((await tx("add", "billing", `http://${endpoint}`)).stderr, /in-doubt failed/);
   assert.equal((await tx("add", "billing", url)).stdout, "billing takes part now\n");

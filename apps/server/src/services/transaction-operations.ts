@@ -13,12 +13,19 @@ const registration = v.strictObject({
     text,
     v.url("must be an address such as postgres://user@host:5432/database"),
     v.check(
-      (url) => new URL(url).password === "" && !new URL(url).searchParams.has("password"),
+      (url) => !URL.canParse(url) || !hasPassword(new URL(url)),
       "must not have a password: the log would keep it; name a variable or a file",
     ),
   ),
   secret: v.pipe(text, v.regex(/^(|env:\w+|file:.+)$/, "must be env:NAME or file:PATH")),
 });
+
+/** The drivers also take passwords from the query: `password1`, `sslpassword`, or a key or passphrase within `ssl`. */
+function hasPassword({ password, searchParams }: URL): boolean {
+  const hasName = [...searchParams.keys()].some((name) => /password/i.test(name));
+  const hasKey = searchParams.getAll("ssl").some((json) => /"(key|passphrase|pfx)"\s*:/.test(json));
+  return password !== "" || hasName || hasKey;
+}
 
 export function transactionOperations(server: TransactionServer): readonly Operation[] {
   const answer = async (refusal: Promise<string>): Promise<Outcome> => {
@@ -28,7 +35,11 @@ export function transactionOperations(server: TransactionServer): readonly Opera
   const tx = v.strictObject({ tx: text });
   return [
     operation("/transactions/list", v.strictObject({}), async () => done(await server.list())),
-    operation("/transactions/show", tx, async (body) => done(await server.show(body.tx))),
+    operation("/transactions/show", tx, async (body) => {
+      const shown = await server.show(body.tx);
+      const refusal = server.whyForeign(body.tx);
+      return refusal === "" ? done(shown) : refused(409, "refused", refusal);
+    }),
     operation("/transactions/resolve", tx, async (body) => {
       const result = await server.abort(body.tx);
       return typeof result === "string" ? refused(409, "refused", result) : done(result);

@@ -1,4 +1,7 @@
-/** HTTP requests to the transaction managers of a cluster. Every node answers all of them. */
+/**
+ * HTTP requests to the transaction managers of a cluster. Every node answers all of them. Each request names a ledger,
+ * so that a node of another cluster rejects it.
+ */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import { type ClientTls, JsonClient } from "@quorate/http";
@@ -6,7 +9,9 @@ import * as v from "valibot";
 
 import { PARTICIPANT_TYPES, type Registration } from "../ledger/records.ts";
 import type { KeyRange } from "../participants/keyspace.ts";
+import { codeOf } from "../participants/participant.ts";
 import { pause } from "../time.ts";
+import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
 
 export interface ClusterView {
   readonly ledger: string;
@@ -85,10 +90,14 @@ const NODE_MS = 8000;
 const SHARED_MS = 2000;
 
 export class LedgerClient {
+  /** Number of requests that a node may have executed without an answer that says so. */
+  lostAnswers = 0;
   private readonly endpoints: readonly string[];
   private readonly http: JsonClient;
   /** Index of the leader's endpoint if it is known, otherwise of the one that answered last. */
   private preferred = 0;
+  /** The ledger of the last view. The client stays with it until all endpoints belong to other clusters. */
+  private ledger: string | undefined;
 
   /** @param endpoints - `host:port` of nodes' HTTP ports. */
   constructor(endpoints: readonly string[], tls: ClientTls | undefined) {
@@ -98,6 +107,7 @@ export class LedgerClient {
 
   async describe(deadlineMs: number): Promise<ClusterView> {
     const view = await this.ask("/transactions", undefined, clusterSchema, deadlineMs);
+    this.ledger = view.ledger;
     if (!view.isLeader)
       void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
     return view;
@@ -115,7 +125,7 @@ export class LedgerClient {
     }
   }
 
-  /** @throws BadRequest, or Error without an answer in time: the outcome is unknown then. */
+  /** @throws BadRequest, OtherCluster, or Error without an answer in time: the outcome is unknown then. */
   commit(request: CommitRequest, deadlineMs: number): Promise<DecidedAnswer> {
     return this.outcome("/transactions/commit", request, deadlineMs);
   }
@@ -138,14 +148,19 @@ export class LedgerClient {
       const path = "/transactions/commit-all";
       const answer = await this.exchange(endpoint, path, { transactions }, endMs);
       return v.parse(v.array(outcomeSchema), answer).map(({ outcome, reason, by }) => {
-        return outcome === "unknown" ? undefined : { outcome, reason, by };
+        if (outcome !== "unknown") return { outcome, reason, by };
+        this.lostAnswers++;
+        return undefined;
       });
     } catch {
       return [];
     }
   }
 
-  /** Aborts a transaction unless it is decided, and resolves to its outcome. @throws Error without an answer in time. */
+  /**
+   * Aborts a transaction unless it is decided, and resolves to its outcome.
+   * @throws OtherCluster, or Error without an answer in time
+   */
   abort(tx: TxId, deadlineMs: number): Promise<DecidedAnswer> {
     return this.outcome("/transactions/abort", { tx }, deadlineMs);
   }
@@ -167,12 +182,18 @@ export class LedgerClient {
   }
 
   /** Repeats a request until a node returns the outcome. */
-  private async outcome(path: string, body: object, deadlineMs: number): Promise<DecidedAnswer> {
+  private async outcome(
+    path: string,
+    body: { readonly tx: TxId },
+    deadlineMs: number,
+  ): Promise<DecidedAnswer> {
+    const { ledger } = parseTxId(body.tx)!;
     for (;;) {
       const endpoint = this.endpoints[this.preferred]!;
-      const answer = await this.ask(path, body, outcomeSchema, deadlineMs);
+      const answer = await this.ask(path, body, outcomeSchema, deadlineMs, ledger);
       const { outcome } = answer;
       if (outcome !== "unknown") return { ...answer, outcome };
+      this.lostAnswers++;
       // The node may be partitioned from the others.
       this.leave(endpoint);
       if (performance.now() > deadlineMs) throw new Error("the ledger does not answer");
@@ -180,18 +201,32 @@ export class LedgerClient {
     }
   }
 
-  /** Sends a request to one node after the other until one answers. All requests are idempotent. */
+  /**
+   * Sends a request to one node after the other until one answers. All requests are idempotent.
+   *
+   * @param ledger - The only ledger that can answer, if the request is about a transaction.
+   * @throws OtherCluster if no endpoint has that ledger
+   */
   private async ask<T>(
     path: string,
     body: object | undefined,
     schema: v.GenericSchema<unknown, T>,
     deadlineMs: number,
+    ledger?: string,
   ): Promise<T> {
+    const others = new Set<string>();
     for (;;) {
+      const endpoint = this.endpoints[this.preferred]!;
+      const wanted = ledger ?? this.ledger;
       try {
-        const endpoint = this.endpoints[this.preferred]!;
-        return v.parse(schema, await this.exchange(endpoint, path, body, deadlineMs));
+        return v.parse(schema, await this.exchange(endpoint, path, body, deadlineMs, wanted));
       } catch (error) {
+        if (error instanceof OtherCluster) others.add(endpoint);
+        if (this.endpoints.every((each) => others.has(each))) {
+          if (this.ledger === wanted) this.ledger = undefined;
+          if (ledger !== undefined) throw new OtherCluster(this.endpoints, ledger);
+          others.clear();
+        }
         if (error instanceof BadRequest || performance.now() >= deadlineMs) throw error;
         await pause(POLL_MS / this.endpoints.length);
       }
@@ -203,17 +238,21 @@ export class LedgerClient {
     path: string,
     body: object | undefined,
     deadlineMs: number,
+    ledger: string | undefined = this.ledger,
   ): Promise<unknown> {
+    const headers = ledger === undefined ? {} : { [LEDGER_HEADER]: ledger };
     const waitMs = Math.min(NODE_MS, Math.max(1, deadlineMs - performance.now()));
     try {
-      const { status, text } = await this.http.send(endpoint, path, body, waitMs);
+      const { status, text } = await this.http.send(endpoint, path, body, waitMs, headers);
       const value = JSON.parse(text) as unknown;
       if (status === 200) return value;
+      if (status === WRONG_LEDGER) throw new OtherCluster([endpoint], ledger);
       const reason = `${endpoint} answers ${status}: ${text.trim()}`;
       if (status >= 400 && status < 500) throw new BadRequest(reason);
       throw new Error(reason);
     } catch (error) {
       if (error instanceof BadRequest) throw error;
+      if (!(error instanceof OtherCluster) && codeOf(error) !== "ECONNREFUSED") this.lostAnswers++;
       this.leave(endpoint);
       throw error;
     }
@@ -232,3 +271,11 @@ export function hasKeys(keyspaces: CommitRequest["keyspaces"]): boolean {
 
 /** A refusal that every node would repeat. */
 export class BadRequest extends Error {}
+
+export class OtherCluster extends Error {
+  constructor(endpoints: readonly string[], ledger: string = "") {
+    super(
+      `the nodes at ${endpoints.join(", ")} belong to another cluster than the ledger ${ledger}`,
+    );
+  }
+}

@@ -12,9 +12,15 @@ import type { ClientTls } from "@quorate/http";
 import type { Registration } from "../ledger/records.ts";
 import type { Participant } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
-import { MAX_TIMEOUT_MS, parseBranchId, txIdOf } from "../tx-id.ts";
+import { MAX_TIMEOUT_MS, parseTxId, txIdOf } from "../tx-id.ts";
 import { TransactionAborted } from "./aborted.ts";
-import { BadRequest, type ClusterView, type DecidedAnswer, LedgerClient } from "./ledger-client.ts";
+import {
+  BadRequest,
+  type ClusterView,
+  type DecidedAnswer,
+  LedgerClient,
+  OtherCluster,
+} from "./ledger-client.ts";
 import { commitLast, resolveOutcome } from "./deciding-branch.ts";
 import type { ReadKeys } from "./keyspace-work.ts";
 import { SharedRequests } from "./shared-requests.ts";
@@ -79,6 +85,7 @@ interface Known {
 }
 
 export class Transactions {
+  private readonly endpoints: readonly string[];
   private readonly ledger: LedgerClient;
   private readonly requests: SharedRequests;
   private readonly registered = new Map<string, Registration>();
@@ -90,6 +97,7 @@ export class Transactions {
   private isClosed = false;
 
   constructor({ endpoints, tls, connections = 20, participants = {} }: TransactionsOptions) {
+    this.endpoints = endpoints;
     this.ledger = new LedgerClient(endpoints, tls);
     this.requests = new SharedRequests(this.ledger);
     this.addresses = new Map(Object.entries(participants));
@@ -108,15 +116,19 @@ export class Transactions {
 
   /**
    * Returns the outcome of a transaction for which it was `unknown`. Aborts it if it is undecided. Outcomes are
-   * forgotten after a day. @throws Error if the cluster does not answer.
+   * forgotten after a day. @throws Error if the cluster does not answer, or the transaction is of another cluster.
    */
   outcome(tx: TxId, timeoutMs: number = TIMEOUT_MS): Promise<Outcome | "forgotten"> {
     const deadlineMs = performance.now() + timeoutMs;
     return this.whileOpen(async () => {
-      if (parseBranchId(tx) === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
+      const name = parseTxId(tx);
+      if (name === undefined) throw new Error(`${tx} is not the name of a transaction`);
+      if (name.decider === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
       // The age of the transaction is measured by the current time of the nodes.
       this.known = undefined;
       const { view } = await this.cluster(deadlineMs);
+      // Its participant of the same name may be another database.
+      if (view.ledger !== name.ledger) throw new OtherCluster(this.endpoints, name.ledger);
       return resolveOutcome(tx, this.participants, view.timeMs, deadlineMs);
     });
   }
@@ -296,10 +308,15 @@ export class Transactions {
     deadlineMs: number,
   ): Promise<DecidedAnswer | undefined> {
     const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
+    const { lostAnswers } = this.ledger;
     try {
       // A shared request may wait for transactions with later deadlines.
       return await within(deadlineMs, this.requests.commit(request, deadlineMs));
     } catch (error) {
+      if (error instanceof OtherCluster && this.ledger.lostAnswers === lostAnswers) {
+        // The ledger of the transaction has not received the request, so it cannot commit.
+        return { outcome: "aborted", reason: "foreign", by: "" };
+      }
       const reason = error instanceof BadRequest ? error.message : "unavailable";
       const endMs = deadlineOf("resolve", deadlineMs);
       const answer = await this.ledger.abort(tx.id, endMs).catch(() => undefined);

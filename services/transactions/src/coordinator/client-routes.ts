@@ -7,6 +7,7 @@ import * as v from "valibot";
 
 import type { KeyWork } from "../participants/keyspace.ts";
 import { messageOf } from "../participants/participant.ts";
+import { LEDGER_HEADER, WRONG_LEDGER } from "../tx-id.ts";
 import type { CommitRequest, Coordinator } from "./coordinator.ts";
 
 const BODY_BYTES = 3 << 19;
@@ -64,7 +65,7 @@ export function clientRoutes(
     text,
     v.check((name) => keyspaces.has(name), "there is no key space of this name"),
   );
-  return new Map<string, Route>([
+  const routes = new Map<string, Route>([
     [
       "/transactions",
       {
@@ -104,6 +105,22 @@ export function clientRoutes(
       }),
     ],
   ]);
+  return new Map(Array.from(routes, ([path, route]) => [path, forLedger(ledger, route)]));
+}
+
+/** Rejects requests that name another ledger. */
+function forLedger(ledger: Pick<Coordinator["ledger"], "name">, route: Route): Route {
+  const answer: Route["answer"] = (request) => {
+    const wanted = request.headers[LEDGER_HEADER] ?? ledger.name;
+    if (wanted === ledger.name) return route.answer(request);
+    return ledger.name === ""
+      ? json(503, { error: "the ledger has no name yet", code: "unavailable" })
+      : json(WRONG_LEDGER, {
+          error: `this cluster has the ledger ${ledger.name}`,
+          code: "wrongLedger",
+        });
+  };
+  return { ...route, answer };
 }
 
 function describe(coordinator: Coordinator, withAddresses: boolean): HttpResponse {

@@ -87,9 +87,18 @@ export class Coordinator {
   /** Aborts a transaction if it is undecided. Resolves to its outcome. */
   async abort(tx: TxId): Promise<CommitAnswer> {
     const result = await this.execute({ type: "abort", tx });
+    const reason = result.type === "done" ? this.whyForeign(tx) : "";
+    if (reason !== "") return { outcome: "unknown", reason };
     // Its coordinator may have failed after it prepared key spaces.
     this.settle(tx, this.keyspaces.keys(), result);
     return answerOf(result);
+  }
+
+  /** "" for a transaction of this ledger. Any other may have committed elsewhere, so it must not be reported as aborted. */
+  whyForeign(tx: TxId): string {
+    const { name } = this.ledger;
+    if (parseTxId(tx)?.ledger === name) return "";
+    return `${tx} is not a transaction of this cluster, with the ledger ${name}`;
   }
 
   execute(command: LedgerCommand): Promise<CallOutcome<LedgerResult>> {
@@ -111,7 +120,8 @@ export class Coordinator {
     const { ledger } = this;
     if (ledger.name === "") return { outcome: "unknown", reason: "the ledger has no name yet" };
     // Recovery ignores names of other ledgers, so nothing may be prepared under one.
-    if (parseTxId(tx)?.ledger !== ledger.name) return aborted("foreign");
+    const reason = this.whyForeign(tx);
+    if (reason !== "") return { outcome: "unknown", reason };
     if (this.mayOutliveKey(tx, key)) {
       // Brings the time of this replica up to date.
       const result = await this.execute({ type: "report", branches: [] });
