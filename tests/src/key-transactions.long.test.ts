@@ -3,55 +3,15 @@ import { randomInt } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { judgeIsolation, type MicroOperation, type Transaction } from "@quorate/lab/judge";
+import { judgeIsolation, type Transaction } from "@quorate/lab/judge";
 import { Transactions } from "@quorate/transactions/client";
 
 import { NAMES, withCluster } from "./cluster.ts";
+import { append, ROUND } from "./list-append.ts";
 
 const SPACES = ["etcd", "left", "right"] as const;
 const CLIENTS = 4;
 const KILLS = 3;
-/** Transactions of a client between two kills. */
-const ROUND = 25;
-
-/** In microseconds. */
-function now(): number {
-  return Math.round(performance.now() * 1000);
-}
-
-/** Appends to lists in different key spaces and reads them, each client one transaction after the other. */
-async function append(
-  transactions: Transactions,
-  client: number,
-  history: Transaction[],
-): Promise<void> {
-  for (let i = 0; i < ROUND; i++) {
-    const call = now();
-    const element = `${client}.${history.length}.${i}`;
-    const lists = SPACES.filter(() => randomInt(3) > 0).map((space) => `${space}/${randomInt(3)}`);
-    const writes = new Set(lists.filter(() => randomInt(2) > 0));
-    let value: MicroOperation[] = [];
-    try {
-      const { outcome } = await transactions.run(async (tx) => {
-        value = [];
-        for (const list of lists) {
-          const [space = "", key = ""] = list.split("/");
-          const keys = tx.keyspace(space);
-          const elements = JSON.parse(String((await keys.get(key)) ?? "[]")) as string[];
-          value.push(["r", list, elements]);
-          if (!writes.has(list)) continue;
-          await keys.put(key, JSON.stringify([...elements, element]));
-          value.push(["append", list, element]);
-        }
-      });
-      const ret = now();
-      if (outcome === "committed") history.push({ type: "txn", value, call, ret });
-      else history.push({ type: "txn", value, call });
-    } catch {
-      // Nothing was committed.
-    }
-  }
-}
 
 test("transactions across three key spaces are strictly serializable while nodes are killed", async () => {
   const flags = ["--services", "etcd,transactions", "--keyspaces", "left,right"];
@@ -61,7 +21,7 @@ test("transactions across three key spaces are strictly serializable while nodes
     const history: Transaction[] = [];
     for (let kill = 0; kill < KILLS; kill++) {
       const clients = Array.from({ length: CLIENTS }, (_, client) => {
-        return append(transactions, client, history);
+        return append(transactions, SPACES, client, history);
       });
       await pause(randomInt(300));
       const victim = NAMES[kill % NAMES.length]!;

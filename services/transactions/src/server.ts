@@ -10,6 +10,7 @@ import { Coordinator } from "./coordinator/coordinator.ts";
 import { outcomeAt } from "./coordinator/decider.ts";
 import { inspectAtDecider } from "./coordinator/decider-inspection.ts";
 import { forgetLosses, withLosses } from "./coordinator/decider-losses.ts";
+import { withoutForeignBranches } from "./coordinator/foreign-branches.ts";
 import { inspect, type Listing, type TxView, view } from "./coordinator/inspection.ts";
 import { Participants } from "./participants/participants.ts";
 import { Recovery, type RecoveryEvent } from "./coordinator/recovery.ts";
@@ -59,7 +60,10 @@ export class TransactionServer {
     const onError = (error: unknown): void => {
       logger.error({ err: error }, "a call of the transaction coordinator failed");
     };
-    this.coordinator = new Coordinator({ group, ledger, keyspaces, onError });
+    const own = new Map(
+      Array.from(keyspaces, ([name, each]) => [name, withoutForeignBranches(each)]),
+    );
+    this.coordinator = new Coordinator({ group, ledger, keyspaces: own, onError });
     this.participants = new Participants(ledger.participants, RECOVERY_CONNECTIONS);
     this.recovery = new Recovery({
       coordinator: this.coordinator,
@@ -72,7 +76,7 @@ export class TransactionServer {
       graceMs,
     });
     this.metrics = new TransactionMetrics(node.metrics.registry, this.coordinator, this.recovery);
-    this.routes = clientRoutes(this.coordinator, denialOf);
+    this.routes = clientRoutes(this.coordinator, keyspaces, denialOf);
   }
 
   /** Counters for the status of the node. */
@@ -125,11 +129,15 @@ export class TransactionServer {
     if (!PARTICIPANT_NAME.test(name)) {
       return `${name} is not a valid name for a participant: use at most 32 lower-case letters, digits, - and _`;
     }
+    const { ledger, keyspaces } = this.coordinator;
+    if (registration.type === "keyspace" && keyspaces.has(name)) {
+      return `${name} is a key space of this cluster: choose another name`;
+    }
     let warnings: readonly string[];
     try {
       const participant: Participant = await openParticipant(registration, 1);
       try {
-        const checked = participant.check().then(() => participant.warnings?.() ?? []);
+        const checked = participant.check(ledger.name).then(() => participant.warnings?.() ?? []);
         warnings = await answerOf(name, checked, CHECK_MS);
       } finally {
         await shutDown(participant);

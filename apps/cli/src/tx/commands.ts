@@ -142,10 +142,12 @@ function typeOf(url: string): string {
     postgresql: "postgres",
     mysql: "mariadb",
     mariadb: "mariadb",
+    quorate: "keyspace",
+    quorates: "keyspace",
   };
   const type = new Map(Object.entries({ ...types, http: "http", https: "http" })).get(scheme);
   if (type !== undefined) return type;
-  const reason = `${url} must begin with postgres:, mysql:, http: or https:`;
+  const reason = `${url} must begin with postgres:, mysql:, http:, https:, quorate: or quorates:`;
   throw new CliError({ code: "usage", reason });
 }
 

@@ -21,6 +21,8 @@ export function addTx(
       `
 Examples:
   quorate tx add orders postgres://app@db1:5432/orders --password-env ORDERS_PASSWORD
+  quorate tx add billing http://billing:8080/transactions
+  quorate tx add eu quorate://eu1:7000,eu2:7000,eu3:7000/etcd
   quorate tx list
   quorate tx resolve q.k3v9x.mfw3k8zq.7c1e`,
     );
@@ -44,7 +46,7 @@ Examples:
   overHttp(
     tx
       .command("add <name> <url>")
-      .description("register a database (postgres:, mysql:) or a service (http:), or change it"),
+      .description("register or change a database, a service, or a key space of another cluster"),
   )
     .option("--password-env <variable>", "variable with its password, on nodes and clients")
     .option("--password-file <file>", "file with its password, on nodes and clients")

@@ -8,10 +8,14 @@ import { done, type Operation, operation, type Outcome, refused } from "../http/
 const text = v.pipe(v.string(), v.maxLength(1000));
 const registration = v.strictObject({
   name: text,
-  type: v.picklist(["postgres", "mariadb", "http"]),
+  type: v.picklist(["postgres", "mariadb", "http", "keyspace"]),
   url: v.pipe(
     text,
-    v.url("must be an address such as postgres://user@host:5432/database"),
+    v.check(
+      // The address of a key space lists several hosts, and is checked when it is opened.
+      (url) => URL.canParse(url) || /^quorates?:/.test(url),
+      "must be an address such as postgres://user@host:5432/database",
+    ),
     v.check(
       (url) => !URL.canParse(url) || !hasPassword(new URL(url)),
       "must not have a password: the log would keep it; name a variable or a file",

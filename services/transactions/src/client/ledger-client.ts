@@ -202,12 +202,12 @@ export class LedgerClient {
   }
 
   /**
-   * Sends a request to one node after the other until one answers. All requests are idempotent.
+   * Sends a request to one node after the other until one answers. The request must be idempotent.
    *
    * @param ledger - The only ledger that can answer, if the request is about a transaction.
    * @throws OtherCluster if no endpoint has that ledger
    */
-  private async ask<T>(
+  async ask<T>(
     path: string,
     body: object | undefined,
     schema: v.GenericSchema<unknown, T>,
@@ -231,6 +231,19 @@ export class LedgerClient {
         await pause(POLL_MS / this.endpoints.length);
       }
     }
+  }
+
+  /** Sends a request that must not be repeated. @throws BadRequest, or Error without an answer in time */
+  async askOnce<T>(
+    path: string,
+    body: object,
+    schema: v.GenericSchema<unknown, T>,
+    deadlineMs: number,
+  ): Promise<T> {
+    return v.parse(
+      schema,
+      await this.exchange(this.endpoints[this.preferred]!, path, body, deadlineMs),
+    );
   }
 
   private async exchange(

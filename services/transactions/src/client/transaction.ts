@@ -50,7 +50,9 @@ export class Transaction {
   private readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
   private readonly branches = new Map<string, Promise<Branch>>();
+  /** Work in key spaces of this cluster, and in those of others. */
   private readonly spaces = new Map<string, KeyspaceWork>();
+  private readonly remoteSpaces = new Map<string, KeyspaceWork>();
   /** The last query to each participant, until it has ended. */
   private readonly queries = new Map<string, Promise<unknown>>();
   /** Prepares that have begun, by participant. */
@@ -86,13 +88,13 @@ export class Transaction {
     return { add: async (work) => (await this.branch(name, "http")).add(work) };
   }
 
-  /** The part of the transaction in a key space of the cluster. */
+  /** The part of the transaction in a key space of the cluster, or in one of another that is registered under this name. */
   keyspace(name: string): KeyspaceWork {
-    const known = this.spaces.get(name);
+    const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
     if (known !== undefined) return known;
     const work = new KeyspaceWork((range) => this.readKeys(name, range));
     if (this.isClosed) work.close();
-    this.spaces.set(name, work);
+    (this.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
     return work;
   }
 
@@ -101,7 +103,7 @@ export class Transaction {
     return [...this.branches.keys()];
   }
 
-  /** Whether it has read or written keys of a key space. */
+  /** Whether it has read or written keys of a key space of this cluster. */
   get hasKeys(): boolean {
     return [...this.spaces.values()].some((work) => !work.isEmpty);
   }
@@ -116,6 +118,9 @@ export class Transaction {
   /** For the client: ends the work. @throws Error if a query is running, since the commit would ignore its failure */
   endWork(): void {
     this.close();
+    for (const [name, work] of this.remoteSpaces) {
+      if (!work.isEmpty) this.branches.set(name, this.beginRemote(name, work.request));
+    }
     const [name] = this.queries.keys();
     if (name === undefined) return;
     throw new Error(
@@ -133,7 +138,7 @@ export class Transaction {
     if (decider === undefined && (name === undefined || this.branches.size > 1 || hasKeys)) return;
     const participant = decider ?? name!;
     const branch = await this.branches.get(participant);
-    if (branch !== undefined && !hasKeys && canCommit(branch)) {
+    if (branch !== undefined && !hasKeys && this.remoteSpaces.size === 0 && canCommit(branch)) {
       this.decider = participant;
       const others = this.names.filter((each) => each !== participant);
       const markers = others.map((each) => branchId(branchId(this.id, each), participant));
@@ -201,6 +206,7 @@ export class Transaction {
   private close(): void {
     this.isClosed = true;
     for (const work of this.spaces.values()) work.close();
+    for (const work of this.remoteSpaces.values()) work.close();
   }
 
   /** Sends a query after the earlier ones have ended. The driver's own queue would send it even after a rollback. */
@@ -225,6 +231,13 @@ export class Transaction {
     this.branches.set(name, known);
     // `begin` has checked the type.
     return known as Promise<BranchOf<T>>;
+  }
+
+  private async beginRemote(name: string, work: KeyWorkRequest): Promise<Branch> {
+    // `begin` checks the type.
+    const branch = (await this.begin(name, "keyspace")) as BranchOf<"keyspace">;
+    branch.work = work;
+    return branch;
   }
 
   private async begin(name: string, type: OpenParticipant["type"]): Promise<Branch> {

@@ -276,7 +276,11 @@ export class Transactions {
     const id = txIdOf({ ledger: view.ledger, deadlineMs: nowMs + leftMs }, random);
     const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs };
     const { participants } = this;
-    const readKeys: ReadKeys = (keyspace, range) => this.ledger.read(keyspace, range, deadlineMs);
+    const readKeys: ReadKeys = async (name, range) => {
+      const remote = participants.isKeyspace(name) ? await participants.get(name) : undefined;
+      if (remote?.type === "keyspace") return remote.read(range, deadlineMs);
+      return this.ledger.read(name, range, deadlineMs);
+    };
     return new Transaction({ id, participants, limits, readKeys, decider });
   }
 

@@ -5,10 +5,11 @@ import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 
-import type { KeyWork } from "../participants/keyspace.ts";
+import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 import { messageOf } from "../participants/participant.ts";
-import { LEDGER_HEADER, WRONG_LEDGER } from "../tx-id.ts";
+import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
 import type { CommitRequest, Coordinator } from "./coordinator.ts";
+import { ForeignBranches } from "./foreign-branches.ts";
 
 const BODY_BYTES = 3 << 19;
 
@@ -54,17 +55,16 @@ const commitAllSchema = v.strictObject({
 });
 
 /**
+ * @param keyspaces - With all their branches, also those of other clusters.
  * @param denialOf - The reason why a client is not an operator. Only operators may read the addresses of participants.
  */
 export function clientRoutes(
   coordinator: Coordinator,
+  keyspaces: ReadonlyMap<string, Keyspace>,
   denialOf: OperatorDenial,
 ): ReadonlyMap<string, Route> {
-  const { ledger, keyspaces } = coordinator;
-  const known = v.pipe(
-    text,
-    v.check((name) => keyspaces.has(name), "there is no key space of this name"),
-  );
+  const { ledger } = coordinator;
+  const known = keyspaceName(keyspaces);
   const routes = new Map<string, Route>([
     [
       "/transactions",
@@ -104,8 +104,60 @@ export function clientRoutes(
         };
       }),
     ],
+    ...branchRoutes(ledger, keyspaces),
   ]);
   return new Map(Array.from(routes, ([path, route]) => [path, forLedger(ledger, route)]));
+}
+
+function keyspaceName(keyspaces: ReadonlyMap<string, Keyspace>): v.GenericSchema<string> {
+  return v.pipe(
+    text,
+    v.check((name) => keyspaces.has(name), "there is no key space of this name"),
+  );
+}
+
+/** The requests of other clusters and their clients, for which a key space of this one is a participant. */
+function branchRoutes(
+  own: Pick<Coordinator["ledger"], "name">,
+  keyspaces: ReadonlyMap<string, Keyspace>,
+): readonly (readonly [string, Route])[] {
+  const keyspace = v.pipe(
+    keyspaceName(keyspaces),
+    v.transform((name) => new ForeignBranches(keyspaces.get(name)!)),
+  );
+  const tx = v.pipe(
+    text,
+    v.check((name) => parseTxId(name) !== undefined, "must be the name of a transaction"),
+  );
+  const ledger = v.pipe(
+    text,
+    v.check(
+      (name) => name !== own.name,
+      "this is the same cluster: use the key space by its own name",
+    ),
+  );
+  const outcome = v.picklist(["committed", "aborted"]);
+  return [
+    [
+      "/transactions/branch/prepare",
+      post(v.strictObject({ keyspace, tx, work: workSchema }), async (body) => {
+        return { vote: await body.keyspace.prepare(body.tx, body.work as KeyWork) };
+      }),
+    ],
+    [
+      "/transactions/branch/settle",
+      post(v.strictObject({ keyspace, tx, outcome }), async (body) => {
+        await body.keyspace.settle(body.tx, body.outcome);
+        return {};
+      }),
+    ],
+    [
+      "/transactions/branch/in-doubt",
+      post(v.strictObject({ keyspace, ledger: v.optional(ledger) }), async (body) => {
+        return { txs: await body.keyspace.inDoubt(body.ledger) };
+      }),
+    ],
+  ];
 }
 
 /** Rejects requests that name another ledger. */

@@ -173,14 +173,16 @@ export class Recovery {
   private async pollOnce(name: string, poll: PollState): Promise<void> {
     const { coordinator, participants, graceMs } = this.options;
     const { ledger, keyspaces } = coordinator;
-    const isKeyspace = name.startsWith(KEYSPACE);
-    const registered = isKeyspace ? undefined : await participants.get(name);
-    const participant = isKeyspace ? keyspaces.get(name.slice(KEYSPACE.length)) : registered;
+    const isLocal = name.startsWith(KEYSPACE);
+    const opened = isLocal ? undefined : await participants.get(name);
+    const participant = isLocal ? keyspaces.get(name.slice(KEYSPACE.length)) : opened;
     if (participant === undefined) return;
+    // Key spaces have no marker rows.
+    const marked = opened?.type === "keyspace" ? undefined : opened;
 
     const decided = pendingAt(ledger, name, coordinator.nowMs - graceMs);
     const listed = new Set(await participant.inDoubt(ledger.name));
-    const checkFailure = registered && (await this.reportLost(name, registered, listed));
+    const checkFailure = marked && (await this.reportLost(name, marked, listed));
     // Another node may have recorded a decision that this one has not applied yet.
     if (listed.size > 0 && !(await coordinator.refresh())) return;
 
@@ -197,14 +199,13 @@ export class Recovery {
     const ended = [...decided, ...poll.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
       // Only coordinators end branches in key spaces, always as decided.
-      const committed =
-        registered === undefined ? new Set(decided) : await committedAt(registered, ended);
+      const committed = marked === undefined ? new Set(decided) : await committedAt(marked, ended);
       if (!(await coordinator.refresh())) return;
-      await this.confirm(name, registered, ended, committed, poll);
+      await this.confirm(name, marked, ended, committed, poll);
     }
     poll.undecided = undecided;
     if (settleFailure !== undefined) throw settleFailure;
-    if (registered !== undefined) await this.sweep(name, registered, poll);
+    if (marked !== undefined) await this.sweep(name, marked, poll);
   }
 
   /**
@@ -338,7 +339,7 @@ export class Recovery {
   /** Reports the outcomes of the `ended` branches. @throws if a commit is missing on a server that may be a replica */
   private async confirm(
     name: string,
-    registered: Participant | undefined,
+    marked: Participant | undefined,
     ended: readonly TxId[],
     committed: ReadonlySet<TxId>,
     poll: PollState,
@@ -347,7 +348,7 @@ export class Recovery {
     const reports = endedReports(ledger, name, ended, committed, poll.missing);
     const missing = new Set(ended.filter((tx) => !committed.has(tx)));
     const isLost = ({ tx, state }: BranchReport) => state === "contrary" && missing.has(tx);
-    if (reports.some(isLost)) await registered?.checkPrimary?.();
+    if (reports.some(isLost)) await marked?.checkPrimary?.();
     await this.report(reports);
     poll.missing = missing;
   }

@@ -3,7 +3,7 @@
 import type { Outcome, TxId } from "@quorate/commit";
 import { type Codec, list, oneOf, struct, text, uint } from "@quorate/kernel";
 
-/** A database or service that takes part in transactions. */
+/** A database, a service or a key space of another cluster that takes part in transactions. */
 export interface Registration {
   readonly name: string;
   readonly type: ParticipantType;
@@ -13,7 +13,7 @@ export interface Registration {
   readonly secret: string;
 }
 
-export const PARTICIPANT_TYPES = ["postgres", "mariadb", "http"] as const;
+export const PARTICIPANT_TYPES = ["postgres", "mariadb", "http", "keyspace"] as const;
 export type ParticipantType = (typeof PARTICIPANT_TYPES)[number];
 
 export const registrationCodec: Codec<Registration> = struct<Registration>({

@@ -7,6 +7,7 @@ import type { HttpParticipant } from "./http.ts";
 import type { MariaDbParticipant } from "./mariadb.ts";
 import { codeOf, messageOf, ParticipantError, type ParticipantOptions } from "./participant.ts";
 import type { PostgresParticipant } from "./postgres.ts";
+import type { RemoteKeyspace } from "./remote-keyspace.ts";
 
 /** A participant with its `type`. */
 export type OpenParticipant = ParticipantTypes[ParticipantType];
@@ -15,6 +16,7 @@ interface ParticipantTypes {
   readonly postgres: PostgresParticipant;
   readonly mariadb: MariaDbParticipant;
   readonly http: HttpParticipant;
+  readonly keyspace: RemoteKeyspace;
 }
 
 const LOAD: {
@@ -23,11 +25,13 @@ const LOAD: {
   postgres: async (options) => new (await import("./postgres.ts")).PostgresParticipant(options),
   mariadb: async (options) => new (await import("./mariadb.ts")).MariaDbParticipant(options),
   http: async (options) => new (await import("./http.ts")).HttpParticipant(options),
+  keyspace: async (options) => new (await import("./remote-keyspace.ts")).RemoteKeyspace(options),
 };
 const DRIVERS: Readonly<Record<ParticipantType, string>> = {
   postgres: "pg",
   mariadb: "mysql2",
   http: "",
+  keyspace: "",
 };
 /** A password is read again after this time. */
 const SECRET_MS = 1000;

@@ -24,9 +24,10 @@ export interface Recoverable {
 export interface Participant extends Recoverable {
   /**
    * Checks that the database or service supports prepared transactions, and creates the table of marker rows.
+   * @param ledger - The name of the ledger that registers it.
    * @throws ParticipantError with the setting to change
    */
-  check(): Promise<void>;
+  check(ledger: string): Promise<void>;
   /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
   warnings?(): Promise<readonly string[]>;
   /**

@@ -26,6 +26,11 @@ export class Participants {
     return [...this.registered.keys()];
   }
 
+  /** Whether a key space of another cluster is registered under the name. */
+  isKeyspace(name: string): boolean {
+    return this.registered.get(name)?.type === "keyspace";
+  }
+
   /** Undefined if no participant has that name. @throws ParticipantError */
   async get(name: string): Promise<OpenParticipant | undefined> {
     if (this.isClosed) throw new ParticipantError(name, "its connections are closed");

@@ -1,0 +1,49 @@
+/**
+ * Branches in the key spaces of this cluster that belong to transactions of other clusters. Only the cluster of a
+ * transaction knows its outcome, so these branches are stored under a prefix, and recovery here never sees them.
+ */
+
+import type { Outcome, TxId } from "@quorate/commit";
+
+import type { KeyPrepared, Keyspace, KeyWork } from "../participants/keyspace.ts";
+import { parseTxId } from "../tx-id.ts";
+
+const PREFIX = "foreign:";
+/** A client sends the prepare of such a branch only once, so there is no second attempt. */
+const ATTEMPT = "1";
+
+/** A key space that lists only the branches of this cluster's transactions. */
+export function withoutForeignBranches(keyspace: Keyspace): Keyspace {
+  return {
+    read: (range) => keyspace.read(range),
+    prepare: (tx, attempt, work) => keyspace.prepare(tx, attempt, work),
+    settle: (tx, outcome, attempt) => keyspace.settle(tx, outcome, attempt),
+    inDoubt: async (ledger) =>
+      (await keyspace.inDoubt(ledger)).filter((tx) => !tx.startsWith(PREFIX)),
+  };
+}
+
+export class ForeignBranches {
+  private readonly keyspace: Keyspace;
+
+  constructor(keyspace: Keyspace) {
+    this.keyspace = keyspace;
+  }
+
+  prepare(tx: TxId, work: KeyWork): Promise<KeyPrepared> {
+    return this.keyspace.prepare(PREFIX + tx, ATTEMPT, work);
+  }
+
+  /** @throws Error if the branch may not have ended */
+  settle(tx: TxId, outcome: Outcome): Promise<void> {
+    return this.keyspace.settle(PREFIX + tx, outcome, ATTEMPT);
+  }
+
+  /** The prepared transactions of a ledger; of all other clusters without one. @throws Error without a quorum */
+  async inDoubt(ledger: string | undefined): Promise<readonly TxId[]> {
+    return (await this.keyspace.inDoubt(ledger ?? ""))
+      .filter((name) => name.startsWith(PREFIX))
+      .map((name) => name.slice(PREFIX.length))
+      .filter((tx) => ledger === undefined || parseTxId(tx)?.ledger === ledger);
+  }
+}

@@ -1,0 +1,41 @@
+/** The address of a key space of another cluster: `quorate://HOST:PORT,HOST:PORT/NAME`, with the HTTP ports of its nodes. */
+
+import fs from "node:fs";
+
+import type { ClientTls } from "@quorate/http";
+import { parseAddress } from "@quorate/net";
+
+import { messageOf, ParticipantError } from "./participant.ts";
+
+export interface KeyspaceAddress {
+  readonly endpoints: readonly string[];
+  /** The name of the key space in its own cluster. */
+  readonly keyspace: string;
+  readonly tls: ClientTls | undefined;
+}
+
+const ADDRESS = /^quorate(s?):\/\/([^/?@]+)\/([a-z0-9_-]+)(?:\?(.*))?$/;
+const FORM =
+  "its address must be quorate://HOST:PORT,HOST:PORT/KEYSPACE, or with TLS quorates://…?ca=FILE&cert=FILE&key=FILE";
+const TLS_FILES = new Set(["ca", "cert", "key"]);
+
+/** Reads the files that the address names. @throws ParticipantError */
+export function readKeyspaceAddress(participant: string, url: string): KeyspaceAddress {
+  const [, secure, hosts = "", keyspace = "", query] = ADDRESS.exec(url) ?? [];
+  const endpoints = hosts.split(",");
+  const files = [...new URLSearchParams(query)];
+  const isValid =
+    endpoints.every((endpoint) => parseAddress(endpoint) !== undefined) &&
+    files.every(([name]) => secure === "s" && TLS_FILES.has(name));
+  if (!isValid) throw new ParticipantError(participant, FORM);
+  try {
+    const pems = files.map(([name, file]) => [name, fs.readFileSync(file, "utf8")] as const);
+    return { endpoints, keyspace, tls: secure === "s" ? Object.fromEntries(pems) : undefined };
+  } catch (error) {
+    throw new ParticipantError(
+      participant,
+      `a file of its address cannot be read: ${messageOf(error)}`,
+      error,
+    );
+  }
+}

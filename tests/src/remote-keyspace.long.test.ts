@@ -1,0 +1,156 @@
+import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
+import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { judgeIsolation, type Transaction } from "@quorate/lab/judge";
+import { Transactions } from "@quorate/transactions/client";
+
+import { type Cluster, type ClusterOptions, NAMES, withCluster } from "./cluster.ts";
+import { append, ROUND } from "./list-append.ts";
+import { quorate } from "./node-process.ts";
+import { eventually } from "./wait.ts";
+
+const SERVICES = { services: "etcd,transactions" } as const;
+const SINGLE = { names: ["n1"] } as const;
+const CLIENTS = 4;
+const KILLS = 4;
+
+/** `home` decides the transactions, and a key space of `far` takes part. */
+function withClusters(
+  options: { readonly home?: ClusterOptions; readonly far?: ClusterOptions },
+  body: (home: Cluster, far: Cluster) => Promise<void>,
+): Promise<void> {
+  return withCluster({ ...SERVICES, ...options.home }, (home) => {
+    return withCluster({ ...SERVICES, ...options.far }, (far) => body(home, far));
+  });
+}
+
+function endpointsOf(cluster: Cluster): readonly string[] {
+  return cluster.names.map((name) => cluster.http(name));
+}
+
+function addressOf(cluster: Cluster): string {
+  return `quorate://${endpointsOf(cluster).join(",")}/etcd`;
+}
+
+function command(cluster: Cluster, name: string, ...args: readonly string[]) {
+  return quorate(name, ...args, ...cluster.endpointsFor(name), ...(cluster.security?.flags ?? []));
+}
+
+async function register(home: Cluster, address: string): Promise<void> {
+  const { stdout, stderr } = await command(home, "tx", "add", "far", address);
+  assert.equal(stdout, "far takes part now\n", stderr);
+}
+
+async function post(cluster: Cluster, path: string, body: object): Promise<unknown> {
+  const headers = { "Content-Type": "application/json" };
+  const url = `http://${cluster.http("n1")}/transactions/${path}`;
+  return (await fetch(url, { method: "POST", headers, body: JSON.stringify(body) })).json();
+}
+
+async function settled(home: Cluster): Promise<void> {
+  await eventually(
+    "nothing is in doubt",
+    async () => (await command(home, "tx", "list")).status === 0,
+  );
+}
+
+test("transactions across two clusters are strictly serializable while nodes of both are killed", async () => {
+  await withClusters({}, async (home, far) => {
+    await register(home, addressOf(far));
+    const transactions = new Transactions({ endpoints: endpointsOf(home) });
+    const history: Transaction[] = [];
+    for (let kill = 0; kill < KILLS; kill++) {
+      const clients = Array.from({ length: CLIENTS }, (_, client) => {
+        return append(transactions, ["etcd", "far"], client, history);
+      });
+      await pause(randomInt(300));
+      const cluster = kill % 2 === 0 ? far : home;
+      const victim = kill < 2 ? await cluster.leader() : NAMES[0];
+      await cluster.process(victim).killed();
+      await cluster.start(victim);
+      await Promise.all(clients);
+    }
+    await transactions.close();
+    const { verdict, anomalies } = judgeIsolation(history);
+    assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
+    assert.ok(history.length > (CLIENTS * ROUND * KILLS) / 2, `${history.length} committed`);
+    await settled(home);
+    assert.deepEqual(await post(far, "branch/in-doubt", { keyspace: "etcd" }), { txs: [] });
+  });
+});
+
+test("only the cluster of a transaction ends its branches in another cluster", async () => {
+  await withClusters({ home: SINGLE, far: SINGLE }, async (home, far) => {
+    await register(home, addressOf(far));
+    const ledgerOf = async (cluster: Cluster): Promise<string> => {
+      const response = await fetch(`http://${cluster.http("n1")}/transactions`);
+      return ((await response.json()) as { readonly ledger: string }).ledger;
+    };
+    /** Prepares a write, as a client that then crashes. */
+    const prepare = async (ledger: string, key: string, deadlineMs: number): Promise<string> => {
+      const tx = `q.${ledger}.${deadlineMs.toString(36)}.${key}`;
+      const work = { reads: [], writes: [{ key, value: btoa("set") }] };
+      const answer = await post(far, "branch/prepare", { keyspace: "etcd", tx, work });
+      assert.deepEqual(answer, { vote: "prepared" });
+      return tx;
+    };
+    const inDoubt = () => post(far, "branch/in-doubt", { keyspace: "etcd" });
+    const ledger = await ledgerOf(home);
+    const stranger = await prepare("0ther", "stranger", Date.now() - 60_000);
+    await prepare(ledger, "expired", Date.now() - 60_000);
+    const tx = await prepare(ledger, "decided", Date.now() + 60_000);
+    assert.deepEqual(await post(home, "commit", { tx, participants: ["far"] }), {
+      outcome: "committed",
+    });
+
+    // Recovery in both clusters runs during the time that a client has to end its branches.
+    await settled(home);
+    assert.deepEqual(await inDoubt(), { txs: [stranger] });
+    assert.equal((await command(far, "tx", "list")).stdout, "no transaction is in doubt\n");
+    await eventually("the commit is confirmed", async () => {
+      return /committed .* far done/.test((await command(home, "tx", "show", tx)).stdout);
+    });
+
+    await post(far, "branch/settle", { keyspace: "etcd", tx: stranger, outcome: "aborted" });
+    assert.deepEqual(await inDoubt(), { txs: [] });
+    const transactions = new Transactions({ endpoints: endpointsOf(far) });
+    const keys = await transactions.run(async (each) => [
+      ...(await each.keyspace("etcd").list("")).keys(),
+    ]);
+    await transactions.close();
+    assert.deepEqual("value" in keys && keys.value, ["decided"]);
+  });
+});
+
+test("a key space of another cluster takes part over TLS, and wrong addresses are refused", async () => {
+  await withClusters({ home: SINGLE, far: { ...SINGLE, tls: true } }, async (home, far) => {
+    const [, ca, , cert, , key] = far.security!.flags;
+    const secure = (name: string) =>
+      `quorates://${far.http("n1")}/${name}?ca=${ca}&cert=${cert}&key=${key}`;
+    for (const [name, address, refusal] of [
+      ["far", addressOf(home), /this is the same cluster/],
+      ["far", secure("missing"), /there is no key space of this name/],
+      ["far", `quorate://${far.host}/etcd`, /must be quorate:\/\/HOST:PORT/],
+      ["far", `${secure("etcd")}.old`, /a file of its address cannot be read/],
+      ["etcd", secure("etcd"), /etcd is a key space of this cluster/],
+    ] as const) {
+      assert.match((await command(home, "tx", "add", name, address)).stderr, refusal);
+    }
+    await register(home, secure("etcd"));
+    const transactions = new Transactions({ endpoints: endpointsOf(home) });
+    const write = (value: string, lease = "") => {
+      return transactions.run(async (tx) => {
+        await tx.keyspace("etcd").put("city", value);
+        await tx.keyspace("far").put("city", value, { lease });
+      });
+    };
+    assert.equal((await write("Oslo")).outcome, "committed");
+    await assert.rejects(write("Rome", "7"), /a given lease does not exist in far/);
+    await transactions.close();
+    for (const cluster of [home, far]) {
+      assert.match((await command(cluster, "kv", "get", "city")).stdout, /Oslo/);
+    }
+  });
+});
