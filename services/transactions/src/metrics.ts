@@ -10,7 +10,7 @@ export class TransactionMetrics {
   private readonly sampled: SampledMetrics;
   private readonly events = { settled: 0, heuristic: 0, unreachable: 0, reachable: 0, ahead: 0 };
 
-  constructor(registry: Registry, coordinator: Coordinator, { problems }: Recovery) {
+  constructor(registry: Registry, coordinator: Coordinator, recovery: Recovery) {
     const { ledger, counts } = coordinator;
     const { events } = this;
     this.sampled = new SampledMetrics(registry);
@@ -32,8 +32,11 @@ export class TransactionMetrics {
       "quorate_transactions_oldest_seconds",
       "Age of the oldest unfinished transaction.",
       () => {
-        const [oldest] = ledger.unfinished.values();
-        return oldest === undefined ? 0 : Math.max(0, coordinator.nowMs - oldest.timeMs) / 1000;
+        const { nowMs } = coordinator;
+        let oldestMs = nowMs;
+        // The first one need not be the oldest: a report on a branch moves its decision to the end.
+        for (const { timeMs } of ledger.unfinished.values()) oldestMs = Math.min(oldestMs, timeMs);
+        return (nowMs - oldestMs) / 1000;
       },
     );
     sampled.counter(
@@ -51,7 +54,8 @@ export class TransactionMetrics {
       "Whether recovery can reach a participant. Reported by the leader only.",
       (report) => {
         for (const name of ledger.participants.keys()) {
-          report(problems.has(name) ? 0 : 1, { participant: name });
+          const isUp = recovery.isUp(name);
+          if (isUp !== undefined) report(isUp ? 1 : 0, { participant: name });
         }
       },
       ["participant"],

@@ -127,6 +127,7 @@ export async function until(what: string, holds: () => boolean | Promise<boolean
 }
 
 export interface Manager {
+  readonly metrics: Node["metrics"];
   readonly server: TransactionServer;
   readonly ledger: Ledger;
   /** Denies clients the rights of an operator, with this reason, or grants them. */
@@ -172,6 +173,7 @@ export async function startManager(
   const port = new HttpPort({ handler: router({ routes: () => server.routes }) });
   const address = await port.listen({ host: "127.0.0.1", port: 0 });
   return {
+    metrics: node.metrics,
     server,
     ledger,
     deny: (reason) => (denial = reason),

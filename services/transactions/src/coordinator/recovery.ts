@@ -70,6 +70,8 @@ interface PollState {
   /** Time of the next poll, by `performance.now`. */
   dueMs: number;
   failures: number;
+  /** Whether the last poll has succeeded; undefined until the first one ends. */
+  isUp: boolean | undefined;
   busy: boolean;
   sweptMs: number;
   /**
@@ -100,6 +102,11 @@ export class Recovery {
     this.options = options;
     this.timer = setInterval(() => this.tick(), options.intervalMs / 4);
     this.timer.unref();
+  }
+
+  /** Whether the last poll of a participant has succeeded. Undefined on followers, and until the first poll ends. */
+  isUp(name: string): boolean | undefined {
+    return this.polls.get(name)?.isUp;
   }
 
   close(): void {
@@ -165,6 +172,7 @@ export class Recovery {
       this.problems.set(name, reason);
     }
     next.busy = false;
+    next.isUp = next.failures === 0;
     const delayMs = Math.min(LONGEST_INTERVAL_MS, intervalMs * 2 ** Math.min(next.failures, 10));
     next.dueMs = performance.now() + delayMs;
   }
@@ -397,6 +405,7 @@ function newPollState(): PollState {
   return {
     dueMs: 0,
     failures: 0,
+    isUp: undefined,
     busy: false,
     // A new leader polls all participants before it removes rows.
     sweptMs: performance.now(),
