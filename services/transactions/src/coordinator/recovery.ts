@@ -122,7 +122,12 @@ export class Recovery {
     if (coordinator.ledger.name === "") return this.nameLedger();
     this.recordTime();
     const keyspaces = Array.from(coordinator.keyspaces.keys(), (name) => KEYSPACE + name);
-    for (const name of [...participants.names, ...keyspaces]) {
+    const names = [...participants.names, ...keyspaces];
+    // The error of an unregistered participant would prevent the removal of marker rows.
+    for (const byName of [this.problems, this.polls]) {
+      for (const name of byName.keys()) if (!names.includes(name)) byName.delete(name);
+    }
+    for (const name of names) {
       const poll = this.polls.get(name) ?? newPollState();
       this.polls.set(name, poll);
       if (!poll.busy && poll.dueMs <= performance.now()) void this.tryPoll(name, poll);
