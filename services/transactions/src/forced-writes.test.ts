@@ -1,0 +1,62 @@
+/** The coordinator's column of the cost table in docs/protocols/commit.md, counted in the write-ahead log of a node. */
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { failPolls, startAccounts, transfer } from "./accounts.fixture.ts";
+import { LedgerClient } from "./client/ledger-client.ts";
+import { until } from "./services.fixture.ts";
+
+/** Polls of recovery fail, so that its reports do not add to the writes of the test. */
+async function start(t: TestContext) {
+  const accounts = await startAccounts(t);
+  const { manager, alice, bob } = accounts;
+  for (const account of [alice, bob]) failPolls(account);
+  const log = manager.metrics.log!;
+  /** Syncs with records during `work`. An idle log also syncs a mark, for which no request waits. */
+  const forcedBy = async (work: () => Promise<unknown>): Promise<number> => {
+    const before = log.batches;
+    await work();
+    return log.batches - before;
+  };
+  return { ...accounts, forcedBy };
+}
+
+test("a commit takes one forced write", async (t) => {
+  const { transactions, forcedBy } = await start(t);
+  for (let count = 0; count < 5; count++) {
+    assert.equal(await forcedBy(() => transfer(transactions)), 1);
+  }
+});
+
+test("an abort by the application or by a vote takes no write", async (t) => {
+  const { bob, transactions, forcedBy } = await start(t);
+  const forced = await forcedBy(async () => {
+    const failing = transactions.run(async (tx) => {
+      await tx.http("alice").add(-10);
+      throw new RangeError("too much");
+    });
+    await assert.rejects(failing, RangeError);
+    bob.refusal = "the account is closed";
+    await assert.rejects(transfer(transactions), /the account is closed/);
+    // A write that the aborts had left in the background would precede that of this commit.
+    bob.refusal = "";
+    await transfer(transactions);
+  });
+  assert.equal(forced, 1);
+});
+
+test("the transactions of one request share a forced write", async (t) => {
+  const { manager, forcedBy } = await start(t);
+  const client = new LedgerClient([manager.endpoint], undefined);
+  t.after(() => client.close());
+  const requests = Array.from({ length: 100 }, () => {
+    return { tx: manager.newTx(), key: "", participants: ["alice", "bob"], keyspaces: {} };
+  });
+  const forced = await forcedBy(async () => {
+    // The ledger is checked instead of the answer, for which the client waits only briefly.
+    await client.commitAll(requests, Infinity);
+    await until("all have committed", () => manager.ledger.unfinished.size === requests.length);
+  });
+  assert.equal(forced, 1);
+});
