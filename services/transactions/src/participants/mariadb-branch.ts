@@ -107,7 +107,15 @@ export class MariaDbBranch implements Branch {
   ): Promise<void> {
     const { tx, participant } = this;
     const rows = [branchId(tx, participant), ...markers].map((name) => `('${name}', '${state}')`);
-    await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
+    try {
+      await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
+    } catch (error) {
+      // The error keeps its code, by which `commit` recognises that nothing was committed.
+      if (error instanceof Error && codeOf(error) === "ER_DUP_ENTRY") {
+        error.message = `${participant}: a transaction of this name has already committed or aborted (${error.message})`;
+      }
+      throw error;
+    }
     await connection.query(`XA END ${xid(tx, participant)}`);
   }
 

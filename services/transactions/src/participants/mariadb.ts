@@ -71,6 +71,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_BAD_DB_ERROR: "the database does not exist",
   ER_NO_SUCH_TABLE: "a table is missing: quorate_branches if the participant is not registered",
   ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; the branch is ended once it is not",
+  ER_XAER_DUPID: "the name of the transaction is already in use",
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
 };
 

@@ -1,0 +1,75 @@
+/** XA statements that MariaDB refuses, or MySQL if `QUORATE_MYSQLD` is set. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { until } from "../services.fixture.ts";
+import {
+  admin,
+  countItems,
+  manager,
+  onlyMariaDb,
+  participant,
+  prepared,
+  rows,
+  untilNothingIsInDoubt,
+} from "./mariadb.fixture.ts";
+import { messageOf } from "./participant.ts";
+
+const limits = { lockMs: 30_000, idleMs: 60_000 };
+const ENDED = /^stock: a transaction of this name has already committed or aborted/;
+const USED_TWICE = /^stock: the name of the transaction is already in use/;
+
+test(
+  "a read-only server keeps an aborted branch prepared until it is writable",
+  onlyMariaDb,
+  async (t) => {
+    const tx = manager.newTx();
+    (await prepared(tx)).abandon();
+    await admin.query("SET GLOBAL read_only = 1");
+    t.after(() => admin.query("SET GLOBAL read_only = 0"));
+    await manager.server.abort(tx);
+    await until("the server has refused a rollback", async () => {
+      const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
+      return problem.includes("read-only; the branch is ended once");
+    });
+    await until("recovery has tried it, too", async () => {
+      return (await manager.metrics.registry.metrics()).includes('_up{participant="stock"} 0');
+    });
+    const [found] = (await manager.server.list()).transactions;
+    assert.deepEqual(
+      [found?.tx, found?.state, found?.branches[0]?.state],
+      [tx, "aborted", "prepared"],
+    );
+    await admin.query("SET GLOBAL read_only = 0");
+    await untilNothingIsInDoubt();
+    assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
+    // This would wait for the lock of the branch.
+    await admin.query("INSERT INTO items VALUES ('lamp', 2)");
+  },
+);
+
+test("the name of an open or prepared branch is refused, and that branch still commits", async (t) => {
+  const tx = manager.newTx();
+  const first = await participant.begin(tx, limits);
+  t.after(() => first.abandon());
+  await first.query("INSERT INTO items VALUES ('lamp', 1)");
+  await assert.rejects(participant.begin(tx, limits), { message: USED_TWICE });
+  await first.prepare();
+  await assert.rejects(participant.begin(tx, limits), { message: USED_TWICE });
+  await first.settle("committed");
+  assert.equal(await countItems(), 1);
+});
+
+test("a branch with the name of a committed one can neither prepare nor commit", async (t) => {
+  const tx = manager.newTx();
+  await (await prepared(tx)).settle("committed");
+  for (const end of ["prepare", "commit"] as const) {
+    const second = await participant.begin(tx, limits);
+    t.after(() => second.abandon());
+    await second.query("INSERT INTO items VALUES ('chair', 1)");
+    await assert.rejects(second[end](), { message: ENDED });
+    await second.settle("aborted");
+  }
+  assert.deepEqual([await countItems(), [...(await participant.committed([tx]))]], [1, [tx]]);
+});
