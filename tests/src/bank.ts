@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { Transactions } from "@quorate/transactions/client";
 import { MariaDbServer, PostgresServer } from "@quorate/transactions/testing";
 import mysql from "mysql2/promise";
 import pg from "pg";
@@ -88,10 +89,7 @@ export class Bank {
     const sum = balances.reduce((total, balance) => total + balance, 0);
     assert.equal(sum, 3 * ACCOUNTS * BALANCE, "the sum of all balances has changed");
     await this.checkMarkers();
-    // These would wait for an orphaned lock.
-    await this.inPostgres("SET lock_timeout = 1000; UPDATE accounts SET balance = balance");
-    await this.inMariaDb("SET innodb_lock_wait_timeout = 1");
-    await this.inMariaDb("UPDATE accounts SET balance = balance");
+    await this.checkLocks();
   }
 
   async close(): Promise<void> {
@@ -115,6 +113,24 @@ export class Bank {
     }
   }
 
+  /** Writes each account once more, which fails if one of them has an orphaned lock. */
+  private async checkLocks(): Promise<void> {
+    const update = "UPDATE accounts SET balance = balance";
+    await this.inPostgres(`SET lock_timeout = 1000; ${update}`);
+    await this.inMariaDb("SET SESSION innodb_lock_wait_timeout = 1", update);
+    const endpoints = NAMES.map((name) => this.cluster.http(name));
+    const transactions = new Transactions({ endpoints });
+    try {
+      const { outcome } = await transactions.run(async (tx) => {
+        const keys = tx.keyspace("etcd");
+        for (const [key, balance] of await keys.list("account/")) await keys.put(key, balance);
+      });
+      assert.equal(outcome, "committed");
+    } finally {
+      await transactions.close();
+    }
+  }
+
   private async run(...args: readonly string[]): Promise<string> {
     const ran = await quorate(...args, ...this.cluster.endpointsFor(args[0]!));
     assert.equal(ran.status, 0, ran.stderr);
@@ -132,11 +148,15 @@ export class Bank {
     }
   }
 
-  private async inMariaDb(text: string): Promise<readonly Record<string, unknown>[]> {
+  /** Runs statements in one session, and resolves to the rows of the last one. */
+  private async inMariaDb(
+    ...texts: readonly string[]
+  ): Promise<readonly Record<string, unknown>[]> {
     const { url, password } = this.mariadb;
     const connection = await mysql.createConnection(url.replace("@", `:${password}@`));
     try {
-      const [rows] = await connection.query(text);
+      let rows: unknown;
+      for (const text of texts) [rows] = await connection.query(text);
       return Array.isArray(rows) ? (rows as Record<string, unknown>[]) : [];
     } finally {
       await connection.end();
