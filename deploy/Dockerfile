@@ -16,7 +16,8 @@ ENV QUORATE_DATA_DIR=/var/lib/quorate
 ENV QUORATE_HOST=0.0.0.0
 # Status and operations, the other members, clients of etcd.
 EXPOSE 7000 7001 7002
+# A full member must stay reachable, so that clients can delete keys and compact.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:7000/health').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "fetch('http://127.0.0.1:7000/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["quorate"]
 CMD ["serve"]

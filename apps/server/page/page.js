@@ -9,7 +9,7 @@ import { byId, count, decimal, duration, make, renew, size } from "./elements.js
 import { tell } from "./history.js";
 
 /** @typedef {{ name: string, mode: string, holders: string[], waiting: number }} Lock */
-/** @typedef {{ name: string, engine: string, role: string, term: number, leader: string | null, commitIndex: number, appliedIndex: number, voters: string[], learners: string[], figures: Record<string, number>, size?: { bytes: number, maxBytes: number }, locks?: Lock[] }} Group */
+/** @typedef {{ name: string, engine: string, role: string, term: number, leader: string | null, commitIndex: number, appliedIndex: number, voters: string[], learners: string[], figures: Record<string, number>, size?: { bytes: number, maxBytes: number }, alarms?: string[], locks?: Lock[] }} Group */
 /** @typedef {{ name: string, version: string, healthy: boolean, reason: string, uptimeMs: number, peers: Record<string, boolean>, groups: Group[], figures?: Record<string, Record<string, number>>, counters: Record<string, number> }} Report */
 /** @typedef {{ name: string, http: string, services: Record<string, string>, report?: Report, reason?: string }} Member */
 /** @typedef {{ answeredBy: string, clusterId: string, version: string, members: Member[] }} Cluster */
@@ -102,6 +102,11 @@ function summary(name, members) {
 
 /** @typedef {ReturnType<typeof summary>} Summary */
 
+/** @param {Report} report */
+function alarmsOf({ groups }) {
+  return groups.flatMap(({ alarms = [] }) => alarms.map((name) => `ALARM ${name}`));
+}
+
 /**
  * @param {Summary[]} summaries
  * @param {Member[]} members
@@ -112,10 +117,14 @@ function showVerdict(summaries, members) {
   const silent = members.filter(({ report }) => report === undefined);
   const spare = Math.min(...summaries.map((each) => each.spare));
   const alone = members.length === 1;
+  const alarm = members.flatMap(({ report }) => (report ? alarmsOf(report) : [])).at(0);
   if (broken.length > 0) {
     verdict.className = "bad";
     const why = broken[0].leader === undefined ? "no leader" : "too few nodes";
     verdict.textContent = `No quorum: ${why}. Writes wait.`;
+  } else if (alarm !== undefined) {
+    verdict.className = "bad";
+    verdict.textContent = `Writes are rejected: ${alarm}`;
   } else if (summaries.length === 0) {
     // These services have no replicated log. How many nodes they need depends on the service.
     const able = members.filter(({ report }) => report?.healthy === true).length;
@@ -282,9 +291,8 @@ function rows(member, summaries, answeredBy) {
     return [row];
   }
   const health = cell("Health", "", "");
-  health.append(
-    make("span", report.healthy ? "ok" : report.reason, report.healthy ? "good" : "bad"),
-  );
+  const fault = report.healthy ? alarmsOf(report).at(0) : report.reason;
+  health.append(make("span", fault ?? "ok", fault === undefined ? "good" : "bad"));
   if ("memoryBytes" in report.counters) {
     const { residentBytes, memoryBytes } = report.counters;
     health.append(make("div", `${size(residentBytes)} of ${size(memoryBytes)} memory`, "note"));

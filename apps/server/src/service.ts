@@ -70,6 +70,11 @@ export interface PreparedService {
    * prevent changes of the members.
    */
   readonly stall?: () => string;
+  /**
+   * The alarms because of which this node rejects writes, such as `NOSPACE`, by the name of the group. They fail `/health`, but
+   * the node still votes, and they do not prevent changes of the members.
+   */
+  readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
   readonly size?: () => StateSize;
   /** Some of the held locks. */
   readonly locks?: () => readonly HeldLock[];

@@ -1,6 +1,6 @@
 /** `quorate status`: the nodes, and whether each service can commit. */
 
-import { type GroupReport, pause, STALLED_SECONDS } from "@quorate/server/client";
+import { type GroupReport, type NodeReport, pause, STALLED_SECONDS } from "@quorate/server/client";
 import { HTTP, reasonOf } from "@quorate/server/settings";
 
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";
@@ -13,6 +13,11 @@ import { type GroupSurvey, type Survey, survey } from "./survey.ts";
 export interface StatusFlags extends ClusterFlags {
   readonly watch?: boolean;
 }
+
+const DISARM = "an alarm that a client has raised ends with etcdctl alarm disarm";
+const REMEDIES: Readonly<Record<string, string>> = {
+  NOSPACE: `delete keys that are not needed, then run quorate kv compact; ${DISARM}`,
+};
 
 const WATCH_MS = 1000;
 const CLEAR = "\u001B[H\u001B[2J";
@@ -71,14 +76,24 @@ function chainOf({ nodes }: Survey): Chain | undefined {
   };
 }
 
+/** The alarms of a group, each with the nodes that report it. */
+function alarmsOf({ nodes }: Survey, group: string): ReadonlyMap<string, readonly string[]> {
+  const raised = new Map<string, readonly string[]>();
+  for (const { name, report } of nodes) {
+    const alarms = report?.groups.find((each) => each.name === group)?.alarms ?? [];
+    for (const alarm of alarms) raised.set(alarm, [...(raised.get(alarm) ?? []), name]);
+  }
+  return raised;
+}
+
 /**
- * Whether every group can commit, and the blockchain has new blocks. Without a group: whether all nodes are healthy, too.
+ * Whether every group can commit and has no alarm, and the blockchain has new blocks. Without a group: whether all nodes are healthy, too.
  */
 export function works(seen: Survey): boolean {
   const { groups, nodes } = seen;
   if ((chainOf(seen)?.age ?? 0) > STALLED_SECONDS) return false;
   if (groups.length === 0) return nodes.every(({ report }) => report?.healthy === true);
-  return groups.every(({ quorum }) => quorum);
+  return groups.every(({ name, quorum }) => quorum && alarmsOf(seen, name).size === 0);
 }
 
 export function statusJson(seen: Survey): string {
@@ -111,9 +126,6 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   const rows = seen.nodes.flatMap((node): (readonly Cell[])[] => {
     const { name, report } = node;
     if (report === undefined) return [[name, "-", { text: "unreachable", colour: "red" }]];
-    const health: Cell = report.healthy
-      ? { text: "ok", colour: "green" }
-      : { text: report.reason, colour: "yellow" };
     const groups = report.groups.length === 0 ? [undefined] : report.groups;
     return groups.map((group) => {
       const service = several ? [group?.name ?? "-"] : [];
@@ -121,7 +133,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
         group === undefined
           ? Array.from({ length: 6 }, () => "-")
           : figures(group, commitOf(seen, group.name));
-      return [name, String(report.pid), health].concat(
+      return [name, String(report.pid), healthOf(report, group)].concat(
         service,
         numbers,
         duration(report.uptimeMs),
@@ -132,10 +144,17 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   const silent = seen.nodes.flatMap(({ name, endpoint, reason }) =>
     reason === undefined ? [] : [`${name} at ${endpoint}: ${reason}`],
   );
-  const verdicts = seen.groups.map((group) => verdict(group, paint));
+  const verdicts = seen.groups.map((group) => verdict(group, alarmsOf(seen, group.name), paint));
   const chain = chainOf(seen);
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
+}
+
+function healthOf({ healthy, reason }: NodeReport, group: GroupReport | undefined): Cell {
+  if (!healthy) return { text: reason, colour: "yellow" };
+  const alarm = group?.alarms?.[0];
+  if (alarm !== undefined) return { text: `ALARM ${alarm}`, colour: "red" };
+  return { text: "ok", colour: "green" };
 }
 
 function chainVerdict({ height, age }: Chain, paint: Terminal["paint"]): string {
@@ -163,7 +182,11 @@ function commitOf({ nodes }: Survey, name: string): number {
   return Math.max(...groups.filter((each) => each.name === name).map((each) => each.commitIndex));
 }
 
-function verdict(group: GroupSurvey, paint: Terminal["paint"]): string {
+function verdict(
+  group: GroupSurvey,
+  alarms: ReadonlyMap<string, readonly string[]>,
+  paint: Terminal["paint"],
+): string {
   const { name, leader, term, voters, able, quorum, spare } = group;
   const of = `${able.length} of ${counted(voters.length, "voter")}`;
   if (!quorum) {
@@ -172,6 +195,12 @@ function verdict(group: GroupSurvey, paint: Terminal["paint"]): string {
     return paint("red", `${name} cannot commit: ${why}`);
   }
   const more = spare === 0 ? "no more may fail" : `${spare} more may fail`;
-  const line = `${name} works: ${leader ?? ""} leads in term ${term}, ${of} available, ${more}`;
-  return paint(spare === 0 && voters.length > 1 ? "yellow" : "green", line);
+  const state = `${leader ?? ""} leads in term ${term}, ${of} available, ${more}`;
+  if (alarms.size > 0) {
+    const lines = Array.from(alarms, ([alarm, nodes]) => {
+      return `ALARM ${alarm} on ${nodes.join(", ")}: ${REMEDIES[alarm] ?? DISARM}`;
+    });
+    return paint("red", [`${name} rejects writes: ${state}`, ...lines].join("\n"));
+  }
+  return paint(spare === 0 && voters.length > 1 ? "yellow" : "green", `${name} works: ${state}`);
 }

@@ -93,6 +93,16 @@ etcd works: n1 leads in term 3, 2 of 3 voters available, no more may fail
   );
 });
 
+test("a group with an alarm rejects writes, and keeps its quorum", () => {
+  const nodes = [leader, ...["n2", "n3"].map((name) => answered(name, { alarms: ["NOSPACE"] }))];
+  const seen = { nodes, groups: groupsOf(nodes) };
+  const text = statusText(seen, painter(false));
+  assert.match(text, /^n1 +1 +ok .*\nn2 +1 +ALARM NOSPACE /m);
+  assert.match(text, /^etcd rejects writes: n1 leads in term 3, 3 of 3 voters available/m);
+  assert.match(text, /^ALARM NOSPACE on n2, n3: .*quorate kv compact/m);
+  assert.equal(works(seen), false);
+});
+
 test("a chain without new blocks has stopped", () => {
   const of = (secondsSinceBlock: number): Survey => {
     const figures = { ethereum: { height: 23, secondsSinceBlock } };

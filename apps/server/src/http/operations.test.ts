@@ -41,7 +41,7 @@ async function serve(
 ): Promise<string> {
   const unused = (): never => assert.fail("only operations are requested here");
   const handler = routes({
-    reporter: { reason: "", confirmedReason: unused, report: unused },
+    reporter: { reason: "", confirmedReason: unused, alarms: unused, report: unused },
     history: { read: unused },
     view: { look: unused, histories: unused },
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },

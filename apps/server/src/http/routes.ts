@@ -14,7 +14,7 @@ import { labRoutes, PAGE_HEADERS } from "./lab-page.ts";
 import { type Operation, operationRoute } from "./operations.ts";
 
 export interface RoutesOptions {
-  readonly reporter: Pick<Reporter, "reason" | "confirmedReason" | "report">;
+  readonly reporter: Pick<Reporter, "reason" | "confirmedReason" | "alarms" | "report">;
   readonly history: Pick<History, "read">;
   readonly view: Pick<ClusterView, "look" | "histories">;
   readonly registry: Pick<NodeMetrics["registry"], "metrics" | "contentType">;
@@ -44,7 +44,7 @@ export function routes(options: RoutesOptions): HttpHandler {
     ["/actions.js", get(page("actions.js", SCRIPT))],
     ["/elements.js", get(page("elements.js", SCRIPT))],
     ["/icon.svg", get(page("icon.svg", "image/svg+xml"))],
-    ["/health", get(({ url = "" }) => health(reporter, url.endsWith("?serializable=true")))],
+    ["/health", get(({ url = "" }) => health(reporter, new URLSearchParams(url.split("?")[1])))],
     ["/status", get(async () => json(200, await reporter.report()))],
     ["/history", get(() => json(200, history.read()))],
     ["/cluster", get(async () => json(200, await view.look()))],
@@ -80,9 +80,13 @@ function page(name: string, type: string): Route["answer"] {
 /** In etcd's format, so that probes for etcd work. A serializable check asks this node alone. */
 async function health(
   reporter: RoutesOptions["reporter"],
-  serializable: boolean,
+  parameters: URLSearchParams,
 ): Promise<HttpResponse> {
-  const reason = serializable ? reporter.reason : await reporter.confirmedReason();
+  const isLocal = parameters.get("serializable") === "true";
+  let reason = isLocal ? reporter.reason : await reporter.confirmedReason();
+  const excluded = parameters.getAll("exclude");
+  const alarm = [...reporter.alarms().values()].flat().find((name) => !excluded.includes(name));
+  if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
   const isHealthy = reason === "";
   return json(isHealthy ? 200 : 503, { health: String(isHealthy), reason });
 }

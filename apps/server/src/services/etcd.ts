@@ -23,6 +23,7 @@ import type { EtcdSettings } from "./catalogue.ts";
 
 export interface EtcdService extends PreparedService {
   readonly keyspace: AtomicKeyspace;
+  readonly alarms: NonNullable<PreparedService["alarms"]>;
 }
 
 /** @param registry - For metrics; the node's takes those of one store only. */
@@ -79,6 +80,7 @@ export function prepareEtcd(
     },
     keyspace,
     clientUrls: (settings.etcdAdvertiseUrls ?? []).map(formatUrl),
+    alarms: () => [[group.name, server.alarms]],
     size: () => ({ bytes: store.sizes().total, maxBytes: quotaBytes }),
     locks: () => store.locks(),
     figures: () => {

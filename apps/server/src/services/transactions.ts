@@ -47,6 +47,7 @@ export function prepareTransactions(
       await Promise.all(Array.from(spaces.values(), (space) => space.close(graceMs)));
     },
     figures: () => server.figures(),
+    alarms: () => [...spaces.values()].flatMap((space) => space.alarms()),
     routes: server.routes,
     operations: transactionOperations(server),
   };

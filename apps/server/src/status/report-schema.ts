@@ -41,6 +41,8 @@ const groupSchema = v.object({
   figures: v.record(v.string(), count),
   /** Size of its state on this node, and the limit. */
   size: v.optional(v.object({ bytes: count, maxBytes: count })),
+  /** The alarms because of which this node rejects writes. */
+  alarms: v.optional(v.array(text)),
   /** Held locks, with their sessions or leases. */
   locks: v.optional(v.array(lockSchema)),
 });
@@ -64,7 +66,7 @@ const reportSchema = v.object({
   /** Removed members; their names cannot be reused. */
   removed: v.optional(v.array(text), []),
   pid: count,
-  /** Whether the node can serve, as reported at `/health`. */
+  /** Whether the node can serve, as reported at `/health` apart from alarms. */
   healthy: v.boolean(),
   reason: text,
   uptimeMs: count,
@@ -96,6 +98,7 @@ export interface GroupReport {
   readonly generation: number;
   readonly figures: Readonly<Record<string, number>>;
   readonly size?: StateSize | undefined;
+  readonly alarms?: readonly string[] | undefined;
   readonly locks?: readonly HeldLock[] | undefined;
 }
 

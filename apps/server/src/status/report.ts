@@ -69,6 +69,11 @@ export class Reporter {
     return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
   }
 
+  /** The alarms because of which this node rejects writes, by the name of the group. */
+  alarms(): ReadonlyMap<string, readonly string[]> {
+    return new Map([...this.services.values()].flatMap(({ alarms }) => alarms?.() ?? []));
+  }
+
   async report(): Promise<NodeReport> {
     const { node, settings, members, reason } = this;
     return {
@@ -107,6 +112,7 @@ export class Reporter {
   }
 
   private groups(): readonly GroupReport[] {
+    const raised = this.alarms();
     return this.node.groups.map((group) => {
       const status = group.status();
       const service = this.services.get(status.name);
@@ -116,7 +122,8 @@ export class Reporter {
         return { name: name.slice(0, LOCK_NAME_LENGTH), mode, holders, waiting };
       });
       const { promotable } = group.log.configuration;
-      return { ...status, promotable, leader: status.leader ?? null, figures, size, locks };
+      const alarms = raised.get(status.name);
+      return { ...status, promotable, leader: status.leader ?? null, figures, size, alarms, locks };
     });
   }
 

@@ -27,4 +27,10 @@ export class Capacity {
   get exceeded(): boolean {
     return this.isFull || this.store.alarms.has(ALARM.noSpace);
   }
+
+  /** Names of the alarms because of which this member rejects writes. */
+  get alarms(): readonly string[] {
+    const corrupt = this.store.alarms.has(ALARM.corrupt) ? ["CORRUPT"] : [];
+    return this.exceeded ? ["NOSPACE", ...corrupt] : corrupt;
+  }
 }

@@ -127,14 +127,13 @@ export class HttpService {
   }
 
   private async health(answer: Answer, parameters: URLSearchParams): Promise<void> {
-    const { node, group, capacity, store } = this.options;
+    const { node, group, capacity } = this.options;
     const excluded = parameters.getAll("exclude");
-    const isRaised = (name: string, raised: boolean): boolean => raised && !excluded.includes(name);
     // Liveness probes use the serializable check, so it must pass without a leader.
     const isLocal = parameters.get("serializable") === "true";
     let reason = isLocal ? "" : await node.confirmedFaultOf(group);
-    if (isRaised("NOSPACE", capacity.exceeded)) reason ||= "ALARM NOSPACE";
-    if (isRaised("CORRUPT", store.alarms.has(ALARM.corrupt))) reason ||= "ALARM CORRUPT";
+    const alarm = capacity.alarms.find((name) => !excluded.includes(name));
+    if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
     const health = { health: String(reason === ""), reason };
     answer(reason === "" ? 200 : 503, "application/json", JSON.stringify(health));
   }

@@ -200,6 +200,11 @@ export class EtcdServer {
     return this.capacity.exceeded;
   }
 
+  /** The alarms because of which this member rejects writes: `NOSPACE`, `CORRUPT`. */
+  get alarms(): readonly string[] {
+    return this.capacity.alarms;
+  }
+
   /** Number of calls that wait for the group, and of watchers. */
   get load(): { readonly pending: number; readonly watchers: number } {
     return { pending: this.calls.size, watchers: this.watches.hub.size };
