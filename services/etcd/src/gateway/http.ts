@@ -29,6 +29,13 @@ export interface HttpServiceOptions {
 type Answer = (status: number, type: string, body: string, headers?: OutgoingHttpHeaders) => void;
 
 const TEXT = "text/plain; charset=utf-8";
+/** Scripts of any web page may read these pages. Metrics and keys are not among them, unlike in etcd. */
+const PUBLIC_PAGES: ReadonlySet<string> = new Set(["health", "livez", "readyz", "version"]);
+const CORS_HEADERS: OutgoingHttpHeaders = {
+  "access-control-allow-origin": "*",
+  "access-control-allow-methods": "GET, OPTIONS",
+  "access-control-allow-headers": "accept, content-type, authorization",
+};
 
 export class HttpService {
   private readonly options: HttpServiceOptions;
@@ -85,12 +92,13 @@ export class HttpService {
 
   private async servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [pathname = "", query] = (request.url ?? "").split("?", 2);
+    const [, place = "", check = ""] = pathname.split("/", 3);
+    const cors = PUBLIC_PAGES.has(place) ? CORS_HEADERS : {};
     const answer: Answer = (status, type, body, headers = {}) => {
-      response.writeHead(status, { "content-type": type, ...headers }).end(body);
+      response.writeHead(status, { "content-type": type, ...cors, ...headers }).end(body);
     };
     // Health checks of load balancers, such as HAProxy's default one.
     if (request.method === "OPTIONS") return answer(200, "text/plain", "");
-    const [, place = "", check = ""] = pathname.split("/", 3);
     const respond = this.pageAt(place, check);
     if (respond === undefined) return answer(404, TEXT, "404 page not found\n");
     if (request.method !== "GET") {

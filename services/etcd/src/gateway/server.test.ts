@@ -206,6 +206,25 @@ test("health and version are served over HTTP/1.1", async () => {
   assert.equal(await unknown.text(), "404 page not found\n");
 });
 
+test("web pages may read health and version, but neither metrics nor keys", async () => {
+  const allowed = async (path: string, method: string): Promise<readonly (string | null)[]> => {
+    const { headers } = await get(path, method);
+    return ["origin", "methods", "headers"].map((name) =>
+      headers.get(`access-control-allow-${name}`),
+    );
+  };
+  for (const method of ["GET", "OPTIONS"]) {
+    for (const path of ["/health?serializable=true", "/version", "/livez", "/readyz/non_learner"]) {
+      const expected = ["*", "GET, OPTIONS", "accept, content-type, authorization"];
+      assert.deepEqual(await allowed(path, method), expected, path);
+    }
+    assert.deepEqual(await allowed("/metrics", method), [null, null, null]);
+  }
+  for (const method of ["POST", "OPTIONS"]) {
+    assert.deepEqual(await allowed("/v3/kv/range", method), [null, null, null]);
+  }
+});
+
 test("metrics have etcd's names", async () => {
   const member = await cluster.leader();
   const client = cluster.client(member);
