@@ -47,6 +47,8 @@ const LOCKED_CALL_MS = 7000;
 export class Calls {
   /** Number of commands without a result: rejected by the group, or with an unknown outcome. */
   failed = 0;
+  /** Length of all commands without an outcome yet. */
+  pendingBytes = 0;
   private readonly group: GroupCalls<EtcdResult>;
   private readonly callers: Callers;
 
@@ -71,7 +73,12 @@ export class Calls {
     const caller = this.callers.of(call, isRenewal);
     if ("type" in caller) return fail(call, caller);
     const signed = caller.authRevision === 0 ? command : commandOf(caller, command);
+    let bytes = command.length;
+    this.pendingBytes += bytes;
     this.group.execute(signed, (outcome) => {
+      this.pendingBytes -= bytes;
+      // This function is called again if it throws.
+      bytes = 0;
       if (outcome.type !== "done") this.failed++;
       if (call.done) return outcome.type === "done" ? onLate?.(outcome.result) : undefined;
       if (outcome.type !== "done") return finish(call, outcome);

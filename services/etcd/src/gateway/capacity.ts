@@ -1,31 +1,41 @@
 /** Whether the store takes more data: not beyond the quota of this member, nor while a client has raised the alarm. */
 
-import { type Quota } from "@quorate/gateway";
+import { getHeapStatistics } from "node:v8";
 
 import { ALARM } from "../store/alarms.ts";
 import { type EtcdStore } from "../store/store.ts";
+import { type Calls } from "./calls.ts";
+
+/** The rest is for requests, lists and snapshots. NODE_OPTIONS=--max-old-space-size=MB changes the limit. */
+const HEAP_BYTES = getHeapStatistics().heap_size_limit / 2;
+/** A `Map` takes 2^24 entries, in Node 24 half of them. The difference is for commands in flight. */
+const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 
 export class Capacity {
-  private readonly quota: Quota;
-  private readonly store: EtcdStore;
-
-  constructor(quota: Quota, store: EtcdStore) {
-    this.quota = quota;
-    this.store = store;
-  }
-
   /** The quota of this member. */
-  get bytes(): number {
-    return this.quota.bytes;
+  readonly bytes: number;
+  private readonly store: EtcdStore;
+  private readonly calls: Pick<Calls, "pendingBytes">;
+
+  constructor(bytes: number, store: EtcdStore, calls: Pick<Calls, "pendingBytes">) {
+    this.bytes = bytes;
+    this.store = store;
+    this.calls = calls;
   }
 
   /** Whether this member has reached its quota. */
   get isFull(): boolean {
-    return this.quota.exceeded;
+    return sizeOf(this.store) > this.bytes;
   }
 
   get exceeded(): boolean {
     return this.isFull || this.store.alarms.has(ALARM.noSpace);
+  }
+
+  /** Whether a command may add data. Pending commands count, since concurrent calls would all see the same size. */
+  get hasRoom(): boolean {
+    const { store, calls, bytes } = this;
+    return sizeOf(store) + calls.pendingBytes <= bytes && !store.alarms.has(ALARM.noSpace);
   }
 
   /** Names of the alarms because of which this member rejects writes. */
@@ -33,4 +43,10 @@ export class Capacity {
     const corrupt = this.store.alarms.has(ALARM.corrupt) ? ["CORRUPT"] : [];
     return this.exceeded ? ["NOSPACE", ...corrupt] : corrupt;
   }
+}
+
+/** In bytes; infinite if the process has no room for more keys or leases, whatever the quota. */
+function sizeOf(store: EtcdStore): number {
+  const { leases, heap, total } = store.sizes();
+  return leases > MOST_LEASES || heap > HEAP_BYTES ? Infinity : total;
 }

@@ -117,7 +117,7 @@ export class KvService {
   private put(call: ServerCall, message: Buffer): void {
     const refused = checkPut(readPut(message, 0, message.length));
     if (refused !== undefined) return fail(call, refused);
-    if (this.capacity.exceeded) return fail(call, FAILURES.noSpace);
+    if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     this.calls.execute(call, requestCommand("put", message), (result) => {
       if (result.type !== "put") return;
       writePutResponse(this.begin(), this.headers.encodedAt(result.revision), result);
@@ -145,7 +145,7 @@ export class KvService {
     }
     // A read-only transaction does not go through the log.
     if (isReadOnly(request)) return this.readTxn(call, request);
-    if (canPut(request) && this.capacity.exceeded) return fail(call, FAILURES.noSpace);
+    if (canPut(request) && !this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     this.calls.execute(call, requestCommand("txn", message), (result) => {
       if (result.type === "txn") this.answerTxn(call, result);
     });

@@ -68,7 +68,7 @@ export class LeaseService {
     const { ttl, id } = leaseGrantRequest.decode(message);
     const refused = checkLeaseTtl(ttl);
     if (refused !== undefined) return fail(call, refused);
-    if (this.capacity.exceeded) return fail(call, FAILURES.noSpace);
+    if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     // The server's defaults are set before the command is replicated, so that all members apply the
     // same.
     const request = { ttl: Math.max(ttl, LEAST_TTL), id: id === "" ? freshLeaseId() : id };

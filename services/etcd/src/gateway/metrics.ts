@@ -3,7 +3,6 @@
  * are read when they are scraped.
  */
 
-import { type Quota } from "@quorate/gateway";
 import { type Group, type Node } from "@quorate/host";
 import { type Report, SampledMetrics } from "@quorate/net/metrics";
 import { type Registry } from "prom-client";
@@ -18,7 +17,7 @@ export interface MetricSources {
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
   readonly counts: CallCounts;
-  readonly quota: Quota;
+  readonly quotaBytes: number;
   /** Number of calls that wait for the group. */
   readonly pending: () => number;
   /** Number of commands without a result. */
@@ -94,11 +93,11 @@ export class GatewayMetrics {
     this.metrics.gauge("etcd_server_proposals_pending", "Calls that wait for the group.", pending);
   }
 
-  private observeStore({ store, quota }: MetricSources): void {
+  private observeStore({ store, quotaBytes }: MetricSources): void {
     this.metrics.gauge(
       "etcd_server_quota_backend_bytes",
       "Size of the store at which writes are rejected.",
-      () => quota.bytes,
+      () => quotaBytes,
     );
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_bytes",

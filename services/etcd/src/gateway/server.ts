@@ -3,16 +3,7 @@
  * and pending calls, but no data.
  */
 
-import { getHeapStatistics } from "node:v8";
-
-import {
-  type Clock,
-  type ExpiringSet,
-  Expiry,
-  GroupCalls,
-  Quota,
-  systemClock,
-} from "@quorate/gateway";
+import { type Clock, type ExpiringSet, Expiry, GroupCalls, systemClock } from "@quorate/gateway";
 import {
   type CallObserver,
   GrpcServer,
@@ -103,10 +94,6 @@ const MESSAGE_OVERHEAD = 512 << 10;
 /** Additional length of a command around its request. */
 const COMMAND_OVERHEAD = 1;
 const STOPPED = "etcdserver: server stopped";
-/** The rest is for requests, lists and snapshots. NODE_OPTIONS=--max-old-space-size=MB changes the limit. */
-const HEAP_BYTES = getHeapStatistics().heap_size_limit / 2;
-/** A `Map` takes 2^24 entries, in Node 24 half of them. The difference is for commands in flight. */
-const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 /** Compacted history is removed in the background, for a few milliseconds at a time. */
 const SWEEP_EVERY_MS = 50;
 const SWEEP_MS = 5;
@@ -161,14 +148,13 @@ export class EtcdServer {
     const callers = new Callers(store, this.tokens);
     const watchLimits = watchLimitsOf(options, requestBytes);
     this.watches = new WatchService(store, callers, headers, watchLimits, systemClock);
-    const quota = new Quota(() => sizeOf(store), options.quotaBytes ?? 2 ** 31, systemClock);
-    this.capacity = new Capacity(quota, store);
+    const calls = new Calls(this.calls, callers);
+    this.capacity = new Capacity(options.quotaBytes ?? 2 ** 31, store, calls);
     const { capacity } = this;
     this.http = new HttpService({ node, group, store, registry, capacity, gateway });
     this.stopSweeping = systemClock.every(SWEEP_EVERY_MS, () => sweep(store, systemClock));
     this.compaction =
       options.retention && new AutoCompaction(store, group, options.retention, systemClock);
-    const calls = new Calls(this.calls, callers);
     registerServices(this.gate, {
       store,
       group,
@@ -189,7 +175,7 @@ export class EtcdServer {
     });
     serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
     this.health = new HealthService(this.server);
-    this.metrics = this.observe(registry, options, counts, quota, calls);
+    this.metrics = this.observe(registry, options, counts, calls);
     this.stopListening = group.listen((output) => {
       if (output.type !== "role") this.watches.advance();
     });
@@ -247,7 +233,6 @@ export class EtcdServer {
     registry: Registry,
     { node, group, store }: EtcdServerOptions,
     counts: CallCounts,
-    quota: Quota,
     commands: Calls,
   ): GatewayMetrics {
     const { calls, watches } = this;
@@ -255,7 +240,7 @@ export class EtcdServer {
       group,
       store,
       counts,
-      quota,
+      quotaBytes: this.capacity.bytes,
       node: node.metrics,
       pending: () => calls.size,
       failed: () => commands.failed,
@@ -300,12 +285,6 @@ function leasesOf(store: EtcdStore): ExpiringSet<LeaseInfo> {
     ttlMs: ({ ttl }) => ttl * 1000,
     expireCommand,
   };
-}
-
-/** In bytes; infinite if the process has no room for more keys or leases, whatever the quota. */
-function sizeOf(store: EtcdStore): number {
-  const { leases, heap, total } = store.sizes();
-  return leases > MOST_LEASES || heap > HEAP_BYTES ? Infinity : total;
 }
 
 function sweep(store: EtcdStore, clock: Clock): void {

@@ -69,7 +69,7 @@ export class Queue {
 
   /** Takes part until the call is cancelled. `onOwner` is called when no older key is left. */
   join(call: ServerCall, participant: Participant, onOwner: (place: Place) => void): void {
-    if (this.capacity.exceeded) return fail(call, FAILURES.noSpace);
+    if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     if (participant.lease !== "") return this.enter(call, participant, onOwner);
     const id = freshLeaseId();
     const grant = leaseGrantRequest.toBytes({ ttl: LEASE_TTL, id });
