@@ -142,6 +142,29 @@ test("errors have the statuses and members of etcd's gateway", async () => {
   assert.equal((await fetch(`${url}/kv/nothing`, { method: "POST" })).status, 404);
 });
 
+test("deep and wide JSON is rejected before it is converted, and the member continues", async () => {
+  const nested = (open: string, close: string, depth: number): string => {
+    return `${open.repeat(depth)}{}${close.repeat(depth)}`;
+  };
+  const many = /a body may contain at most 50000 JSON values/;
+  const bodies = [
+    ["kv/txn", nested('{"success":[{"request_txn":', "}]}", 1000), /too deep/],
+    ["kv/range", `{"key":${nested("[", "]", 40_000)}}`, /key is not a string/],
+    ["kv/range", `{"key":${nested("[", "]", 200_000)}}`, many],
+    ["kv/range", nested('{"a":', "}", 200_000), many],
+    ["kv/txn", `{"compare":[${"{},".repeat(200_000)}{}]}`, many],
+    ["watch", `{"create_request":{"filters":[${"0,".repeat(200_000)}0]}}`, many],
+  ] as const;
+  for (const [path, text, expected] of bodies) {
+    const { status, body } = await post(path, text);
+    assert.equal(status, 400);
+    assert.match(JSON.stringify(body), expected);
+  }
+  // Characters within a string are no values.
+  const comment = '\\"{[,'.repeat(100_000);
+  assert.equal((await post("kv/put", { key: base64("after"), comment })).status, 200);
+});
+
 test("calls are counted like those over gRPC, unless their JSON is invalid", async () => {
   const countsOf = async (method: string): Promise<Readonly<Record<string, number>>> => {
     const text = await (await fetch(new URL("/metrics", url))).text();

@@ -22,16 +22,32 @@ import { STREAMS } from "./method-types.ts";
 const PREFIX = /^\/v3(?:beta)?\//;
 /** Maximum number of requests in the body of a stream. They are handled in one step. */
 const MOST_REQUESTS = 1000;
+/** Maximum number of JSON values in a body. They are parsed and converted in one step, which delays heartbeats. */
+const MOST_VALUES = 50_000;
+/** Raises that maximum with the operations of a transaction: a comparison and a request in each branch, with all fields. */
+const VALUES_PER_OPERATION = 40;
+
+export interface JsonLimits {
+  /** Maximum length of a request in JSON. */
+  readonly requestBytes: number;
+  /** Maximum number of operations in a transaction. */
+  readonly txnOperations: number;
+}
 
 export class JsonGateway {
   private readonly server: GrpcServer;
   private readonly requestBytes: number;
+  private readonly mostValues: number;
   private readonly observer: CallObserver;
 
-  /** @param requestBytes - Maximum length of a request in JSON. */
-  constructor(server: GrpcServer, requestBytes: number, observer: CallObserver) {
+  constructor(
+    server: GrpcServer,
+    { requestBytes, txnOperations }: JsonLimits,
+    observer: CallObserver,
+  ) {
     this.server = server;
     this.requestBytes = requestBytes;
+    this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * txnOperations);
     this.observer = observer;
   }
 
@@ -64,6 +80,7 @@ export class JsonGateway {
       return call.finish(Status.invalidArgument, "etcdserver: request is too large");
     }
     try {
+      checkValues(body, this.mostValues);
       const text = body === "" ? "{}" : body;
       const texts = STREAMS.get(path) === "bidi_stream" ? splitObjects(text) : [text];
       const messages = texts.map((each) => {
@@ -102,6 +119,22 @@ async function bodyOf(
   } finally {
     memory.give(length);
   }
+}
+
+/**
+ * Counts the elements and members of all arrays and objects, without parsing. This also limits the depth.
+ * @throws SyntaxError if there are more than `limit`.
+ */
+function checkValues(text: string, limit: number): void {
+  let values = 0;
+  let isInString = false;
+  for (let at = 0; at < text.length && values <= limit; at++) {
+    const character = text[at];
+    if (character === '"') isInString = !isInString;
+    else if (isInString) at += character === "\\" ? 1 : 0;
+    else if (character === "," || character === "{" || character === "[") values++;
+  }
+  if (values > limit) throw new SyntaxError(`a body may contain at most ${limit} JSON values`);
 }
 
 /**

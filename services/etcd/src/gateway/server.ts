@@ -118,7 +118,7 @@ export class EtcdServer {
 
   constructor(options: EtcdServerOptions) {
     const { node, group, store, registry = node.metrics.registry } = options;
-    const requestBytes = options.requestBytes ?? 3 << 19;
+    const { requestBytes = 3 << 19, txnOperations = MAX_TXN_OPS } = options;
     const counts = new CallCounts(options.observer);
     const { warnings, turn } = node;
     this.server = new GrpcServer({
@@ -130,7 +130,8 @@ export class EtcdServer {
       observer: counts,
     });
     // Values are a third longer in base64.
-    const gateway = new JsonGateway(this.server, 2 * (requestBytes + MESSAGE_OVERHEAD), counts);
+    const limits = { requestBytes: 2 * (requestBytes + MESSAGE_OVERHEAD), txnOperations };
+    const gateway = new JsonGateway(this.server, limits, counts);
     const hasLeader = (): boolean => group.log.leader !== undefined;
     const leaderlessMs = options.leaderlessMs ?? 3000;
     this.gate = new LeaderGate(this.server, hasLeader, leaderlessMs / 3, systemClock);
@@ -171,7 +172,7 @@ export class EtcdServer {
       passwords: this.passwords,
       denialOf: options.denialOf ?? (() => undefined),
       responseBytes: options.responseBytes ?? 64 << 20,
-      txnOperations: options.txnOperations ?? MAX_TXN_OPS,
+      txnOperations,
     });
     serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
     this.health = new HealthService(this.server);
