@@ -25,3 +25,23 @@ test("a client writes while it lists many megabytes, and a list that is too long
     await cluster.close();
   }
 });
+
+test("a member commits a put between the steps of a list", async (t) => {
+  const cluster = await TestCluster.start(["n1"]);
+  t.after(() => cluster.close());
+  const member = await cluster.leader();
+  const client = cluster.client(member);
+  const { store } = member;
+  const rangeInSteps = store.rangeInSteps.bind(store);
+  let put: Promise<unknown> | undefined;
+  // The list takes steps until the put is applied. The deadline only ends a member that does nothing else meanwhile.
+  const deadline = performance.now() + 30_000;
+  const { revision } = store;
+  store.rangeInSteps = function* (request) {
+    put ??= client.put("listed", "1");
+    while (store.revision === revision && performance.now() < deadline) yield;
+    return yield* rangeInSteps(request);
+  };
+  assert.equal((await client.range("a", { rangeEnd: bytesOf("z") })).count, 1);
+  await put;
+});
