@@ -1,4 +1,4 @@
-/** etcdctl with all three endpoints, while nodes are killed, restarted and partitioned. */
+/** etcdctl with all three endpoints, while nodes are killed, restarted, paused and partitioned. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -99,4 +99,33 @@ test("etcdctl works with the majority while the leader is partitioned", { skip: 
     await again.prints(/PUT\nkey\/before\n1\nPUT\nkey\/without-leader\n2\n/);
     await again.interrupt();
   }),
+);
+
+test(
+  "etcdctl works while the leader is paused, and reads nothing stale from it",
+  { skip: missing },
+  () =>
+    withCluster({}, async (cluster) => {
+      const leader = await cluster.leader();
+      const etcdctl = new Etcdctl(...cluster.endpoints(leader));
+      const paused = new Etcdctl(cluster.etcd(leader));
+      const watching = paused.talk("watch", "key", "--rev=1");
+      await etcdctl.do(["put", "key", "before"]);
+      await watching.prints(/^before$/m);
+
+      cluster.process(leader).pause();
+      assert.notEqual(await cluster.leader(), leader);
+      await etcdctl.do(["put", "key", "during"]);
+      assert.equal(await etcdctl.do(["get", "key"]), "key\nduring\n");
+      const { stderr } = await paused.try(["get", "key", "--command-timeout=500ms"]);
+      assert.match(stderr, /deadline exceeded/);
+
+      const reading = paused.do(["get", "key"]);
+      cluster.process(leader).resume();
+      assert.equal(await reading, "key\nduring\n");
+      await paused.do(["put", "key", "after"]);
+      await watching.prints(/^after$/m);
+      assert.equal(watching.stdout, "PUT\nkey\nbefore\nPUT\nkey\nduring\nPUT\nkey\nafter\n");
+      await watching.interrupt();
+    }),
 );

@@ -1,4 +1,4 @@
-/** Debian's python3-etcd3, unmodified, with any node, while others are killed, restarted and partitioned. */
+/** Debian's python3-etcd3, unmodified, with any node, while others are killed, restarted, paused and partitioned. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -121,6 +121,32 @@ test("python-etcd3 works with each node, and while the leader is killed", { skip
       for (const session of sessions.values()) session.end();
     }
   }),
+);
+
+test(
+  "python-etcd3 writes while the leader is paused, and its clients continue afterwards",
+  { skip: missing },
+  () =>
+    withCluster({}, async (cluster) => {
+      const leader = await cluster.leader();
+      const paused = new Session(cluster.etcd(leader));
+      const writing = new Session(cluster.etcd(cluster.others(leader)[0]!));
+      try {
+        await paused.does("watch during 100");
+        cluster.process(leader).pause();
+        paused.begin("write waiting 5");
+        await writing.does("write during 50");
+        cluster.process(leader).resume();
+        await paused.done();
+        await paused.prints(/^event during\/49 49$/m);
+        const keys = paused.events.map((event) => event.split(" ")[1]);
+        const expected = Array.from({ length: 50 }, (_, number) => `during/${number}`);
+        assert.deepEqual([...new Set(keys)], expected, "every write in order");
+      } finally {
+        paused.end();
+        writing.end();
+      }
+    }),
 );
 
 test("python-etcd3 writes while it lists 80 MB on the same connection", { skip: missing }, () =>
