@@ -57,6 +57,19 @@ test(
     }),
 );
 
+test("npm etcd3 lists roles and users while authentication is off", () =>
+  withCluster({ names: ["n1"], services: "etcd" }, async (cluster) => {
+    const client = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
+    try {
+      assert.deepEqual([await client.getRoles(), await client.getUsers()], [[], []]);
+      await client.role("team").create();
+      const names = (await client.getRoles()).map(({ name }) => name);
+      assert.deepEqual(names, ["team"]);
+    } finally {
+      client.close();
+    }
+  }));
+
 test("quorate kv uses the password of a user", { skip: missing }, () =>
   withCluster({}, async (cluster) => {
     const kv = (...args: readonly string[]): Promise<Ran> => {

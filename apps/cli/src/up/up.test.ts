@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { alive, ask, eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
@@ -50,6 +52,17 @@ test("a cluster of three", async (t) => {
       status.stdout,
       /etcd works: n\d leads in term \d+, 3 of 3 voters available, 1 more may fail/,
     );
+  });
+
+  await t.test("starts without a warning in the logs", async () => {
+    for (const { name } of nodes) {
+      const read = (): string => fs.readFileSync(path.join(dataDir, `${name}.log`), "utf8");
+      await eventually(async () => read().includes('"member-join"'));
+      const warnings = read().match(/^\{"level":[456]0,.*$/gm) ?? [];
+      // A busy machine causes these.
+      const others = warnings.filter((line) => !/become slow|well again|was blocked/.test(line));
+      assert.deepEqual(others, []);
+    }
   });
 
   await t.test("members announce the ports that the system has chosen", async () => {

@@ -282,6 +282,34 @@ test("metrics have etcd's names", async () => {
   watch.cancel();
 });
 
+test("puts, deletions, transactions and ranges are counted as in etcd", async () => {
+  const member = await cluster.leader();
+  const client = cluster.client(member);
+  const totals = async (): Promise<readonly number[]> => {
+    const text = await member.node.metrics.registry.metrics();
+    return ["put", "delete", "txn", "range"].map((kind) => {
+      return Number(new RegExp(`^etcd_mvcc_${kind}_total (\\d+)$`, "m").exec(text)?.[1]);
+    });
+  };
+  const added = async (call: () => Promise<unknown>): Promise<readonly number[]> => {
+    const earlier = await totals();
+    await call();
+    return (await totals()).map((total, at) => total - earlier[at]!);
+  };
+  assert.deepEqual(await added(() => client.put("m/1", "1")), [1, 0, 0, 0]);
+  assert.deepEqual(await added(() => client.range("m/1")), [0, 0, 0, 1]);
+  assert.deepEqual(await added(() => client.put("m/1", "2", { prevKv: true })), [1, 0, 1, 1]);
+  const txn = {
+    compare: [{ key: btoa("m/1"), target: "VALUE", value: btoa("2") }],
+    success: [{ request_put: { key: btoa("m/2") } }],
+  };
+  const { host, port } = member.address;
+  const transact = () =>
+    fetch(`http://${host}:${port}/v3/kv/txn`, { method: "POST", body: JSON.stringify(txn) });
+  assert.deepEqual(await added(transact), [1, 0, 0, 1]);
+  assert.deepEqual(await added(() => client.delete("m/", "m0")), [0, 1, 0, 0]);
+});
+
 test("a member without a majority is unhealthy, and a closed server removes its metrics", async () => {
   const stays = [...cluster.members.values()][0]!;
   for (const member of cluster.members.values()) if (member !== stays) await cluster.stop(member);
