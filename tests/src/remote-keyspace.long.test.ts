@@ -92,13 +92,13 @@ test("only the cluster of a transaction ends its branches in another cluster", a
     const prepare = async (ledger: string, key: string, deadlineMs: number): Promise<string> => {
       const tx = `q.${ledger}.${deadlineMs.toString(36)}.${key}`;
       const work = { reads: [], writes: [{ key, value: btoa("set") }] };
-      const answer = await post(far, "branch/prepare", { keyspace: "etcd", tx, work });
+      const answer = await post(far, "branch/prepare", { keyspace: "etcd", tx: `${tx}.far`, work });
       assert.deepEqual(answer, { vote: "prepared" });
       return tx;
     };
     const inDoubt = () => post(far, "branch/in-doubt", { keyspace: "etcd" });
     const ledger = await ledgerOf(home);
-    const stranger = await prepare("0ther", "stranger", Date.now() - 60_000);
+    const stranger = `${await prepare("0ther", "stranger", Date.now() - 60_000)}.far`;
     await prepare(ledger, "expired", Date.now() - 60_000);
     const tx = await prepare(ledger, "decided", Date.now() + 60_000);
     assert.deepEqual(await post(home, "commit", { tx, participants: ["far"] }), {
@@ -121,6 +121,35 @@ test("only the cluster of a transaction ends its branches in another cluster", a
     ]);
     await transactions.close();
     assert.deepEqual("value" in keys && keys.value, ["decided"]);
+  });
+});
+
+test("a key space that is registered twice receives the writes of both names", async () => {
+  await withClusters({ home: SINGLE, far: SINGLE }, async (home, far) => {
+    await register(home, addressOf(far));
+    assert.equal((await command(home, "tx", "add", "again", addressOf(far))).status, 0);
+    const transactions = new Transactions({ endpoints: endpointsOf(home) });
+    await transactions.run(async (tx) => {
+      await tx.keyspace("far").put("a", "1");
+      await tx.keyspace("again").put("b", "1");
+    });
+    const keys = await transactions.run(async (tx) => [
+      ...(await tx.keyspace("far").list("")).keys(),
+    ]);
+    await transactions.close();
+    assert.deepEqual("value" in keys && keys.value, ["a", "b"]);
+  });
+});
+
+test("an address with nodes of two clusters is refused", async () => {
+  await withClusters({ home: SINGLE, far: SINGLE }, async (home, far) => {
+    const refusalWith = async (other: Cluster): Promise<string> => {
+      const address = `quorate://${far.http("n1")},${other.http("n1")}/etcd`;
+      return (await command(home, "tx", "add", "far", address)).stderr;
+    };
+    assert.match(await refusalWith(home), /this is the same cluster/);
+    const refusal = await withCluster({ ...SERVICES, ...SINGLE }, refusalWith);
+    assert.match(refusal, /its address has nodes of several clusters/);
   });
 });
 

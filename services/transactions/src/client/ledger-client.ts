@@ -152,7 +152,8 @@ export class LedgerClient {
         this.lostAnswers++;
         return undefined;
       });
-    } catch {
+    } catch (error) {
+      this.countIfLost(error);
       return [];
     }
   }
@@ -221,6 +222,7 @@ export class LedgerClient {
       try {
         return v.parse(schema, await this.exchange(endpoint, path, body, deadlineMs, wanted));
       } catch (error) {
+        this.countIfLost(error);
         if (error instanceof OtherCluster) others.add(endpoint);
         if (this.endpoints.every((each) => others.has(each))) {
           if (this.ledger === wanted) this.ledger = undefined;
@@ -265,10 +267,14 @@ export class LedgerClient {
       throw new Error(reason);
     } catch (error) {
       if (error instanceof BadRequest) throw error;
-      if (!(error instanceof OtherCluster) && codeOf(error) !== "ECONNREFUSED") this.lostAnswers++;
       this.leave(endpoint);
       throw error;
     }
+  }
+
+  /** Even a refusal may be that of a proxy, which has forwarded the request. */
+  private countIfLost(error: unknown): void {
+    if (!(error instanceof OtherCluster) && codeOf(error) !== "ECONNREFUSED") this.lostAnswers++;
   }
 
   /** Prefers the next endpoint, unless another request has already switched. */

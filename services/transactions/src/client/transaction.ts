@@ -138,7 +138,8 @@ export class Transaction {
     if (decider === undefined && (name === undefined || this.branches.size > 1 || hasKeys)) return;
     const participant = decider ?? name!;
     const branch = await this.branches.get(participant);
-    if (branch !== undefined && !hasKeys && this.remoteSpaces.size === 0 && canCommit(branch)) {
+    const hasRemoteKeys = [...this.remoteSpaces.values()].some((work) => !work.isEmpty);
+    if (branch !== undefined && !hasKeys && !hasRemoteKeys && canCommit(branch)) {
       this.decider = participant;
       const others = this.names.filter((each) => each !== participant);
       const markers = others.map((each) => branchId(branchId(this.id, each), participant));

@@ -1,4 +1,7 @@
-/** A key space of another cluster as a participant. The client prepares its branch there, as in a database. */
+/**
+ * A key space of another cluster as a participant. The client prepares its branch there, as in a database. The name of a
+ * branch contains that of the participant, since one key space may be registered twice.
+ */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import * as v from "valibot";
@@ -10,7 +13,8 @@ import {
   type KeyWorkRequest,
   LedgerClient,
 } from "../client/ledger-client.ts";
-import { readKeyspaceAddress } from "./keyspace-address.ts";
+import { branchId, txOfBranch } from "../tx-id.ts";
+import { type KeyspaceAddress, readKeyspaceAddress } from "./keyspace-address.ts";
 import type { KeyRange } from "./keyspace.ts";
 import {
   ANSWER_MS,
@@ -21,29 +25,57 @@ import {
   type ParticipantOptions,
 } from "./participant.ts";
 
+/** Time for each node to answer the check of an address. */
+const CHECK_MS = 4000;
+
 const txsSchema = v.object({ txs: v.array(v.string()) });
 const voteSchema = v.object({ vote: v.string() });
 
 export class RemoteKeyspace implements Participant {
   readonly type = "keyspace";
   readonly name: string;
-  private readonly keyspace: string;
+  private readonly address: KeyspaceAddress;
   private readonly cluster: LedgerClient;
 
   /** @throws ParticipantError if the address is invalid */
   constructor({ name, url }: ParticipantOptions) {
-    const { endpoints, keyspace, tls } = readKeyspaceAddress(name, url);
     this.name = name;
-    this.keyspace = keyspace;
-    this.cluster = new LedgerClient(endpoints, tls);
+    this.address = readKeyspaceAddress(name, url);
+    this.cluster = new LedgerClient(this.address.endpoints, this.address.tls);
   }
 
+  /** Asks all nodes of the address. One must answer, and those that do must be of one cluster. */
   async check(ledger: string): Promise<void> {
-    await this.inDoubt(ledger);
+    const { endpoints, keyspace, tls } = this.address;
+    const deadlineMs = performance.now() + CHECK_MS;
+    const ledgers = new Set<string>();
+    const errors: unknown[] = [];
+    const checkNode = async (endpoint: string): Promise<void> => {
+      const node = new LedgerClient([endpoint], tls);
+      try {
+        await node.ask(
+          "/transactions/branch/in-doubt",
+          { keyspace, ledger },
+          txsSchema,
+          deadlineMs,
+        );
+        ledgers.add((await node.describe(deadlineMs)).ledger);
+      } catch (error) {
+        errors.push(error);
+      } finally {
+        node.close();
+      }
+    };
+    await Promise.all(endpoints.map(checkNode));
+    const error =
+      ledgers.size === 0 ? errors[0] : errors.find((each) => each instanceof BadRequest);
+    if (error !== undefined) throw new ParticipantError(this.name, messageOf(error), error);
+    if (ledgers.size > 1)
+      throw new ParticipantError(this.name, "its address has nodes of several clusters");
   }
 
   read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
-    return this.cluster.read(this.keyspace, range, deadlineMs);
+    return this.cluster.read(this.address.keyspace, range, deadlineMs);
   }
 
   begin(tx: TxId): Promise<RemoteBranch> {
@@ -55,7 +87,7 @@ export class RemoteKeyspace implements Participant {
    * arrived after the commit would prepare the branch again, and recovery would commit it a second time.
    */
   async prepare(tx: TxId, work: KeyWorkRequest): Promise<string> {
-    const body = { keyspace: this.keyspace, tx, work };
+    const body = { keyspace: this.address.keyspace, tx: branchId(tx, this.name), work };
     try {
       const path = "/transactions/branch/prepare";
       return (await this.cluster.askOnce(path, body, voteSchema, performance.now() + ANSWER_MS))
@@ -67,11 +99,12 @@ export class RemoteKeyspace implements Participant {
   }
 
   async settle(tx: TxId, outcome: Outcome): Promise<void> {
-    await this.ask("settle", { tx, outcome }, v.unknown());
+    await this.ask("settle", { tx: branchId(tx, this.name), outcome }, v.unknown());
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
-    return (await this.ask("in-doubt", { ledger }, txsSchema)).txs;
+    const { txs } = await this.ask("in-doubt", { ledger }, txsSchema);
+    return txs.flatMap((branch) => txOfBranch(branch, this.name, ledger) ?? []);
   }
 
   /** A key space has no marker rows: they would fill its memory. */
@@ -97,7 +130,8 @@ export class RemoteKeyspace implements Participant {
     body: object,
     schema: v.GenericSchema<unknown, T>,
   ): Promise<T> {
-    const { cluster, keyspace } = this;
+    const { cluster } = this;
+    const { keyspace } = this.address;
     const path = `/transactions/branch/${request}`;
     try {
       return await cluster.ask(path, { keyspace, ...body }, schema, performance.now() + ANSWER_MS);
