@@ -74,6 +74,8 @@ export interface KeyAnswer {
   readonly kvs: readonly { readonly key: string; readonly value: string }[];
 }
 
+const voteSchema = v.object({ vote: v.string() });
+const branchesSchema = v.object({ txs: v.array(v.string()) });
 const committedSchema = v.object({ tx: v.nullable(v.string()) });
 const valuesSchema = v.union([
   v.object({
@@ -178,6 +180,50 @@ export class LedgerClient {
     return answer;
   }
 
+  /**
+   * Prepares a branch of another cluster's transaction, and resolves to the vote. The request is never repeated: a copy that
+   * arrived after the commit would prepare the branch again, and recovery would commit it a second time.
+   *
+   * @throws BadRequest, or Error without an answer in time
+   */
+  async prepareBranch(
+    keyspace: string,
+    tx: string,
+    work: KeyWorkRequest,
+    deadlineMs: number,
+  ): Promise<string> {
+    const endpoint = this.endpoints[this.preferred]!;
+    const path = "/transactions/branch/prepare";
+    return v.parse(
+      voteSchema,
+      await this.exchange(endpoint, path, { keyspace, tx, work }, deadlineMs),
+    ).vote;
+  }
+
+  async settleBranch(
+    keyspace: string,
+    tx: string,
+    outcome: Outcome,
+    deadlineMs: number,
+  ): Promise<void> {
+    await this.ask(
+      "/transactions/branch/settle",
+      { keyspace, tx, outcome },
+      v.unknown(),
+      deadlineMs,
+    );
+  }
+
+  /** The prepared branches of another cluster's ledger. */
+  async branchesInDoubt(
+    keyspace: string,
+    ledger: string,
+    deadlineMs: number,
+  ): Promise<readonly string[]> {
+    const path = "/transactions/branch/in-doubt";
+    return (await this.ask(path, { keyspace, ledger }, branchesSchema, deadlineMs)).txs;
+  }
+
   close(): void {
     this.http.close();
   }
@@ -208,7 +254,7 @@ export class LedgerClient {
    * @param ledger - The only ledger that can answer, if the request is about a transaction.
    * @throws OtherCluster if no endpoint has that ledger
    */
-  async ask<T>(
+  private async ask<T>(
     path: string,
     body: object | undefined,
     schema: v.GenericSchema<unknown, T>,
@@ -233,19 +279,6 @@ export class LedgerClient {
         await pause(POLL_MS / this.endpoints.length);
       }
     }
-  }
-
-  /** Sends a request that must not be repeated. @throws BadRequest, or Error without an answer in time */
-  async askOnce<T>(
-    path: string,
-    body: object,
-    schema: v.GenericSchema<unknown, T>,
-    deadlineMs: number,
-  ): Promise<T> {
-    return v.parse(
-      schema,
-      await this.exchange(this.endpoints[this.preferred]!, path, body, deadlineMs),
-    );
   }
 
   private async exchange(

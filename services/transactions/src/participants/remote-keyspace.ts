@@ -4,7 +4,6 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import * as v from "valibot";
 
 import { TransactionAborted } from "../client/aborted.ts";
 import {
@@ -28,9 +27,6 @@ import {
 /** Time for each node to answer the check of an address. */
 const CHECK_MS = 4000;
 
-const txsSchema = v.object({ txs: v.array(v.string()) });
-const voteSchema = v.object({ vote: v.string() });
-
 export class RemoteKeyspace implements Participant {
   readonly type = "keyspace";
   readonly name: string;
@@ -53,12 +49,7 @@ export class RemoteKeyspace implements Participant {
     const checkNode = async (endpoint: string): Promise<void> => {
       const node = new LedgerClient([endpoint], tls);
       try {
-        await node.ask(
-          "/transactions/branch/in-doubt",
-          { keyspace, ledger },
-          txsSchema,
-          deadlineMs,
-        );
+        await node.branchesInDoubt(keyspace, ledger, deadlineMs);
         ledgers.add((await node.describe(deadlineMs)).ledger);
       } catch (error) {
         errors.push(error);
@@ -82,29 +73,31 @@ export class RemoteKeyspace implements Participant {
     return Promise.resolve(new RemoteBranch(tx, this));
   }
 
-  /**
-   * Resolves to the vote: `prepared`, the reason of a refusal, or `unknown`. The request is never repeated: a copy that
-   * arrived after the commit would prepare the branch again, and recovery would commit it a second time.
-   */
+  /** Resolves to the vote: `prepared`, the reason of a refusal, or `unknown`. */
   async prepare(tx: TxId, work: KeyWorkRequest): Promise<string> {
-    const body = { keyspace: this.address.keyspace, tx: branchId(tx, this.name), work };
+    const { cluster, address, name } = this;
     try {
-      const path = "/transactions/branch/prepare";
-      return (await this.cluster.askOnce(path, body, voteSchema, performance.now() + ANSWER_MS))
-        .vote;
+      const deadlineMs = performance.now() + ANSWER_MS;
+      return await cluster.prepareBranch(address.keyspace, branchId(tx, name), work, deadlineMs);
     } catch (error) {
-      if (error instanceof BadRequest) throw new ParticipantError(this.name, error.message, error);
+      if (error instanceof BadRequest) throw new ParticipantError(name, error.message, error);
       return "unknown";
     }
   }
 
-  async settle(tx: TxId, outcome: Outcome): Promise<void> {
-    await this.ask("settle", { tx: branchId(tx, this.name), outcome }, v.unknown());
+  settle(tx: TxId, outcome: Outcome): Promise<void> {
+    const { cluster, address, name } = this;
+    return this.ask((endMs) =>
+      cluster.settleBranch(address.keyspace, branchId(tx, name), outcome, endMs),
+    );
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
-    const { txs } = await this.ask("in-doubt", { ledger }, txsSchema);
-    return txs.flatMap((branch) => txOfBranch(branch, this.name, ledger) ?? []);
+    const { cluster, address, name } = this;
+    const branches = await this.ask((endMs) =>
+      cluster.branchesInDoubt(address.keyspace, ledger, endMs),
+    );
+    return branches.flatMap((branch) => txOfBranch(branch, name, ledger) ?? []);
   }
 
   /** A key space has no marker rows: they would fill its memory. */
@@ -125,16 +118,10 @@ export class RemoteKeyspace implements Participant {
     return Promise.resolve();
   }
 
-  private async ask<T>(
-    request: string,
-    body: object,
-    schema: v.GenericSchema<unknown, T>,
-  ): Promise<T> {
-    const { cluster } = this;
-    const { keyspace } = this.address;
-    const path = `/transactions/branch/${request}`;
+  /** @throws ParticipantError */
+  private async ask<T>(request: (deadlineMs: number) => Promise<T>): Promise<T> {
     try {
-      return await cluster.ask(path, { keyspace, ...body }, schema, performance.now() + ANSWER_MS);
+      return await request(performance.now() + ANSWER_MS);
     } catch (error) {
       throw new ParticipantError(this.name, messageOf(error), error);
     }
