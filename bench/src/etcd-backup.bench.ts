@@ -11,6 +11,7 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 
 import { METHODS } from "@quorate/etcd/wire";
@@ -62,10 +63,6 @@ function summarize(results: readonly LoadResult[]) {
   const latencies = Float64Array.from(results.flatMap((each) => Array.from(each.latencies)));
   const seconds = results.reduce((sum, each) => sum + each.seconds, 0);
   return { seconds, perSecond: latencies.length / seconds, p99: percentile(latencies, 0.99) };
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 /** Removes the history, so that all backups have about the same content. */

@@ -1,38 +1,20 @@
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 
-import { judgeIsolation, type Transaction } from "@quorate/lab/judge";
 import { Transactions } from "@quorate/transactions/client";
 
 import { NAMES, withCluster } from "./cluster.ts";
-import { append, ROUND } from "./list-append.ts";
+import { appendDuringKills } from "./list-append.ts";
 
 const SPACES = ["etcd", "left", "right"] as const;
-const CLIENTS = 4;
 const KILLS = 3;
 
 test("transactions across three key spaces are strictly serializable while nodes are killed", async () => {
   const flags = ["--services", "etcd,transactions", "--keyspaces", "left,right"];
   await withCluster({ flags }, async (cluster) => {
-    const endpoints = NAMES.map((name) => cluster.http(name));
-    const transactions = new Transactions({ endpoints });
-    const history: Transaction[] = [];
-    for (let kill = 0; kill < KILLS; kill++) {
-      const clients = Array.from({ length: CLIENTS }, (_, client) => {
-        return append(transactions, SPACES, client, history);
-      });
-      await pause(randomInt(300));
-      const victim = NAMES[kill % NAMES.length]!;
-      await cluster.process(victim).killed();
-      await cluster.start(victim);
-      await Promise.all(clients);
-    }
-    await transactions.close();
-    const { verdict, anomalies } = judgeIsolation(history);
-    assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
-    assert.ok(history.length > (CLIENTS * ROUND * KILLS) / 2, `${history.length} committed`);
+    await appendDuringKills(cluster, SPACES, KILLS, (kill) =>
+      Promise.resolve([cluster, NAMES[kill % NAMES.length]!]),
+    );
   });
 });
 

@@ -1,12 +1,47 @@
 /** The list-append workload on key spaces, for the isolation judge. */
 
+import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
 
-import type { MicroOperation, Transaction } from "@quorate/lab/judge";
-import type { Transactions } from "@quorate/transactions/client";
+import { judgeIsolation, type MicroOperation, type Transaction } from "@quorate/lab/judge";
+import { Transactions } from "@quorate/transactions/client";
 
-/** Transactions in one call of {@link append}. */
-export const ROUND = 25;
+import type { Cluster, NodeName } from "./cluster.ts";
+
+const CLIENTS = 4;
+/** Transactions of a client between two kills. */
+const ROUND = 25;
+
+/**
+ * Runs the workload at `cluster` while nodes are killed and restarted, and asserts that the history is strictly serializable.
+ * @param victimOf - The node of each kill, counted from 0.
+ */
+export async function appendDuringKills(
+  cluster: Cluster,
+  spaces: readonly string[],
+  kills: number,
+  victimOf: (kill: number) => Promise<readonly [Cluster, NodeName]>,
+): Promise<void> {
+  const transactions = new Transactions({
+    endpoints: cluster.names.map((name) => cluster.http(name)),
+  });
+  const history: Transaction[] = [];
+  for (let kill = 0; kill < kills; kill++) {
+    const clients = Array.from({ length: CLIENTS }, (_, client) => {
+      return append(transactions, spaces, client, history);
+    });
+    await pause(randomInt(300));
+    const [owner, victim] = await victimOf(kill);
+    await owner.process(victim).killed();
+    await owner.start(victim);
+    await Promise.all(clients);
+  }
+  await transactions.close();
+  const { verdict, anomalies } = judgeIsolation(history);
+  assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
+  assert.ok(history.length > (CLIENTS * ROUND * kills) / 2, `${history.length} committed`);
+}
 
 /** In microseconds. */
 function now(): number {
@@ -14,7 +49,7 @@ function now(): number {
 }
 
 /** Appends to lists in different key spaces and reads them, each client one transaction after the other. */
-export async function append(
+async function append(
   transactions: Transactions,
   spaces: readonly string[],
   client: number,

@@ -1,19 +1,15 @@
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 
-import { judgeIsolation, type Transaction } from "@quorate/lab/judge";
 import { Transactions } from "@quorate/transactions/client";
 
 import { type Cluster, type ClusterOptions, NAMES, withCluster } from "./cluster.ts";
-import { append, ROUND } from "./list-append.ts";
+import { appendDuringKills } from "./list-append.ts";
 import { quorate } from "./node-process.ts";
 import { eventually } from "./wait.ts";
 
 const SERVICES = { services: "etcd,transactions" } as const;
 const SINGLE = { names: ["n1"] } as const;
-const CLIENTS = 4;
 const KILLS = 4;
 
 /** `home` decides the transactions, and a key space of `far` takes part. */
@@ -59,23 +55,10 @@ async function settled(home: Cluster): Promise<void> {
 test("transactions across two clusters are strictly serializable while nodes of both are killed", async () => {
   await withClusters({}, async (home, far) => {
     await register(home, addressOf(far));
-    const transactions = new Transactions({ endpoints: endpointsOf(home) });
-    const history: Transaction[] = [];
-    for (let kill = 0; kill < KILLS; kill++) {
-      const clients = Array.from({ length: CLIENTS }, (_, client) => {
-        return append(transactions, ["etcd", "far"], client, history);
-      });
-      await pause(randomInt(300));
+    await appendDuringKills(home, ["etcd", "far"], KILLS, async (kill) => {
       const cluster = kill % 2 === 0 ? far : home;
-      const victim = kill < 2 ? await cluster.leader() : NAMES[0];
-      await cluster.process(victim).killed();
-      await cluster.start(victim);
-      await Promise.all(clients);
-    }
-    await transactions.close();
-    const { verdict, anomalies } = judgeIsolation(history);
-    assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
-    assert.ok(history.length > (CLIENTS * ROUND * KILLS) / 2, `${history.length} committed`);
+      return [cluster, kill < 2 ? await cluster.leader() : NAMES[0]];
+    });
     await settled(home);
     assert.deepEqual(await post(far, "branch/in-doubt", { keyspace: "etcd" }), { txs: [] });
   });
