@@ -104,7 +104,7 @@ export class TransactionServer {
     return this.coordinator.whyForeign(tx);
   }
 
-  /** Undefined if the ledger cannot be read. */
+  /** The state is meaningless for a transaction of another cluster: see {@link whyForeign}. */
   async show(tx: TxId): Promise<TxView | undefined> {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (ledger === this.coordinator.ledger.name && decider !== undefined) {

@@ -134,7 +134,10 @@ function checkValues(text: string, limit: number): void {
     else if (isInString) at += character === "\\" ? 1 : 0;
     else if (character === "," || character === "{" || character === "[") values++;
   }
-  if (values > limit) throw new SyntaxError(`a body may contain at most ${limit} JSON values`);
+  if (values > limit)
+    throw new SyntaxError(
+      `a body may contain at most ${limit} JSON values: split the request, or use gRPC`,
+    );
 }
 
 /**

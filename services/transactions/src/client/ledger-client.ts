@@ -327,7 +327,7 @@ export class BadRequest extends Error {}
 export class OtherCluster extends Error {
   constructor(endpoints: readonly string[], ledger: string = "") {
     super(
-      `the nodes at ${endpoints.join(", ")} belong to another cluster than the ledger ${ledger}`,
+      `the nodes at ${endpoints.join(", ")} belong to another cluster: set endpoints to nodes of the cluster with the ledger ${ledger}`,
     );
   }
 }

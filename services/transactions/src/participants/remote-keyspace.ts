@@ -61,8 +61,10 @@ export class RemoteKeyspace implements Participant {
     const error =
       ledgers.size === 0 ? errors[0] : errors.find((each) => each instanceof BadRequest);
     if (error !== undefined) throw new ParticipantError(this.name, messageOf(error), error);
-    if (ledgers.size > 1)
-      throw new ParticipantError(this.name, "its address has nodes of several clusters");
+    if (ledgers.size > 1) {
+      const reason = "its address has nodes of several clusters: list the nodes of one";
+      throw new ParticipantError(this.name, reason);
+    }
   }
 
   read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
