@@ -1,37 +1,42 @@
 /**
  * Limits the state that a service keeps in memory. Without a limit, a client that only adds data exhausts the memory.
  *
+ * Pending writes count, since concurrent writes would all see the same state. The gateway reserves their bytes when it
+ * accepts them, which may be long before it submits their commands. Pending writes of other nodes do not count.
+ *
  * Nothing has to be reset: calls that add data are accepted again as soon as there is room. Calls that remove data
  * are always accepted.
  */
-
-import type { Clock } from "./clock.ts";
-
-/** Measuring may take some microseconds per thousand changes. */
-const MEASURE_EVERY_MS = 5;
 
 export class Quota {
   /** Maximum size of the state in bytes. */
   readonly bytes: number;
   private readonly sizeOf: () => number;
-  private readonly clock: Pick<Clock, "now">;
-  private full = false;
-  private measuredAt = -Infinity;
+  private reserved = 0;
 
-  /** @param sizeOf - The size of the state in bytes. */
-  constructor(sizeOf: () => number, bytes: number, clock: Pick<Clock, "now">) {
+  /** @param sizeOf - The size of the state in bytes. It is called for each write, so it must only read counters. */
+  constructor(sizeOf: () => number, bytes: number) {
     this.sizeOf = sizeOf;
     this.bytes = bytes;
-    this.clock = clock;
   }
 
-  /** Whether the state has reached the limit. It may exceed the limit by what is written in a few milliseconds. */
+  /** Whether the state and the pending writes together exceed the limit. The last accepted write may cross it. */
   get exceeded(): boolean {
-    const now = this.clock.now();
-    if (now - this.measuredAt >= MEASURE_EVERY_MS) {
-      this.full = this.sizeOf() > this.bytes;
-      this.measuredAt = now;
-    }
-    return this.full;
+    return this.sizeOf() + this.reserved > this.bytes;
+  }
+
+  /** Bytes of the accepted writes without an outcome. */
+  get pendingBytes(): number {
+    return this.reserved;
+  }
+
+  /** Counts a write that was accepted. */
+  reserve(bytes: number): void {
+    this.reserved += bytes;
+  }
+
+  /** Must be called once for each reservation, when its write has an outcome of any kind. */
+  release(bytes: number): void {
+    this.reserved -= bytes;
   }
 }

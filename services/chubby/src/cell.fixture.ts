@@ -24,6 +24,7 @@ export const SETTINGS: SessionSettings = {
 
 export interface ServiceOptions {
   readonly timeoutMs?: number;
+  readonly quotaBytes?: number;
   readonly tokens?: string;
   readonly clock?: Clock;
   readonly settings?: SessionSettings;

@@ -40,6 +40,8 @@ export interface ChubbyServerOptions {
   readonly settings?: SessionSettings;
   /** How long a command may take. Default 7 s. */
   readonly timeoutMs?: number;
+  /** Maximum size of the cell in memory. Default 1 GiB. */
+  readonly quotaBytes?: number;
   readonly onError: (error: unknown) => void;
   readonly clock?: Clock;
 }
@@ -47,6 +49,8 @@ export interface ChubbyServerOptions {
 interface PendingCall {
   /** Calls of the same connection without an answer. */
   readonly open: Set<number> | undefined;
+  /** Reserved in the quota. */
+  readonly bytes: number;
   readonly onAnswer: (answer: Answer) => void;
 }
 
@@ -79,7 +83,7 @@ export class ChubbyServer {
     this.clock = clock;
     this.identities = options.identities ?? new Identities();
     const sizeOf = (): number => cell.files.bytes + cell.handles.size * HANDLE_BYTES;
-    this.quota = new Quota(sizeOf, CELL_BYTES, clock);
+    this.quota = new Quota(sizeOf, options.quotaBytes ?? CELL_BYTES);
     this.server = new CellServer(settings);
     const { onError } = options;
     this.calls = new GroupCalls(group, { onError, clock, ...(timeoutMs && { timeoutMs }) });
@@ -178,7 +182,9 @@ export class ChubbyServer {
   ): void {
     const open = caller && this.openCallsOf(caller.socket);
     open?.add(id);
-    this.pending.set(id, { open, onAnswer });
+    const bytes = growthBy(call);
+    this.quota.reserve(bytes);
+    this.pending.set(id, { open, bytes, onAnswer });
     this.run((step) => this.server.onCall(step, id, call));
   }
 
@@ -189,7 +195,8 @@ export class ChubbyServer {
     this.openCalls.set(socket, calls);
     socket.once("close", () => {
       for (const id of calls) {
-        this.pending.delete(id);
+        // A write continues without its client, and keeps its reservation until the master answers it.
+        if (this.pending.get(id)?.bytes === 0) this.pending.delete(id);
         this.server.onGone(id);
       }
     });
@@ -218,9 +225,11 @@ export class ChubbyServer {
     switch (effect.type) {
       case "answer": {
         const call = this.pending.get(effect.call);
+        if (call === undefined) return;
         this.pending.delete(effect.call);
-        call?.open?.delete(effect.call);
-        return call?.onAnswer(effect.answer);
+        this.quota.release(call.bytes);
+        call.open?.delete(effect.call);
+        return call.onAnswer(effect.answer);
       }
       case "confirm":
         return this.calls.read("linearizable", ({ type }) => {
@@ -232,6 +241,12 @@ export class ChubbyServer {
         });
     }
   }
+}
+
+/** Estimated bytes that a call adds to the cell, if it replaces nothing. */
+function growthBy(call: Call): number {
+  if (call.type === "open") return HANDLE_BYTES + 2 * call.path.length + call.contents.length;
+  return call.type === "set" ? call.contents.length : 0;
 }
 
 function executed(outcome: Outcome<CellResult>): Executed {

@@ -149,8 +149,6 @@ test(
     const closed = new Promise<number | undefined>((resolve) => {
       ann.provider.once("connection-close", (event) => resolve(event?.code));
     });
-    // The size is measured again after some milliseconds.
-    await new Promise((resolve) => setTimeout(resolve, 20));
     const before = performance.now();
     ann.text.insert(0, "y");
     assert.equal(await closed, CLOSE.tryLater);

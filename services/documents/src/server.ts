@@ -118,7 +118,7 @@ export class DocumentServer {
       timeoutMs: STORING_MS,
     });
     this.administration = new Administration(documents, this.calls);
-    const quota = new Quota(() => this.bytes, quotaBytes, systemClock);
+    const quota = new Quota(() => this.bytes, quotaBytes);
     this.editing = new Editing(documents, this.calls, quota, (outcome) =>
       this.metrics.count(outcome),
     );

@@ -21,3 +21,33 @@ test(
     assert.ok(group.status().lastIndex - before < EDITS / 2);
   },
 );
+
+test("concurrent edits exceed the quota by at most one of them", { timeout: 60_000 }, async (t) => {
+  const [quotaBytes, EDIT_BYTES] = [1 << 20, 100_000];
+  const { url, documents } = await startService(t, { quotaBytes });
+  // Each provider listens for the exit of the process.
+  process.setMaxListeners(100);
+  const editors = Array.from({ length: 64 }, (_, i) => openWithYWebsocket(t, url, `d${i}`));
+  await until(() => editors.every(({ provider }) => provider.synced));
+  const refused = new Set<unknown>();
+  for (const { provider, text } of editors) {
+    provider.once("connection-close", () => refused.add(provider));
+    text.insert(0, "x".repeat(EDIT_BYTES));
+  }
+  await until(() => documents.size + refused.size >= editors.length);
+  assert.equal(documents.size, Math.ceil(quotaBytes / EDIT_BYTES));
+});
+
+test("an edit that was not stored takes no room", { timeout: 20_000 }, async (t) => {
+  const { url, documents } = await startService(t, { quotaBytes: 1000 });
+  const ann = openWithYWebsocket(t, url, "a", { schema: "2" });
+  const bob = openWithYWebsocket(t, url, "a", { schema: "1" });
+  await until(() => ann.provider.synced && bob.provider.synced);
+  ann.text.insert(0, "x");
+  await until(() => bob.text.length === 1);
+  bob.text.insert(0, "y".repeat(2000));
+  await until(() => !bob.provider.wsconnected);
+  bob.provider.destroy();
+  ann.text.insert(0, "x");
+  await until(() => documents.documents.get("a")!.edits === 2);
+});

@@ -102,6 +102,7 @@ export class Editing {
     if (edit.update.length > EDIT_BYTES) return finish(TOO_LARGE);
     const reason = this.faultOf(edit);
     if (reason !== "") return finish({ type: "invalid", reason });
+    this.quota.reserve(edit.update.length);
     this.gathered.push({ edit, onOutcome: finish });
     this.submission.at(this.submittedMs + SUBMIT_MS);
   }
@@ -123,7 +124,12 @@ export class Editing {
 
   private execute(edits: Submitted[]): void {
     const command = { type: "edits", edits: edits.map(({ edit }) => edit) } as const;
+    let bytes = 0;
+    for (const { edit } of edits) bytes += edit.update.length;
     this.calls.execute(encode(commandCodec, command), (outcome) => {
+      this.quota.release(bytes);
+      // This function is called again if it throws.
+      bytes = 0;
       const results = resultsOf(outcome);
       let at = 0;
       // After an error in one of these calls, the rest gets another outcome.

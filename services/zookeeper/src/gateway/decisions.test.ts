@@ -121,15 +121,11 @@ decision("the tree takes half of the process's heap", async (t) => {
     return (await ask(client, operation)).code;
   };
   assert.equal(await codeOf(create("/a", { data: "x".repeat(2000) })), Code.ok);
-  // The size is measured every few milliseconds.
-  while ((await codeOf(create("/b"))) === Code.ok) await codeOf(remove("/b"));
+  assert.equal(await codeOf(create("/b")), Code.quotaExceeded);
   assert.equal(await codeOf(setData("/a", "")), Code.quotaExceeded);
   assert.equal(await codeOf(multi(remove("/a"), create("/b"))), Code.quotaExceeded);
   assert.equal(await codeOf(multi(remove("/a"))), Code.ok);
-  let code: number;
-  do code = await codeOf(create("/b"));
-  while (code === Code.quotaExceeded);
-  assert.equal(code, Code.ok);
+  assert.equal(await codeOf(create("/b")), Code.ok);
 });
 
 decision("a one-shot watch fires where the client has a persistent watch, too", async (t) => {

@@ -60,8 +60,6 @@ export class ReplicatedTree {
   /** There has been no leader for some time: writes are impossible, and reads may be stale. */
   isCutOff = false;
   private leaderAt: number = performance.now();
-  /** Bytes of the commands that wait for the log. */
-  private pendingBytes = 0;
   private readonly group: TreeGroup;
   private readonly calls: GroupCalls<StoreResult>;
   /** Connections to this server by session. */
@@ -80,7 +78,7 @@ export class ReplicatedTree {
     this.store = store;
     this.trace = new Trace(limits.logger);
     const sizeOf = (): number => store.tree.bytes + store.tree.size * NODE_BYTES;
-    this.quota = new Quota(sizeOf, limits.treeBytes, systemClock);
+    this.quota = new Quota(sizeOf, limits.treeBytes);
     store.observe();
     // Applied commands of other servers, and their snapshots.
     group.listen((output) => {
@@ -90,10 +88,12 @@ export class ReplicatedTree {
 
   /** Calls back with the result, or with undefined if it is not known whether the command was executed. */
   execute(command: Uint8Array, onResult: (result: StoreResult | undefined) => void): void {
-    const { length } = command;
-    this.pendingBytes += length;
+    let { length } = command;
+    this.quota.reserve(length);
     this.calls.execute(command, (outcome) => {
-      this.pendingBytes -= length;
+      this.quota.release(length);
+      // This function is called again if it throws.
+      length = 0;
       // Commands are executed in order, so later ones wait, too. A client's later writes must not be executed without
       // its earlier ones.
       if (outcome.type === "timeout") this.calls.expireAll();
@@ -118,7 +118,7 @@ export class ReplicatedTree {
    * @param most - Maximum number of requests that wait for the log, of all connections.
    */
   isBusy(most: number): boolean {
-    return this.calls.size > most || this.pendingBytes > PENDING_BYTES;
+    return this.calls.size > most || this.quota.pendingBytes > PENDING_BYTES;
   }
 
   /** Ends all pending requests. */

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test, type TestContext } from "node:test";
+
+import { WebSocket } from "ws";
+
+import { SETTINGS, startCell } from "./cell.fixture.ts";
+
+const quotaBytes = 1 << 20;
+/** No session expires during a test. */
+const settings = { ...SETTINGS, leaseMs: 600_000 };
+/** Five of these exceed the quota. */
+const contents = Buffer.alloc(250_000).toString("base64");
+const FULL = 413;
+
+type Response = readonly [number: number, status: number, body: { readonly session: string }];
+
+/** A connection with a session. */
+async function connect(t: TestContext, endpoint: string) {
+  const socket = new WebSocket(`ws://${endpoint}/chubby`);
+  t.after(() => socket.terminate());
+  await once(socket, "open");
+  const waiting: ((response: Response) => void)[] = [];
+  socket.on("message", (data: Buffer) => {
+    const response = JSON.parse(data.toString()) as Response;
+    waiting[response[0]]!(response);
+  });
+  const ask = (name: string, body: object): Promise<Response> => {
+    return new Promise((resolve) => {
+      socket.send(JSON.stringify([waiting.push(resolve) - 1, name, body]));
+    });
+  };
+  let begun = await ask("begin", {});
+  while (begun[1] !== 200) begun = await ask("begin", {});
+  const { session } = begun[2];
+  /** Resolves to the status. */
+  const call = async (name: string, body: object) => (await ask(name, { session, ...body }))[1];
+  return { socket, call };
+}
+
+test("concurrent writes exceed the quota by at most one of them", async (t) => {
+  const endpoint = await startCell(t, { quotaBytes, settings });
+  const clients = await Promise.all(Array.from({ length: 64 }, () => connect(t, endpoint)));
+  const statuses = await Promise.all(
+    clients.map(({ call }, i) => {
+      return call("open", { handle: 1, path: `/${i}`, create: "may", contents });
+    }),
+  );
+  assert.equal(statuses.filter((status) => status === 200).length, 5);
+  assert.deepEqual(new Set(statuses), new Set([200, FULL]));
+});
+
+test(
+  "writes that wait for a cache count until they end, also without their connection",
+  { timeout: 20_000 },
+  async (t) => {
+    const endpoint = await startCell(t, { quotaBytes, settings });
+    const reader = await connect(t, endpoint);
+    const writer = await connect(t, endpoint);
+    const other = await connect(t, endpoint);
+    await writer.call("open", { handle: 1, path: "/a", create: "may" });
+    await reader.call("get", { path: "/a" });
+    for (let sequence = 1; sequence <= 5; sequence++) {
+      void writer.call("set", { handle: 1, sequence, contents });
+    }
+    assert.equal(await writer.call("open", { handle: 2, path: "/a" }), FULL);
+    writer.socket.close();
+    await once(writer.socket, "close");
+    const probe = (): Promise<number> => other.call("open", { handle: 1, path: "/a" });
+    assert.equal(await probe(), FULL);
+    await reader.call("end", {});
+    // The five writes replace each other.
+    let status = await probe();
+    while (status === FULL) status = await probe();
+    assert.equal(status, 200);
+  },
+);

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+
+import { Code } from "../tree/errors.ts";
+import { create, type Operation, setData } from "../tree/requests.fixture.ts";
+import { RawClient, serve } from "./server.fixture.ts";
+
+const data = "x".repeat(1_000_000);
+
+/** Sends each operation on a connection of its own. Returns the codes. */
+async function atOnce(t: TestContext, port: number, operations: readonly Operation[]) {
+  const clients = await Promise.all(operations.map(() => RawClient.connect(t, port)));
+  const replies = operations.map(({ op, record }, i) => clients[i]!.request(op, record));
+  return (await Promise.all(replies)).map(({ code }) => code);
+}
+
+test("concurrent writes exceed the limit of the tree by at most one of them", async (t) => {
+  const { port } = await serve(t, { treeBytes: 1 << 20 });
+  const creations = Array.from({ length: 50 }, (_, i) => create(`/${i}`, { data }));
+  const codes = await atOnce(t, port, creations);
+  assert.equal(codes.filter((code) => code === Code.ok).length, 2);
+  assert.deepEqual(new Set(codes), new Set([Code.ok, Code.quotaExceeded]));
+});
+
+test("writes that have ended take only the room of their data", async (t) => {
+  const { port } = await serve(t, { treeBytes: 12_000_000 });
+  await atOnce(t, port, [create("/a")]);
+  const writes = Array.from({ length: 10 }, () => setData("/a", data));
+  for (let round = 0; round < 3; round++) {
+    assert.deepEqual(new Set(await atOnce(t, port, writes)), new Set([Code.ok]));
+  }
+});
