@@ -3,7 +3,12 @@
 import type { GroupCalls, Outcome } from "@quorate/gateway";
 import { encode } from "@quorate/kernel";
 
-import { commandCodec, type DocumentCommand, type DocumentResult } from "./store/commands.ts";
+import {
+  commandCodec,
+  type DocumentCommand,
+  type DocumentResult,
+  type Version,
+} from "./store/commands.ts";
 import type { DocumentStore } from "./store/document-store.ts";
 import { restoring } from "./store/restoring.ts";
 
@@ -31,11 +36,12 @@ export type Answer<T> =
   /** The change may happen, now or later. */
   | { readonly type: "unknown" };
 
+/** Each attempt copies the document twice, and blocks the node meanwhile. */
+const RESTORE_ATTEMPTS = 3;
+
 export class Administration {
   private readonly documents: DocumentStore;
   private readonly calls: GroupCalls<DocumentResult>;
-  /** The last restore or deletion of each document, until it has ended. */
-  private readonly changing = new Map<string, Promise<unknown>>();
 
   constructor(documents: DocumentStore, calls: GroupCalls<DocumentResult>) {
     this.documents = documents;
@@ -79,50 +85,38 @@ export class Administration {
 
   /** Keeps the current state as a version. */
   keep(name: string, label: string): Promise<Answer<undefined>> {
-    return this.execute({ type: "keep", name, label });
+    return this.execute({ type: "keep", name, label }).then(answerOf);
   }
 
   delete(name: string): Promise<Answer<undefined>> {
-    return this.inTurn(name, () => this.execute({ type: "delete", name }));
+    return this.execute({ type: "delete", name }).then(answerOf);
   }
 
-  /** Gives a document the content of a version, as an edit. The current state is kept as a version before. */
-  restore(name: string, timeMs: number): Promise<Answer<undefined>> {
-    return this.inTurn(name, () => this.restoreNow(name, timeMs));
-  }
-
-  /** A restore takes several commands. Another one between them would double the content, and a deletion would miss it. */
-  private async inTurn<T>(name: string, change: () => Promise<T>): Promise<T> {
-    const own = (this.changing.get(name) ?? Promise.resolve()).then(change, change);
-    this.changing.set(name, own);
-    try {
-      return await own;
-    } finally {
-      if (this.changing.get(name) === own) this.changing.delete(name);
-    }
-  }
-
-  private async restoreNow(name: string, timeMs: number): Promise<Answer<undefined>> {
-    // Read first: keeping another version may remove this one.
-    const found = await this.read(() => {
-      const { versions = [] } = this.documents.documents.get(name) ?? {};
-      return versions.find((each) => each.timeMs === timeMs);
-    });
+  /**
+   * Gives a document the content of a version, as an edit. The current state is kept as a version before. If another
+   * restore is executed first, the edit is computed again.
+   */
+  async restore(name: string, versionMs: number): Promise<Answer<undefined>> {
+    const found = await this.read(() => this.documents.documents.get(name)?.versionAt(versionMs));
     if (found.type !== "done") return found;
-    const version = found.value;
-    if (version === undefined) {
+    if (found.value === undefined) {
       return { type: "refused", reason: `${name} has no version of that time` };
     }
-    // Before the state is kept, so that the update deletes no edit that the kept version lacks.
+    return this.restoreFrom(name, found.value, RESTORE_ATTEMPTS);
+  }
+
+  private async restoreFrom(
+    name: string,
+    version: Version,
+    attempts: number,
+  ): Promise<Answer<undefined>> {
+    const restores = this.documents.documents.get(name)?.restores ?? 0;
     const update = restoring(this.documents.read(name), version.packed);
-    // Without a label, since those with one are few, and the operator's own.
-    const kept = await this.keep(name, "");
-    if (kept.type !== "done") return kept;
-    const document = this.documents.documents.get(name);
-    if (document?.exists !== true) {
-      return { type: "refused", reason: `${name} was deleted meanwhile` };
-    }
-    return this.execute({ type: "edit", name, schema: document.schema, isFirst: false, update });
+    const versionMs = version.timeMs;
+    const outcome = await this.execute({ type: "restore", name, versionMs, restores, update });
+    // This node has applied the other restore before the command that was refused.
+    if (isConflict(outcome) && attempts > 1) return this.restoreFrom(name, version, attempts - 1);
+    return answerOf(outcome);
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {
@@ -133,11 +127,16 @@ export class Administration {
     });
   }
 
-  private execute(command: DocumentCommand): Promise<Answer<undefined>> {
+  private execute(command: DocumentCommand): Promise<Outcome<DocumentResult>> {
     return new Promise((resolve) => {
-      this.calls.execute(encode(commandCodec, command), (outcome) => resolve(answerOf(outcome)));
+      this.calls.execute(encode(commandCodec, command), resolve);
     });
   }
+}
+
+function isConflict(outcome: Outcome<DocumentResult>): boolean {
+  if (outcome.type !== "done") return false;
+  return outcome.result.type === "refused" && outcome.result.reason === "conflict";
 }
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {

@@ -12,6 +12,17 @@ export interface Edit {
   readonly update: Uint8Array;
 }
 
+/** Replaces the content of a document by that of a version. */
+export interface Restore {
+  readonly name: string;
+  /** Time of the version. */
+  readonly versionMs: number;
+  /** Number of restores of the document when the update was computed. */
+  readonly restores: number;
+  /** Deletes the content of that moment, and inserts a copy of the version. In the Yjs v1 format. */
+  readonly update: Uint8Array;
+}
+
 export type DocumentCommand =
   /** Merges an update. Creates the document if necessary. */
   | ({ readonly type: "edit" } & Edit)
@@ -20,7 +31,9 @@ export type DocumentCommand =
   /** Deletes the content for good, also from copies that connect later. */
   | { readonly type: "delete"; readonly name: string }
   /** Keeps the current state as a version with a label. */
-  | { readonly type: "keep"; readonly name: string; readonly label: string };
+  | { readonly type: "keep"; readonly name: string; readonly label: string }
+  /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
+  | ({ readonly type: "restore" } & Restore);
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 
@@ -29,6 +42,7 @@ export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>({
   delete: [2, { name: text }],
   keep: [3, { name: text, label: text }],
   edits: [4, { edits: list(struct<Edit>(edit)) }],
+  restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
 });
 
 const REFUSALS = [
@@ -36,8 +50,10 @@ const REFUSALS = [
   "malformed",
   /** The document was edited with a later schema. */
   "schema",
-  /** There is no document of that name. */
+  /** There is no document of that name, or no such version. */
   "notFound",
+  /** The document was restored after the update of this restore was computed. */
+  "conflict",
 ] as const;
 
 export type EditResult =

@@ -201,3 +201,37 @@ test("a log with edits of many documents opens only a part of them at a time", (
     assert.deepEqual(store.read(name).encode(), Y.encodeStateAsUpdate(doc));
   }
 });
+
+test("a replica that starts from a snapshot refuses the same restores", () => {
+  const { store, text, send, apply } = edited();
+  text.insert(0, "old");
+  send();
+  apply({ type: "keep", name: "a", label: "first" });
+  const { timeMs: versionMs, packed } = store.documents.get("a")!.versions[0]!;
+  const computed = (restores: number): DocumentCommand => {
+    const update = restoring(store.read("a"), packed);
+    return { type: "restore", name: "a", versionMs, restores, update };
+  };
+  const outdated = computed(0);
+  apply(computed(0));
+  const snapshot = store.snapshot();
+  const later = [outdated, computed(1)];
+  const results = later.map(apply);
+  assert.deepEqual(
+    results.map(({ type }) => type),
+    ["refused", "done"],
+  );
+  const sink = store.receive();
+  for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) sink.write(piece);
+  snapshot.close();
+  sink.finish?.();
+  const other = new DocumentStore();
+  other.install(sink);
+  const at = { timeMs: MINUTE_MS };
+  assert.deepEqual(
+    later.map((command) => other.apply(encode(commandCodec, command), at)),
+    results,
+  );
+  assert.equal(other.digest(), store.digest());
+  assert.equal(textIn(other), "old");
+});

@@ -24,6 +24,7 @@ import {
   type DocumentResult,
   type Edit,
   type EditResult,
+  type Restore,
   resultCodec,
 } from "./commands.ts";
 import { DocumentReader, DocumentRows } from "./image.ts";
@@ -102,9 +103,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   digest(): number {
     let sum = this.documents.size;
-    for (const { name, checksum, versions } of this.documents.values()) {
+    for (const { name, checksum, versions, restores } of this.documents.values()) {
       const bytes = utf8(name);
-      sum += crc32c(bytes, 0, bytes.length, checksum) + versions.length;
+      sum += crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores;
     }
     return sum;
   }
@@ -119,9 +120,29 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("notFound", `there is no document ${command.name}`);
     }
     this.capture(document);
+    if (command.type === "restore") return this.restore(document, command, timeMs);
     if (command.type === "keep") document.keep(command.label);
     else this.onUpdate(command.name, document.delete(timeMs));
     return DONE;
+  }
+
+  /**
+   * The update of a restore deletes only the content that it was computed from: the copy of another restore would stay
+   * beside its own. Edits since then are no conflict, or a document in use could never be restored.
+   */
+  private restore(document: StoredDocument, restore: Restore, timeMs: number): EditResult {
+    const { name, versionMs, restores, update } = restore;
+    // A deletion removes all versions, so this also detects a new document with the same name.
+    if (document.versionAt(versionMs) === undefined) {
+      return refused("notFound", `${name} no longer has the version of that time`);
+    }
+    if (restores !== document.restores) {
+      return refused("conflict", `${name} was restored by another request meanwhile: try again`);
+    }
+    document.restores++;
+    // Without a label, since those with one are few, and the operator's own.
+    document.keep("");
+    return this.edit({ name, schema: document.schema, isFirst: false, update }, timeMs);
   }
 
   private edit({ name, schema, isFirst, update }: Edit, timeMs: number): EditResult {

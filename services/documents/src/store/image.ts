@@ -19,10 +19,12 @@ import { type Version, versionCodec } from "./commands.ts";
 import { type DocumentState, StoredDocument } from "./stored-document.ts";
 
 const FORMAT = 1;
-/** Kinds of rows. Stored on disks: append, never renumber. */
+/** Kinds of rows; 4 is the end of every snapshot. Stored on disks: append, never renumber. */
 const DOCUMENT = 2;
 /** A version of the document before it. */
 const VERSION = 3;
+/** The number of restores of the document before it. Absent for 0, so that earlier builds can read the snapshot. */
+const RESTORES = 5;
 
 const stateCodec: Codec<DocumentState> = struct<DocumentState>({
   name: text,
@@ -36,6 +38,7 @@ const stateCodec: Codec<DocumentState> = struct<DocumentState>({
 interface Row {
   readonly state: DocumentState;
   readonly versions: readonly Version[];
+  readonly restores: number;
 }
 
 export class DocumentRows implements RowSource {
@@ -49,6 +52,8 @@ export class DocumentRows implements RowSource {
   private readonly captured: Row[] = [];
   /** Versions of the last document that are still to be written. */
   private versions: readonly Version[] = [];
+  /** Restores of the last document, until their row is written. */
+  private restores = 0;
   private readonly onClose: (rows: DocumentRows) => void;
 
   constructor(documents: Iterable<StoredDocument>, onClose: (rows: DocumentRows) => void) {
@@ -68,6 +73,11 @@ export class DocumentRows implements RowSource {
   }
 
   writeRow(writer: Writer): number | undefined {
+    if (this.restores > 0) {
+      uint.write(writer, this.restores);
+      this.restores = 0;
+      return RESTORES;
+    }
     const [version, ...rest] = this.versions;
     if (version !== undefined) {
       this.versions = rest;
@@ -77,6 +87,7 @@ export class DocumentRows implements RowSource {
     const row = this.captured.pop() ?? this.takeUnchanged();
     if (row === undefined) return undefined;
     this.versions = row.versions;
+    this.restores = row.restores;
     stateCodec.write(writer, row.state);
     return DOCUMENT;
   }
@@ -98,7 +109,7 @@ export class DocumentRows implements RowSource {
 }
 
 function rowOf(document: StoredDocument): Row {
-  return { state: document.state(), versions: document.versions };
+  return { state: document.state(), versions: document.versions, restores: document.restores };
 }
 
 export class DocumentReader implements RowSink {
@@ -120,6 +131,8 @@ export class DocumentReader implements RowSink {
       const version = versionCodec.read(reader);
       const copied = { ...version, packed: version.packed.slice() };
       this.last.versions = [...this.last.versions, copied];
+    } else if (kind === RESTORES && this.last !== undefined) {
+      this.last.restores = uint.read(reader);
     } else throw new MalformedInput("a row of a later release");
   }
 

@@ -20,7 +20,7 @@ const FIRST_EDIT_MS = 60_000;
 /** Time between versions while clients edit. */
 const VERSION_MS = 600_000;
 
-/** What a snapshot has of a document, besides its versions. */
+/** What a snapshot has of a document, besides its versions and the number of its restores. */
 export interface DocumentState {
   readonly name: string;
   readonly schema: number;
@@ -41,6 +41,8 @@ export class StoredDocument {
   /** Time of the last edit, in milliseconds since 1970. */
   changedMs = 0;
   versions: readonly Version[] = [];
+  /** Number of restores. A deletion does not reset it. */
+  restores = 0;
   /** The stored form, unless the document has changed since. */
   private packed: Uint8Array | undefined;
   private doc: Doc | undefined;
@@ -72,6 +74,11 @@ export class StoredDocument {
 
   get isOpen(): boolean {
     return this.doc !== undefined;
+  }
+
+  /** The version with this time, if it is still kept. */
+  versionAt(timeMs: number): Version | undefined {
+    return this.versions.find((version) => version.timeMs === timeMs);
   }
 
   /** The document, only for reading. */
