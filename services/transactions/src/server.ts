@@ -18,6 +18,7 @@ import type { LedgerCommand, LedgerResult } from "./ledger/commands.ts";
 import type { Ledger } from "./ledger/ledger.ts";
 import type { Registration } from "./ledger/records.ts";
 import { TransactionMetrics } from "./metrics.ts";
+import { isSameKeyspace } from "./participants/keyspace-address.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import { openParticipant } from "./participants/open.ts";
 import { answerOf, messageOf, type Participant, shutDown } from "./participants/participant.ts";
@@ -119,7 +120,7 @@ export class TransactionServer {
   }
 
   /**
-   * Checks a participant and registers it. Replaces one of the same name.
+   * Checks a participant and registers it. Replaces one of the same name, but a key space only by itself.
    * @returns A warning for each setting with which the participant may lose branches, unless it was refused.
    */
   async register(
@@ -134,18 +135,29 @@ export class TransactionServer {
       return `${name} is a key space of this cluster: choose another name`;
     }
     let warnings: readonly string[];
+    let { url } = registration;
     try {
       const participant: Participant = await openParticipant(registration, 1);
       try {
         const checked = participant.check(ledger.name).then(() => participant.warnings?.() ?? []);
         warnings = await answerOf(name, checked, CHECK_MS);
+        url = participant.checkedUrl ?? url;
       } finally {
         await shutDown(participant);
       }
     } catch (error) {
       return messageOf(error);
     }
-    const refusal = await this.execute({ type: "register", registration });
+    if (!(await this.coordinator.refresh())) return "the ledger does not answer: try again";
+    const before = ledger.participants.get(name);
+    // Recovery would take the pending commits as done, since the new key space does not list their branches.
+    if (before?.type === "keyspace" && !isSameKeyspace(before.url, url)) {
+      return `${name} is registered for another key space, ${before.url}: choose another name, or run quorate tx remove ${name} first`;
+    }
+    const refusal = await this.execute({
+      type: "register",
+      registration: { ...registration, url },
+    });
     return refusal === "" ? { warnings } : refusal;
   }
 

@@ -19,7 +19,8 @@ export interface ClusterView {
   readonly isLeader: boolean;
   /** The clock of the node. */
   readonly timeMs: number;
-  readonly participants: readonly Registration[];
+  /** `ledger`: that of the cluster of a key space. */
+  readonly participants: readonly (Registration & { readonly ledger?: string | undefined })[];
 }
 
 /** Work of a transaction in a key space, as JSON. */
@@ -48,6 +49,7 @@ const clusterSchema = v.object({
     v.object({
       name: v.string(),
       type: v.picklist(PARTICIPANT_TYPES),
+      ledger: v.optional(v.string()),
       // Only in answers to operators.
       url: v.optional(v.string(), ""),
       secret: v.optional(v.string(), ""),
@@ -100,9 +102,14 @@ export class LedgerClient {
   private preferred = 0;
   /** The ledger of the last view. The client stays with it until all endpoints belong to other clusters. */
   private ledger: string | undefined;
+  private readonly onlyLedger: string | undefined;
 
-  /** @param endpoints - `host:port` of nodes' HTTP ports. */
-  constructor(endpoints: readonly string[], tls: ClientTls | undefined) {
+  /**
+   * @param endpoints - `host:port` of nodes' HTTP ports.
+   * @param onlyLedger - If it is set, the client never changes to a cluster with another ledger.
+   */
+  constructor(endpoints: readonly string[], tls: ClientTls | undefined, onlyLedger?: string) {
+    this.onlyLedger = onlyLedger;
     this.endpoints = endpoints;
     this.http = new JsonClient(tls);
   }
@@ -181,10 +188,11 @@ export class LedgerClient {
   }
 
   /**
-   * Prepares a branch of another cluster's transaction, and resolves to the vote. The request is never repeated: a copy that
-   * arrived after the commit would prepare the branch again, and recovery would commit it a second time.
+   * Prepares a branch of another cluster's transaction, and resolves to the vote. The request is repeated only if a node of
+   * a wrong cluster has rejected it: a copy that arrived after the commit would prepare the branch again, and recovery would
+   * commit it a second time.
    *
-   * @throws BadRequest, or Error without an answer in time
+   * @throws BadRequest, OtherCluster, or Error without an answer in time
    */
   async prepareBranch(
     keyspace: string,
@@ -192,12 +200,18 @@ export class LedgerClient {
     work: KeyWorkRequest,
     deadlineMs: number,
   ): Promise<string> {
-    const endpoint = this.endpoints[this.preferred]!;
+    const { endpoints, preferred, onlyLedger } = this;
     const path = "/transactions/branch/prepare";
-    return v.parse(
-      voteSchema,
-      await this.exchange(endpoint, path, { keyspace, tx, work }, deadlineMs),
-    ).vote;
+    const body = { keyspace, tx, work };
+    for (const endpoint of new Set([endpoints[preferred]!, ...endpoints])) {
+      try {
+        const answer = await this.exchange(endpoint, path, body, deadlineMs, onlyLedger);
+        return v.parse(voteSchema, answer).vote;
+      } catch (error) {
+        if (!(error instanceof OtherCluster)) throw error;
+      }
+    }
+    throw new OtherCluster(endpoints, onlyLedger);
   }
 
   async settleBranch(
@@ -259,7 +273,7 @@ export class LedgerClient {
     body: object | undefined,
     schema: v.GenericSchema<unknown, T>,
     deadlineMs: number,
-    ledger?: string,
+    ledger: string | undefined = this.onlyLedger,
   ): Promise<T> {
     const others = new Set<string>();
     for (;;) {

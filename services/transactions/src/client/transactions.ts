@@ -10,6 +10,7 @@ import type { Outcome, TxId } from "@quorate/commit";
 import type { ClientTls } from "@quorate/http";
 
 import type { Registration } from "../ledger/records.ts";
+import { withLedger } from "../participants/keyspace-address.ts";
 import type { Participant } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
 import { MAX_TIMEOUT_MS, parseTxId, txIdOf } from "../tx-id.ts";
@@ -291,10 +292,13 @@ export class Transactions {
     const view = await this.ledger.describe(deadlineMs);
     const names = new Set(view.participants.map(({ name }) => name));
     for (const name of this.registered.keys()) if (!names.has(name)) this.registered.delete(name);
-    for (const participant of view.participants) {
+    for (const { ledger, ...participant } of view.participants) {
       const { name } = participant;
       const own = this.addresses.get(name);
-      const each = { ...participant, ...(own && { secret: "", ...own }) };
+      const each = {
+        ...participant,
+        ...(own && { secret: "", ...own, url: withLedger(own.url, ledger) }),
+      };
       // If the registration is unchanged, the connections stay open.
       const before = this.registered.get(name);
       if (JSON.stringify(before) !== JSON.stringify(each)) this.registered.set(name, each);

@@ -5,6 +5,7 @@ import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 
+import { ledgerOf } from "../participants/keyspace-address.ts";
 import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 import { messageOf } from "../participants/participant.ts";
 import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
@@ -182,9 +183,9 @@ function describe(coordinator: Coordinator, withAddresses: boolean): HttpRespons
     ledger: ledger.name,
     isLeader,
     timeMs: coordinator.nowMs,
-    participants: withAddresses
-      ? participants
-      : participants.map(({ name, type }) => ({ name, type })),
+    participants: participants.map(({ name, type, url, secret }) => {
+      return { name, type, ledger: ledgerOf(url), ...(withAddresses && { url, secret }) };
+    }),
     keyspaces: [...keyspaces.keys()],
   });
 }

@@ -28,6 +28,8 @@ export interface Participant extends Recoverable {
    * @throws ParticipantError with the setting to change
    */
   check(ledger: string): Promise<void>;
+  /** After {@link check}: the address to register, if the check has added to it. */
+  readonly checkedUrl?: string;
   /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
   warnings?(): Promise<readonly string[]>;
   /**

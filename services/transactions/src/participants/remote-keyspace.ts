@@ -11,9 +11,10 @@ import {
   type KeyAnswer,
   type KeyWorkRequest,
   LedgerClient,
+  OtherCluster,
 } from "../client/ledger-client.ts";
 import { branchId, txOfBranch } from "../tx-id.ts";
-import { type KeyspaceAddress, readKeyspaceAddress } from "./keyspace-address.ts";
+import { type KeyspaceAddress, readKeyspaceAddress, withLedger } from "./keyspace-address.ts";
 import type { KeyRange } from "./keyspace.ts";
 import {
   ANSWER_MS,
@@ -30,14 +31,18 @@ const CHECK_MS = 4000;
 export class RemoteKeyspace implements Participant {
   readonly type = "keyspace";
   readonly name: string;
+  /** After the check, it has the ledger of the cluster that has answered. */
+  checkedUrl: string;
   private readonly address: KeyspaceAddress;
   private readonly cluster: LedgerClient;
 
   /** @throws ParticipantError if the address is invalid */
   constructor({ name, url }: ParticipantOptions) {
     this.name = name;
+    this.checkedUrl = url;
     this.address = readKeyspaceAddress(name, url);
-    this.cluster = new LedgerClient(this.address.endpoints, this.address.tls);
+    const { endpoints, tls, ledger } = this.address;
+    this.cluster = new LedgerClient(endpoints, tls, ledger);
   }
 
   /** Asks all nodes of the address. One must answer, and those that do must be of one cluster. */
@@ -65,10 +70,20 @@ export class RemoteKeyspace implements Participant {
       const reason = "its address has nodes of several clusters: list the nodes of one";
       throw new ParticipantError(this.name, reason);
     }
+    const [found] = ledgers;
+    if (found !== (this.address.ledger ?? found)) {
+      throw new ParticipantError(this.name, `the cluster at its address has the ledger ${found}`);
+    }
+    this.checkedUrl = withLedger(this.checkedUrl, found);
   }
 
-  read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
-    return this.cluster.read(this.address.keyspace, range, deadlineMs);
+  /** @throws ParticipantError */
+  async read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
+    try {
+      return await this.cluster.read(this.address.keyspace, range, deadlineMs);
+    } catch (error) {
+      throw this.explain(error);
+    }
   }
 
   begin(tx: TxId): Promise<RemoteBranch> {
@@ -82,7 +97,7 @@ export class RemoteKeyspace implements Participant {
       const deadlineMs = performance.now() + ANSWER_MS;
       return await cluster.prepareBranch(address.keyspace, branchId(tx, name), work, deadlineMs);
     } catch (error) {
-      if (error instanceof BadRequest) throw new ParticipantError(name, error.message, error);
+      if (error instanceof BadRequest || error instanceof OtherCluster) throw this.explain(error);
       return "unknown";
     }
   }
@@ -125,8 +140,16 @@ export class RemoteKeyspace implements Participant {
     try {
       return await request(performance.now() + ANSWER_MS);
     } catch (error) {
-      throw new ParticipantError(this.name, messageOf(error), error);
+      throw this.explain(error);
     }
+  }
+
+  private explain(error: unknown): ParticipantError {
+    const reason =
+      error instanceof OtherCluster
+        ? `its address leads to another cluster than the registered one, with the ledger ${this.address.ledger}: correct the address, or remove the participant if that cluster is lost`
+        : messageOf(error);
+    return new ParticipantError(this.name, reason, error);
   }
 }
 

@@ -1,0 +1,108 @@
+/** Clusters of one node with key spaces in memory, and ports that lead to them. */
+
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+
+import { HttpPort, router } from "@quorate/http";
+import { formatAddress } from "@quorate/net";
+
+import { Transactions, type TransactionsOptions } from "../client/index.ts";
+import { type Manager, startManager } from "../services.fixture.ts";
+import type { Keyspace, KeyWork } from "./keyspace.ts";
+
+/** A key space without locks. Reads return no keys. */
+class MemoryKeyspace implements Keyspace {
+  readonly prepared: Map<string, KeyWork> = new Map();
+  /** The keys that committed transactions have written. */
+  readonly written: string[] = [];
+  /** Errors of the next reads. */
+  readErrors: string[] = [];
+
+  read(): ReturnType<Keyspace["read"]> {
+    const error = this.readErrors.shift();
+    if (error !== undefined) return Promise.reject(new Error(error));
+    return Promise.resolve({ revision: 1, kvs: [] });
+  }
+
+  prepare(tx: string, _attempt: string, work: KeyWork): Promise<"prepared"> {
+    this.prepared.set(tx, work);
+    return Promise.resolve("prepared");
+  }
+
+  settle(tx: string, outcome: string): Promise<void> {
+    const { writes = [] } = this.prepared.get(tx) ?? {};
+    if (outcome === "committed") this.written.push(...writes.map(({ key }) => key));
+    this.prepared.delete(tx);
+    return Promise.resolve();
+  }
+
+  inDoubt(): Promise<readonly string[]> {
+    return Promise.resolve([...this.prepared.keys()]);
+  }
+}
+
+export interface Cluster extends Manager {
+  /** The key space `etcd`. */
+  readonly keys: MemoryKeyspace;
+}
+
+/** Starts a cluster with the key spaces `etcd` and `config`. */
+export async function startCluster(t: TestContext): Promise<Cluster> {
+  const keys = new MemoryKeyspace();
+  const manager = await startManager(
+    new Map([
+      ["etcd", keys],
+      ["config", new MemoryKeyspace()],
+    ]),
+  );
+  t.after(() => manager.stop());
+  return { ...manager, keys };
+}
+
+export interface Port {
+  readonly endpoint: string;
+  /** The cluster that answers; none while the node is paused. */
+  cluster: Cluster | undefined;
+}
+
+/** The HTTP port of a further node. */
+export async function openPort(t: TestContext, cluster: Cluster): Promise<Port> {
+  const answer = router({ routes: () => port.cluster!.server.routes });
+  const http = new HttpPort({
+    handler: (request, response) => {
+      if (port.cluster !== undefined) answer(request, response);
+    },
+  });
+  const endpoint = formatAddress(await http.listen({ host: "127.0.0.1", port: 0 }));
+  const port: Port = { endpoint, cluster };
+  t.after(() => http.close());
+  return port;
+}
+
+export function addressOf(...nodes: readonly { readonly endpoint: string }[]): string {
+  return `quorate://${nodes.map(({ endpoint }) => endpoint).join(",")}/etcd`;
+}
+
+/** Registers a key space as `far`. Resolves to the refusal, or "". */
+export function register(home: Cluster, url: string): Promise<string> {
+  return home.register({ name: "far", type: "keyspace", url }, "");
+}
+
+export function connect(
+  t: TestContext,
+  home: { readonly endpoint: string },
+  participants: TransactionsOptions["participants"] = {},
+): Transactions {
+  const transactions = new Transactions({ endpoints: [home.endpoint], participants });
+  t.after(() => transactions.close());
+  return transactions;
+}
+
+/** Prepares a write at `far`, as a client that then crashes. */
+export async function leaveBranch(far: Cluster, tx: string): Promise<void> {
+  const work = { reads: [], writes: [{ key: "left", value: "" }] };
+  const body = JSON.stringify({ keyspace: "etcd", tx: `${tx}.far`, work });
+  const request = { method: "POST", headers: { "Content-Type": "application/json" }, body };
+  const response = await fetch(`http://${far.endpoint}/transactions/branch/prepare`, request);
+  assert.deepEqual(await response.json(), { vote: "prepared" });
+}

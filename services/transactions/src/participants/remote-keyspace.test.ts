@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { Transaction } from "../client/index.ts";
+import { until } from "../services.fixture.ts";
+import {
+  addressOf,
+  connect,
+  leaveBranch,
+  openPort,
+  register,
+  startCluster,
+} from "./remote-keyspace.fixture.ts";
+
+const REPLACED = /far: its address leads to another cluster than the registered one/;
+
+const write = (tx: Transaction) => tx.keyspace("far").put("city", "Oslo");
+const read = (tx: Transaction) => tx.keyspace("far").get("city");
+
+test("a commit stays pending while another cluster answers at the address of its key space", async (t) => {
+  const [home, far, other] = await Promise.all([startCluster(t), startCluster(t), startCluster(t)]);
+  const port = await openPort(t, far);
+  assert.equal(await register(home, addressOf(port)), "");
+  const tx = home.newTx();
+  await leaveBranch(far, tx);
+  port.cluster = other;
+  await home.commit(tx, "far");
+  assert.match((await home.server.list()).problems["far"] ?? "", REPLACED);
+  await until("recovery has failed", async () => {
+    return (await home.metrics.registry.metrics()).includes('_up{participant="far"} 0');
+  });
+  assert.ok(home.ledger.unfinished.has(tx));
+  port.cluster = far;
+  await until("the commit is confirmed", () => !home.ledger.unfinished.has(tx));
+  assert.deepEqual(far.keys.written, ["left"]);
+});
+
+test("clients use only the registered cluster, also with an address of their own", async (t) => {
+  const [home, far, other] = await Promise.all([startCluster(t), startCluster(t), startCluster(t)]);
+  const port = await openPort(t, far);
+  assert.equal(await register(home, addressOf(port)), "");
+  port.cluster = other;
+  await assert.rejects(connect(t, home).run(write), REPLACED);
+  await assert.rejects(connect(t, home).run(read), REPLACED);
+  home.deny("no operator");
+  await assert.rejects(connect(t, home, { far: { url: addressOf(other) } }).run(write), REPLACED);
+  await connect(t, home, { far: { url: addressOf(other, far) } }).run(write);
+  assert.deepEqual([far.keys.written, other.keys.written], [["city"], []]);
+});
+
+test("a registered key space can get a new address, but not that of another key space", async (t) => {
+  const [home, far, other] = await Promise.all([startCluster(t), startCluster(t), startCluster(t)]);
+  assert.equal(await register(home, addressOf(far)), "");
+  for (const url of [addressOf(other), addressOf(far).replace("etcd", "config")]) {
+    assert.match(await register(home, url), /far is registered for another key space/);
+  }
+  assert.equal(await register(home, addressOf(await openPort(t, far))), "");
+  // As `tx participants` shows it.
+  assert.equal(await register(home, home.server.registrations[0]!.url), "");
+});
+
+test("a registration of an earlier build works, and gets the name of its cluster when it is repeated", async (t) => {
+  const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
+  const url = addressOf(far);
+  home.ledger.participants.set("far", { name: "far", type: "keyspace", url, secret: "" });
+  await connect(t, home).run(write);
+  assert.deepEqual(far.keys.written, ["city"]);
+  assert.equal(await register(home, url), "");
+  assert.equal(home.server.registrations[0]?.url, `${url}?ledger=${far.ledger.name}`);
+});
