@@ -161,9 +161,12 @@ export class TransactionServer {
     return refusal === "" ? { warnings } : refusal;
   }
 
-  /** Removes a participant. Rejected while it decides an open transaction, or still holds locks of one. */
-  async unregister(name: string): Promise<Refusal> {
-    const { transactions } = await inspect(this.coordinator, this.participants);
+  /**
+   * Removes a participant. Rejected while it decides an open transaction, or still holds locks of one.
+   * @param isForced - Whether to remove it if it cannot list its branches. Recovery never ends those afterwards.
+   */
+  async unregister(name: string, isForced: boolean = false): Promise<Refusal> {
+    const { transactions, problems } = await inspect(this.coordinator, this.participants);
     const open = transactions.find(({ tx }) => parseTxId(tx)?.decider === name);
     if (open !== undefined) {
       const waiting = open.branches.map(({ participant }) => participant).join(", ");
@@ -176,6 +179,9 @@ export class TransactionServer {
     });
     if (locked !== undefined) {
       return `${name} still holds locks of ${locked.tx}: try again when it has ended`;
+    }
+    if (Object.hasOwn(problems, name) && !isForced) {
+      return `${name} may still hold locks, since it does not list its branches (${problems[name]}): try again when it answers, or use --force if it is lost permanently`;
     }
     return this.execute({ type: "unregister", name });
   }

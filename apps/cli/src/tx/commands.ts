@@ -19,6 +19,10 @@ export interface AddFlags extends ClusterFlags {
   readonly passwordFile?: string;
 }
 
+export interface RemoveFlags extends ClusterFlags {
+  readonly force?: boolean;
+}
+
 const txSchema = v.object({
   tx: v.string(),
   state: v.string(),
@@ -124,13 +128,18 @@ export async function add(
   return EXIT.fine;
 }
 
-/** @throws CliError as {@link list}, or while a transaction has yet to end there. */
+/** @throws CliError as {@link list}, or while a transaction may have to end there. */
 export async function remove(
   name: string,
-  flags: ClusterFlags,
+  flags: RemoveFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  await ask(flags, "/transactions/unregister", { name }, v.unknown());
+  await ask(flags, "/transactions/unregister", { name, force: flags.force }, v.unknown());
+  if (flags.force === true) {
+    terminal.complain(
+      `warning: prepared branches at ${name} keep their locks: if it returns, run quorate tx add with the same name within a day, and recovery ends them`,
+    );
+  }
   terminal.write(flags.json === true ? "{}\n" : `${name} was removed\n`);
   return EXIT.fine;
 }

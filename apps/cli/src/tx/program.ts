@@ -53,7 +53,7 @@ Examples:
     .action(async (name, url, flags) =>
       onEnd(await (await load()).add(name, url, flags, terminal)),
     );
-  overHttp(tx.command("remove <name>").description("remove a participant")).action(
-    async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)),
-  );
+  overHttp(tx.command("remove <name>").description("remove a participant"))
+    .option("--force", "even if it does not answer: its prepared branches keep their locks")
+    .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
 }

@@ -42,13 +42,16 @@ test("--abandon gives up a pending branch, so that its lost participant can be r
   await billing.close();
   await commit();
   assert.match((await tx("show", id)).stdout, /committed .* billing pending\n/);
-  assert.match((await tx("remove", "billing")).stderr, /billing has yet to finish/);
+  assert.match((await tx("remove", "billing", "--force")).stderr, /billing has yet to finish/);
   assert.match((await tx("resolve", id, "--acknowledge")).stderr, /still pending at billing/);
 
   const { status, stdout } = await tx("resolve", id, "--abandon", "billing");
   assert.match(stdout, /committed .* billing abandoned\n/);
   assert.equal(status, 0);
-  assert.equal((await tx("remove", "billing")).status, 0);
+  assert.match((await tx("remove", "billing")).stderr, /billing may still hold locks.*--force/);
+  const removed = await tx("remove", "billing", "--force");
+  assert.match(removed.stderr, /prepared branches at billing keep their locks/);
+  assert.equal(removed.status, 0);
   assert.deepEqual(await tx("list"), NOTHING);
 });
 

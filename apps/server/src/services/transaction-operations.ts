@@ -23,6 +23,7 @@ const registration = v.strictObject({
   ),
   secret: v.pipe(text, v.regex(/^(|env:\w+|file:.+)$/, "must be env:NAME or file:PATH")),
 });
+const removal = v.strictObject({ name: text, force: v.optional(v.boolean(), false) });
 
 /** The drivers also take passwords from the query: `password1`, `sslpassword`, or a key or passphrase within `ssl`. */
 function hasPassword({ password, searchParams }: URL): boolean {
@@ -59,8 +60,8 @@ export function transactionOperations(server: TransactionServer): readonly Opera
     operation("/transactions/participants", v.strictObject({}), () =>
       Promise.resolve(done({ participants: server.registrations })),
     ),
-    operation("/transactions/unregister", v.strictObject({ name: text }), (body) =>
-      answer(server.unregister(body.name)),
+    operation("/transactions/unregister", removal, (body) =>
+      answer(server.unregister(body.name, body.force)),
     ),
   ];
 }

@@ -68,3 +68,18 @@ test("a registration of an earlier build works, and gets the name of its cluster
   assert.equal(await register(home, url), "");
   assert.equal(home.server.registrations[0]?.url, `${url}?ledger=${far.ledger.name}`);
 });
+
+test("a key space that does not answer is removed only by force, and a new registration frees its keys", async (t) => {
+  const [home, far, other] = await Promise.all([startCluster(t), startCluster(t), startCluster(t)]);
+  const port = await openPort(t, far);
+  assert.equal(await register(home, addressOf(port)), "");
+  const tx = home.newTx();
+  await leaveBranch(far, tx);
+  port.cluster = other;
+  assert.match(await home.server.unregister("far"), /far may still hold locks.*--force/);
+  assert.equal(await home.server.unregister("far", true), "");
+  await home.server.abort(tx);
+  assert.equal(await register(home, addressOf(far)), "");
+  await until("the branch has ended", () => far.keys.prepared.size === 0);
+  assert.deepEqual(far.keys.written, []);
+});
