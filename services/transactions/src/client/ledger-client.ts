@@ -21,6 +21,8 @@ export interface ClusterView {
   readonly timeMs: number;
   /** `ledger`: that of the cluster of a key space. */
   readonly participants: readonly (Registration & { readonly ledger?: string | undefined })[];
+  /** The key spaces of the cluster itself. */
+  readonly keyspaces: readonly string[];
 }
 
 /** Work of a transaction in a key space, as JSON. */
@@ -55,6 +57,7 @@ const clusterSchema = v.object({
       secret: v.optional(v.string(), ""),
     }),
   ),
+  keyspaces: v.optional(v.array(v.string()), []),
 });
 
 export interface DecidedAnswer {
@@ -120,6 +123,11 @@ export class LedgerClient {
     if (!view.isLeader)
       void Promise.all(this.endpoints.map((_, index) => this.preferLeader(index)));
     return view;
+  }
+
+  /** A view with all registrations that have ended before the call. Unlike {@link describe}, it needs a quorum. */
+  describeLatest(deadlineMs: number): Promise<ClusterView> {
+    return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs);
   }
 
   /** Prefers a node if it leads: the leader decides without a request to another node. */

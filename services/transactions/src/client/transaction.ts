@@ -57,6 +57,8 @@ export class Transaction {
   private readonly queries = new Map<string, Promise<unknown>>();
   /** Prepares that have begun, by participant. */
   private readonly prepares = new Map<string, Promise<void>>();
+  /** Participants that were not registered when the work used them. */
+  private missing: readonly string[] = [];
   private isClosed = false;
   /** The database that decides; undefined for the ledger. */
   private decider: string | undefined;
@@ -106,6 +108,22 @@ export class Transaction {
   /** Whether it has read or written keys of a key space of this cluster. */
   get hasKeys(): boolean {
     return [...this.spaces.values()].some((work) => !work.isEmpty);
+  }
+
+  /** For the client: whether the work has used a name that was neither registered nor one of these key spaces. */
+  hasUnknownName(keyspaces: readonly string[]): boolean {
+    return (
+      this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name))
+    );
+  }
+
+  /** For the client: whether such a name is registered by now. */
+  get isOutdated(): boolean {
+    const { missing, participants, spaces } = this;
+    return (
+      missing.some((name) => participants.has(name)) ||
+      [...spaces.keys()].some((name) => participants.isKeyspace(name))
+    );
   }
 
   /** For the client: encodes the work in key spaces for the commit request. */
@@ -243,7 +261,10 @@ export class Transaction {
 
   private async begin(name: string, type: OpenParticipant["type"]): Promise<Branch> {
     const participant = await this.participants.get(name);
-    if (participant === undefined) throw new Error(`there is no participant ${name}`);
+    if (participant === undefined) {
+      this.missing = [...this.missing, name];
+      throw new Error(`there is no participant ${name}`);
+    }
     if (participant.type !== type) {
       throw new Error(`${name} is a participant of type ${participant.type}, not ${type}`);
     }

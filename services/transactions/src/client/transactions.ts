@@ -93,6 +93,8 @@ export class Transactions {
   private readonly participants: Participants;
   private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
   private known: Known | undefined;
+  /** The cluster's own key spaces in the last view. */
+  private keyspaces: readonly string[] = [];
   /** Calls that have not ended. */
   private readonly calls = new Set<Promise<unknown>>();
   private isClosed = false;
@@ -167,24 +169,31 @@ export class Transactions {
     const earlier = await this.committedWith(key, deadlineMs);
     if (earlier !== undefined) return earlier;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
+      let tx: Transaction | undefined;
       try {
-        return await this.attempt(work, key, decidedBy, deadlineMs);
+        tx = await this.begin(deadlineMs, decidedBy);
+        return await this.attempt(tx, work, key, decidedBy, deadlineMs);
       } catch (error) {
         // The changes of another run with the key may have caused the error.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
         const other = await this.committedWith(key, endMs).catch(() => undefined);
         if (other !== undefined) return other;
+        const mayRetry =
+          (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error)) ||
+          (tx !== undefined && (await this.wasOutdated(tx, deadlineMs)));
         const waitMs = pauseMs * (0.5 + Math.random());
-        const isLate = performance.now() + waitMs >= deadlineMs;
-        if (
-          isLate ||
-          !(error instanceof TransactionAborted ? error.isTemporary : isTemporary(error))
-        ) {
-          throw error;
-        }
+        if (!mayRetry || performance.now() + waitMs >= deadlineMs) throw error;
         await pause(waitMs);
       }
     }
+  }
+
+  /** Whether a failed attempt has used a participant that was registered after the client had requested the list. */
+  private async wasOutdated(tx: Transaction, deadlineMs: number): Promise<boolean> {
+    if (!tx.hasUnknownName(this.keyspaces)) return false;
+    const view = await this.ledger.describeLatest(deadlineMs).catch(() => undefined);
+    if (view !== undefined) this.adopt(view);
+    return tx.isOutdated;
   }
 
   /** The result of a run if another one has committed with its key. */
@@ -199,12 +208,12 @@ export class Transactions {
   }
 
   private async attempt<T>(
+    tx: Transaction,
     work: (tx: Transaction) => Promise<T>,
     key: string,
     decidedBy: string | undefined,
     deadlineMs: number,
   ): Promise<RunResult<T>> {
-    const tx = await this.begin(deadlineMs, decidedBy);
     let value: T;
     try {
       value = await within(deadlineMs, work(tx));
@@ -289,7 +298,11 @@ export class Transactions {
   private async cluster(deadlineMs: number): Promise<Known> {
     const { known } = this;
     if (known !== undefined && performance.now() - known.atMs < VIEW_MS) return known;
-    const view = await this.ledger.describe(deadlineMs);
+    return this.adopt(await this.ledger.describe(deadlineMs));
+  }
+
+  private adopt(view: ClusterView): Known {
+    this.keyspaces = view.keyspaces;
     const names = new Set(view.participants.map(({ name }) => name));
     for (const name of this.registered.keys()) if (!names.has(name)) this.registered.delete(name);
     for (const { ledger, ...participant } of view.participants) {

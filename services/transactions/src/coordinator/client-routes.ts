@@ -67,15 +67,7 @@ export function clientRoutes(
   const { ledger } = coordinator;
   const known = keyspaceName(keyspaces);
   const routes = new Map<string, Route>([
-    [
-      "/transactions",
-      {
-        method: "GET",
-        answer: ({ socket, headers }) => {
-          return describe(coordinator, denialOf(socket, (name) => headers[name]) === undefined);
-        },
-      },
-    ],
+    ...viewRoutes(coordinator, denialOf),
     // Idempotent across all nodes.
     ["/transactions/commit", post(commitSchema, (request) => coordinator.commit(request))],
     // The transactions share their rounds of consensus, and each has its own outcome.
@@ -108,6 +100,24 @@ export function clientRoutes(
     ...branchRoutes(ledger, keyspaces),
   ]);
   return new Map(Array.from(routes, ([path, route]) => [path, forLedger(ledger, route)]));
+}
+
+/** The description of the cluster: as this node has it, and with all changes before the request. */
+function viewRoutes(
+  coordinator: Coordinator,
+  denialOf: OperatorDenial,
+): readonly (readonly [string, Route])[] {
+  const local = ({ socket, headers }: IncomingMessage): HttpResponse => {
+    return describe(coordinator, denialOf(socket, (name) => headers[name]) === undefined);
+  };
+  const latest = async (request: IncomingMessage): Promise<HttpResponse> => {
+    if (await coordinator.refresh()) return local(request);
+    return json(503, { error: "the ledger has no quorum", code: "unavailable" });
+  };
+  return [
+    ["/transactions", { method: "GET", answer: local }],
+    ["/transactions/latest", { method: "GET", answer: latest }],
+  ];
 }
 
 function keyspaceName(keyspaces: ReadonlyMap<string, Keyspace>): v.GenericSchema<string> {

@@ -26,6 +26,10 @@ export class Participants {
     return [...this.registered.keys()];
   }
 
+  has(name: string): boolean {
+    return this.registered.has(name);
+  }
+
   /** Whether a key space of another cluster is registered under the name. */
   isKeyspace(name: string): boolean {
     return this.registered.get(name)?.type === "keyspace";

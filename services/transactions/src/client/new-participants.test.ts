@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import {
+  addressOf,
+  connect,
+  register,
+  startCluster,
+} from "../participants/remote-keyspace.fixture.ts";
+import { Account } from "../services.fixture.ts";
+import type { Transaction } from "./index.ts";
+
+const USES: readonly ((tx: Transaction) => Promise<unknown>)[] = [
+  (tx) => tx.keyspace("far").put("city", "Oslo"),
+  (tx) => tx.keyspace("far").get("city"),
+  (tx) => tx.http("alice").add(1),
+];
+
+test("a client uses participants that were registered after its last transaction", async (t) => {
+  const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
+  const alice = new Account(0);
+  await alice.start();
+  t.after(() => alice.stop());
+  const clients = USES.map(() => connect(t, home));
+  for (const client of clients) await client.run(() => Promise.resolve());
+  assert.equal(await register(home, addressOf(far)), "");
+  assert.equal(await home.register({ name: "alice", type: "http", url: alice.url }, ""), "");
+  // Only one of the two runs needs to update the list.
+  await Promise.all(USES.flatMap((use, i) => [clients[i]!.run(use), clients[i]!.run(use)]));
+  assert.deepEqual([far.keys.written, alice.balance], [["city", "city"], 2]);
+});
+
+test("work with a name that is not registered runs only once", async (t) => {
+  const transactions = connect(t, await startCluster(t));
+  for (const use of USES) {
+    let runs = 0;
+    const work = transactions.run((tx) => {
+      runs++;
+      return use(tx);
+    });
+    await assert.rejects(
+      work,
+      /far is not registered|no key space of this name|no participant alice/,
+    );
+    assert.equal(runs, 1);
+  }
+});
