@@ -39,7 +39,7 @@ export class JsonClient {
   /**
    * Sends a POST, or a GET without a body, to the node at `host:port`.
    * @param more - Further headers of this request.
-   * @throws Error without a response within `waitMs`. The node may have received the request.
+   * @throws Error with the code `ETIMEDOUT` without a response within `waitMs`. The node may have received the request.
    */
   send(
     endpoint: string,
@@ -65,7 +65,8 @@ export class JsonClient {
         });
       });
       request.on("timeout", () => {
-        request.destroy(new Error(`${endpoint} does not answer`));
+        const error = new Error(`${endpoint} does not answer`);
+        request.destroy(Object.assign(error, { code: "ETIMEDOUT" }));
       });
       request.on("error", reject);
       request.end(body === undefined ? undefined : JSON.stringify(body));

@@ -188,9 +188,16 @@ export class LedgerClient {
     return (await this.ask(path, { key }, committedSchema, deadlineMs)).tx ?? undefined;
   }
 
-  async read(keyspace: string, range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
+  /** @param failures - Receives the first error of each endpoint that fails. */
+  async read(
+    keyspace: string,
+    range: KeyRange,
+    deadlineMs: number,
+    failures?: Map<string, unknown>,
+  ): Promise<KeyAnswer> {
     const body = { keyspace, ...range };
-    const answer = await this.ask("/transactions/read", body, valuesSchema, deadlineMs);
+    const path = "/transactions/read";
+    const answer = await this.ask(path, body, valuesSchema, deadlineMs, this.onlyLedger, failures);
     if ("refused" in answer) throw new Error(`${keyspace}: ${answer.refused}`);
     return answer;
   }
@@ -282,6 +289,7 @@ export class LedgerClient {
     schema: v.GenericSchema<unknown, T>,
     deadlineMs: number,
     ledger: string | undefined = this.onlyLedger,
+    failures?: Map<string, unknown>,
   ): Promise<T> {
     const others = new Set<string>();
     for (;;) {
@@ -291,6 +299,7 @@ export class LedgerClient {
         return v.parse(schema, await this.exchange(endpoint, path, body, deadlineMs, wanted));
       } catch (error) {
         this.countIfLost(error);
+        if (failures?.has(endpoint) === false) failures.set(endpoint, error);
         if (error instanceof OtherCluster) others.add(endpoint);
         if (this.endpoints.every((each) => others.has(each))) {
           if (this.ledger === wanted) this.ledger = undefined;

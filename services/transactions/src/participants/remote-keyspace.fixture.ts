@@ -63,6 +63,7 @@ export interface Port {
   readonly endpoint: string;
   /** The cluster that answers; none while the node is paused. */
   cluster: Cluster | undefined;
+  readonly close: () => Promise<void>;
 }
 
 /** The HTTP port of a further node. */
@@ -74,7 +75,7 @@ export async function openPort(t: TestContext, cluster: Cluster): Promise<Port> 
     },
   });
   const endpoint = formatAddress(await http.listen({ host: "127.0.0.1", port: 0 }));
-  const port: Port = { endpoint, cluster };
+  const port: Port = { endpoint, cluster, close: () => http.close() };
   t.after(() => http.close());
   return port;
 }

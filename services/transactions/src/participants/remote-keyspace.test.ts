@@ -83,3 +83,20 @@ test("a key space that does not answer is removed only by force, and a new regis
   await until("the branch has ended", () => far.keys.prepared.size === 0);
   assert.deepEqual(far.keys.written, []);
 });
+
+test("a read that reaches the time limit names the key space and the error of each node", async (t) => {
+  const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
+  const [paused, stopped] = await Promise.all([openPort(t, far), openPort(t, far)]);
+  assert.equal(await register(home, addressOf(stopped, far, paused)), "");
+  await stopped.close();
+  paused.cluster = undefined;
+  far.keys.readErrors = ["the key space has no quorum"];
+  await assert.rejects(connect(t, home).run(read, { timeoutMs: 2000 }), {
+    message: /^far: .*time limit.*ECONNREFUSED.*the key space has no quorum/,
+  });
+  const onlyPaused = connect(t, home, { far: { url: addressOf(paused) } });
+  await onlyPaused.run(() => Promise.resolve());
+  await assert.rejects(onlyPaused.run(read, { timeoutMs: 200 }), {
+    message: /^far: .*time limit.*a node is paused.*locked by a prepared transaction/,
+  });
+});

@@ -13,12 +13,14 @@ import {
   LedgerClient,
   OtherCluster,
 } from "../client/ledger-client.ts";
+import { within } from "../time.ts";
 import { branchId, txOfBranch } from "../tx-id.ts";
 import { type KeyspaceAddress, readKeyspaceAddress, withLedger } from "./keyspace-address.ts";
 import type { KeyRange } from "./keyspace.ts";
 import {
   ANSWER_MS,
   type Branch,
+  codeOf,
   messageOf,
   type Participant,
   ParticipantError,
@@ -27,6 +29,8 @@ import {
 
 /** Time for each node to answer the check of an address. */
 const CHECK_MS = 4000;
+/** A read fails this long before its transaction does, so that the application receives the error with the cause. */
+const EARLY_MS = 10;
 
 export class RemoteKeyspace implements Participant {
   readonly type = "keyspace";
@@ -79,10 +83,19 @@ export class RemoteKeyspace implements Participant {
 
   /** @throws ParticipantError */
   async read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
+    const endMs = deadlineMs - EARLY_MS;
+    // The requests end first, so that the next transaction does not begin with a node that has not answered.
+    const requestsMs = endMs - EARLY_MS;
+    const failures = new Map<string, unknown>();
     try {
-      return await this.cluster.read(this.address.keyspace, range, deadlineMs);
+      return await within(
+        endMs,
+        this.cluster.read(this.address.keyspace, range, requestsMs, failures),
+      );
     } catch (error) {
-      throw this.explain(error);
+      if (performance.now() < requestsMs) throw this.explain(error);
+      // With a temporary error as its cause, an attempt in the remaining time would replace this error.
+      throw new ParticipantError(this.name, whyLate([...failures.values()]));
     }
   }
 
@@ -181,4 +194,15 @@ export class RemoteBranch implements Branch {
   abandon(): void {
     // Nothing to do: recovery ends the branch if it is prepared.
   }
+}
+
+/** The message for a read without a result, from the errors of the nodes. */
+function whyLate(errors: readonly unknown[]): string {
+  const causes = errors.map(messageOf);
+  if (errors.every((error) => codeOf(error) === "ETIMEDOUT")) {
+    causes.push(
+      "a node is paused, unreachable or without a quorum, or a key is locked by a prepared transaction",
+    );
+  }
+  return `the transaction has reached its time limit during a read: ${causes.join("; ")}`;
 }
