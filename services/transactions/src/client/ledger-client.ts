@@ -12,6 +12,7 @@ import type { KeyRange } from "../participants/keyspace.ts";
 import { codeOf } from "../participants/participant.ts";
 import { pause } from "../time.ts";
 import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
+import { SilentNodes } from "./silent-nodes.ts";
 
 export interface ClusterView {
   readonly ledger: string;
@@ -106,6 +107,9 @@ export class LedgerClient {
   /** The ledger of the last view. The client stays with it until all endpoints belong to other clusters. */
   private ledger: string | undefined;
   private readonly onlyLedger: string | undefined;
+  private readonly silent = new SilentNodes((endpoint) => {
+    return this.http.send(endpoint, "/transactions", undefined, NODE_MS);
+  });
 
   /**
    * @param endpoints - `host:port` of nodes' HTTP ports.
@@ -321,6 +325,7 @@ export class LedgerClient {
   ): Promise<unknown> {
     const headers = ledger === undefined ? {} : { [LEDGER_HEADER]: ledger };
     const waitMs = Math.min(NODE_MS, Math.max(1, deadlineMs - performance.now()));
+    this.silent.probe();
     try {
       const { status, text } = await this.http.send(endpoint, path, body, waitMs, headers);
       const value = JSON.parse(text) as unknown;
@@ -331,6 +336,7 @@ export class LedgerClient {
       throw new Error(reason);
     } catch (error) {
       if (error instanceof BadRequest) throw error;
+      this.silent.onError(endpoint, error);
       this.leave(endpoint);
       throw error;
     }
@@ -341,10 +347,10 @@ export class LedgerClient {
     if (!(error instanceof OtherCluster) && codeOf(error) !== "ECONNREFUSED") this.lostAnswers++;
   }
 
-  /** Prefers the next endpoint, unless another request has already switched. */
+  /** Prefers the next endpoint that is not silent, unless another request has already switched. */
   private leave(endpoint: string): void {
     if (this.endpoints[this.preferred] !== endpoint) return;
-    this.preferred = (this.preferred + 1) % this.endpoints.length;
+    this.preferred = this.silent.next(this.endpoints, this.preferred);
   }
 }
 

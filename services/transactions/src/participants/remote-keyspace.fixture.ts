@@ -61,21 +61,39 @@ export async function startCluster(t: TestContext): Promise<Cluster> {
 
 export interface Port {
   readonly endpoint: string;
-  /** The cluster that answers; none while the node is paused. */
-  cluster: Cluster | undefined;
+  /** The cluster that answers. */
+  cluster: Cluster;
+  /** Number of reads that clients have given up during a pause. */
+  lostReads: number;
+  readonly pause: () => void;
+  /** Also answers the requests that have arrived during the pause. */
+  readonly resume: () => void;
   readonly close: () => Promise<void>;
 }
 
 /** The HTTP port of a further node. */
 export async function openPort(t: TestContext, cluster: Cluster): Promise<Port> {
-  const answer = router({ routes: () => port.cluster!.server.routes });
+  const answer = router({ routes: () => port.cluster.server.routes });
+  let waiting: (() => void)[] | undefined;
   const http = new HttpPort({
     handler: (request, response) => {
-      if (port.cluster !== undefined) answer(request, response);
+      if (waiting === undefined) return answer(request, response);
+      waiting.push(() => answer(request, response));
+      if (request.url === "/transactions/read") response.on("close", () => port.lostReads++);
     },
   });
   const endpoint = formatAddress(await http.listen({ host: "127.0.0.1", port: 0 }));
-  const port: Port = { endpoint, cluster, close: () => http.close() };
+  const port: Port = {
+    endpoint,
+    cluster,
+    lostReads: 0,
+    pause: () => (waiting = []),
+    resume: () => {
+      for (const each of waiting ?? []) each();
+      waiting = undefined;
+    },
+    close: () => http.close(),
+  };
   t.after(() => http.close());
   return port;
 }

@@ -88,15 +88,34 @@ test("a read that reaches the time limit names the key space and the error of ea
   const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
   const [paused, stopped] = await Promise.all([openPort(t, far), openPort(t, far)]);
   assert.equal(await register(home, addressOf(stopped, far, paused)), "");
+  const onlyPaused = connect(t, home, { far: { url: addressOf(paused) } });
+  await onlyPaused.run(read);
   await stopped.close();
-  paused.cluster = undefined;
+  paused.pause();
   far.keys.readErrors = ["the key space has no quorum"];
   await assert.rejects(connect(t, home).run(read, { timeoutMs: 2000 }), {
     message: /^far: .*time limit.*ECONNREFUSED.*the key space has no quorum/,
   });
-  const onlyPaused = connect(t, home, { far: { url: addressOf(paused) } });
-  await onlyPaused.run(() => Promise.resolve());
   await assert.rejects(onlyPaused.run(read, { timeoutMs: 200 }), {
     message: /^far: .*time limit.*a node is paused.*locked by a prepared transaction/,
   });
+});
+
+test("a client avoids a paused node until it answers again", async (t) => {
+  const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
+  const [first, second] = await Promise.all([openPort(t, far), openPort(t, far)]);
+  assert.equal(await register(home, addressOf(first, second)), "");
+  const transactions = connect(t, home);
+  await transactions.run(read);
+  first.pause();
+  await assert.rejects(transactions.run(read, { timeoutMs: 500 }), /time limit/);
+  await until("the client has given up", () => first.lostReads === 1);
+  // After each of these errors, a client tries another node.
+  far.keys.readErrors = ["no quorum", "no quorum"];
+  await transactions.run(read, { timeoutMs: 60_000 });
+  assert.equal(first.lostReads, 1);
+  first.resume();
+  await second.close();
+  await transactions.run(write);
+  assert.deepEqual(far.keys.written, ["city"]);
 });
