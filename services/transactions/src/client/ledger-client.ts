@@ -331,6 +331,12 @@ export class LedgerClient {
       const value = JSON.parse(text) as unknown;
       if (status === 200) return value;
       if (status === WRONG_LEDGER) throw new OtherCluster([endpoint], ledger);
+      // A node opens its port before it loads its services, so another node or a later request may succeed.
+      if (status === 404) {
+        throw new Error(
+          `${endpoint} has no ${path}: it is starting, or does not run the service transactions of this build`,
+        );
+      }
       const reason = `${endpoint} answers ${status}: ${text.trim()}`;
       if (status >= 400 && status < 500) throw new BadRequest(reason);
       throw new Error(reason);

@@ -61,8 +61,8 @@ export async function startCluster(t: TestContext): Promise<Cluster> {
 
 export interface Port {
   readonly endpoint: string;
-  /** The cluster that answers. */
-  cluster: Cluster;
+  /** The cluster that answers; undefined while the node is starting, and has no routes. */
+  cluster: Cluster | undefined;
   /** Number of reads that clients have given up during a pause. */
   lostReads: number;
   readonly pause: () => void;
@@ -73,7 +73,7 @@ export interface Port {
 
 /** The HTTP port of a further node. */
 export async function openPort(t: TestContext, cluster: Cluster): Promise<Port> {
-  const answer = router({ routes: () => port.cluster.server.routes });
+  const answer = router({ routes: () => port.cluster?.server.routes ?? new Map() });
   let waiting: (() => void)[] | undefined;
   const http = new HttpPort({
     handler: (request, response) => {

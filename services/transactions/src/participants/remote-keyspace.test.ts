@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Transaction } from "../client/index.ts";
+import { type Transaction, Transactions } from "../client/index.ts";
 import { until } from "../services.fixture.ts";
 import {
   addressOf,
@@ -117,5 +117,18 @@ test("a client avoids a paused node until it answers again", async (t) => {
   first.resume();
   await second.close();
   await transactions.run(write);
+  assert.deepEqual(far.keys.written, ["city"]);
+});
+
+test("a client skips nodes of both clusters that have not started the service yet", async (t) => {
+  const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
+  const starting = await openPort(t, far);
+  assert.equal(await register(home, addressOf(starting, far)), "");
+  starting.cluster = undefined;
+  for (const work of [read, write]) {
+    const transactions = new Transactions({ endpoints: [starting.endpoint, home.endpoint] });
+    t.after(() => transactions.close());
+    assert.equal((await transactions.run<unknown>(work)).outcome, "committed");
+  }
   assert.deepEqual(far.keys.written, ["city"]);
 });
