@@ -194,7 +194,10 @@ function describe(coordinator: Coordinator, withAddresses: boolean): HttpRespons
     isLeader,
     timeMs: coordinator.nowMs,
     participants: participants.map(({ name, type, url, secret }) => {
-      return { name, type, ledger: ledgerOf(url), ...(withAddresses && { url, secret }) };
+      const remote = ledgerOf(url);
+      return withAddresses
+        ? { name, type, ledger: remote, url, secret }
+        : { name, type, ledger: remote };
     }),
     keyspaces: [...keyspaces.keys()],
   });

@@ -54,10 +54,11 @@ async function assertRefused(engine: string): Promise<void> {
   assert.match(await manager.register({ name: "other", type: "mariadb", url }, password), refusal);
   const transactions = new Transactions({ endpoints: [manager.endpoint] });
   const work = transactions.run((tx) => tx.mariadb("stock").query("DELETE FROM notes"));
-  await assert.rejects(
-    work.finally(() => transactions.close()),
-    refusal,
-  );
+  try {
+    await assert.rejects(work, refusal);
+  } finally {
+    await transactions.close();
+  }
 }
 
 async function supportsXa(engine: string): Promise<boolean> {

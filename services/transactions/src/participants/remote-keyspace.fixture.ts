@@ -78,7 +78,7 @@ export async function openPort(t: TestContext, cluster: Cluster): Promise<Port> 
   const http = new HttpPort({
     handler: (request, response) => {
       if (waiting === undefined) return answer(request, response);
-      waiting.push(() => answer(request, response));
+      waiting.push(() => void answer(request, response));
       if (request.url === "/transactions/read") response.on("close", () => port.lostReads++);
     },
   });
