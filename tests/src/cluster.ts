@@ -182,6 +182,9 @@ export class Cluster {
       "--data-dir": this.dataDir(name),
       "--host": this.host,
       "--cluster": cluster,
+      // Otherwise the other nodes derive this URL from the address of a wire.
+      "--etcd-advertise-urls":
+        this.peerWires && `${this.security ? "https" : "http"}://${this.etcd(name)}`,
       ...this.security?.nodeFlags(name),
       ...flags,
     };

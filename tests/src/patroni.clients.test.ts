@@ -7,7 +7,8 @@ import { test } from "node:test";
 
 import { DatabaseProcess } from "@quorate/transactions/testing";
 
-import { type Cluster, withCluster } from "./cluster.ts";
+import { type Cluster, type NodeName, withCluster } from "./cluster.ts";
+import { Etcdctl } from "./etcdctl.ts";
 import { installed, run } from "./programs.ts";
 import { eventually } from "./wait.ts";
 
@@ -41,7 +42,7 @@ class Replica {
       restapi: { listen: api, connect_address: api },
       etcd3: { hosts: cluster.endpoints().join(",") },
       bootstrap: {
-        dcs: { ttl: 20, loop_wait: 2, retry_timeout: 5 },
+        dcs: { ttl: 20, loop_wait: 1, retry_timeout: 5 },
         initdb: [{ encoding: "UTF8" }, { locale: "C" }],
         pg_hba: ["host all all 127.0.0.0/8 trust", "host replication all 127.0.0.0/8 trust"],
       },
@@ -60,6 +61,11 @@ class Replica {
     };
     fs.writeFileSync(this.config, JSON.stringify(config));
     this.process.start("patroni", [this.config]);
+  }
+
+  /** Empty once the server has been removed. */
+  get log(): string {
+    return fs.existsSync(this.process.directory) ? this.process.log : "";
   }
 
   /** Kills Patroni and the server. */
@@ -92,28 +98,91 @@ function primaryOf(list: readonly Member[]): string | undefined {
   return list.find(({ Role, State }) => Role === "Leader" && State === "running")?.Member;
 }
 
+/** Later releases of Patroni list a connected replica as "streaming". */
+function bothRun(list: readonly Member[]): boolean {
+  const running = list.filter(({ State }) => ["running", "streaming"].includes(State));
+  return primaryOf(list) !== undefined && running.length === 2;
+}
+
+/** The node to which Patroni sends its requests. It chooses one at random, and another after a failure. */
+function nodeOf(cluster: Cluster, { log }: Replica): NodeName {
+  const last = [...log.matchAll(/Selected new etcd server http:\/\/(\S+)/g)].at(-1)?.[1];
+  return cluster.names.find((name) => cluster.etcd(name) === last) ?? assert.fail(log);
+}
+
+/** Makes Patroni's node the leader, so that a fault of this node forces an election, too. */
+function leadingNodeOf(cluster: Cluster, replica: Replica): Promise<NodeName> {
+  return eventually(`the node of ${replica.name} leads`, async () => {
+    const leader = await cluster.leader();
+    const node = nodeOf(cluster, replica);
+    if (node === leader) return node;
+    const etcdctl = new Etcdctl(cluster.etcd(leader));
+    const list = await etcdctl.do(["member", "list"]);
+    const [, id = ""] = new RegExp(`^(\\w+), started, ${node},`, "m").exec(list) ?? [];
+    await etcdctl.do(["move-leader", id]);
+    return undefined;
+  });
+}
+
+/** Waits until the primary has left a node, and has renewed its lease through another one. */
+function renewsWithout(cluster: Cluster, primary: Replica, node: NodeName): Promise<boolean> {
+  return eventually(`${primary.name} renews its lease without ${node}`, () => {
+    if (nodeOf(cluster, primary) === node) return false;
+    const since = primary.log.split("Selected new etcd server").at(-1)!;
+    return since.includes("the leader with the lock");
+  });
+}
+
+/** The revision at which the primary took the leader key. It changes if the lease has expired. */
+async function electedAt(cluster: Cluster): Promise<number> {
+  const etcdctl = new Etcdctl(cluster.etcd(await cluster.leader()));
+  const { kvs } = await etcdctl.json("get", "/service/demo/leader");
+  return kvs?.[0]?.create_revision ?? assert.fail("the leader key is missing");
+}
+
+async function survivesFaults(cluster: Cluster, primary: Replica): Promise<void> {
+  const elected = await electedAt(cluster);
+  const killed = await leadingNodeOf(cluster, primary);
+  await cluster.process(killed).killed();
+  await renewsWithout(cluster, primary, killed);
+  await cluster.start(killed);
+
+  const paused = await leadingNodeOf(cluster, primary);
+  cluster.process(paused).pause();
+  await renewsWithout(cluster, primary, paused);
+  cluster.process(paused).resume();
+
+  const isolated = await leadingNodeOf(cluster, primary);
+  cluster.wires.isolate(isolated);
+  await renewsWithout(cluster, primary, isolated);
+  cluster.wires.repair("late");
+
+  assert.equal(primaryOf(await members(primary, "both still run", bothRun)), primary.name);
+  assert.equal(await electedAt(cluster), elected);
+}
+
 test(
-  "a replica takes over from a killed primary, and a killed node of the store has no effect",
+  "the primary stays while its node is killed, paused and cut off, and a replica takes over while its own node is cut off",
   { skip: missing },
   () =>
-    withCluster({}, async (cluster) => {
+    withCluster({ wires: true }, async (cluster) => {
       const replicas = [new Replica(cluster, 1), new Replica(cluster, 2)];
       try {
-        // Later releases of Patroni list a connected replica as "streaming".
-        const running = (list: readonly Member[]): boolean =>
-          primaryOf(list) !== undefined &&
-          list.filter(({ State }) => ["running", "streaming"].includes(State)).length === 2;
-        const first = primaryOf(await members(replicas[0]!, "both servers run", running));
-        const leader = await cluster.leader();
-        await cluster.process(leader).killed();
-        await cluster.start(leader);
-        assert.equal(primaryOf(await members(replicas[0]!, "both still run", running)), first);
-
-        const lost = replicas.find(({ name }) => name === first)!;
+        const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
+        const primary = replicas.find(({ name }) => name === first)!;
         const other = replicas.find(({ name }) => name !== first)!;
-        await lost.remove();
+        await survivesFaults(cluster, primary);
+
+        await primary.remove();
+        // The watch of the replica stays open, but this node never reports that the leader key has expired.
+        cluster.wires.isolate(await leadingNodeOf(cluster, other));
         const hasFailedOver = (list: readonly Member[]): boolean => primaryOf(list) === other.name;
         await members(other, `${other.name} is the primary`, hasFailedOver);
+      } catch (error) {
+        for (const { name, log } of replicas) {
+          fs.writeFileSync(path.join(cluster.directory, `${name}.log`), log);
+        }
+        throw error;
       } finally {
         await Promise.all(replicas.map((replica) => replica.remove()));
       }
