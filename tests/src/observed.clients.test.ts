@@ -1,11 +1,11 @@
-/** What clients rely on, and often lose with other servers: see services/etcd/README.md. */
+/** What clients rely on, and often lose with other servers: see docs/services/etcd.md. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
 
-import { Etcd3 } from "etcd3";
+import { Etcd3, type Watcher } from "etcd3";
 
 import { NAMES, withCluster } from "./cluster.ts";
 import { Etcdctl } from "./etcdctl.ts";
@@ -21,10 +21,9 @@ interface Breaking {
   readonly close: () => void;
 }
 
-/** Forwards connections to `endpoint`. The first one breaks after this many bytes of responses. */
-async function breaking(endpoint: string, bytes: number): Promise<Breaking> {
+/** Forwards connections to `endpoint`. The first `times` of them break after this many bytes of responses. */
+async function breaking(endpoint: string, bytes: number, times = 1): Promise<Breaking> {
   const [host = "", port] = endpoint.split(":");
-  let left = bytes;
   let breaks = 0;
   const sockets = new Set<net.Socket>();
   const server = net.createServer((client) => {
@@ -38,10 +37,11 @@ async function breaking(endpoint: string, bytes: number): Promise<Breaking> {
       });
     }
     client.pipe(node);
+    let left = bytes;
     node.on("data", (chunk) => {
       client.write(chunk);
       left -= chunk.length;
-      if (left > 0 || breaks > 0) return;
+      if (left > 0 || client.destroyed || breaks === times) return;
       breaks++;
       client.destroy();
     });
@@ -66,14 +66,44 @@ test("npm etcd3 gets every old change, though its connection breaks between them
     const proxy = await breaking(cluster.etcd("n1"), 100_000);
     const client = new Etcd3({ hosts: proxy.url });
     const seen = new Set<string>();
+    let watcher: Watcher | undefined;
     try {
-      const watcher = await client.watch().prefix("old/").startRevision("1").create();
+      watcher = await client.watch().prefix("old/").startRevision("1").create();
       watcher.on("put", ({ key }) => seen.add(key.toString()));
       await eventually("all changes are seen", () => seen.size === count);
       assert.equal(proxy.breaks(), 1);
-      await watcher.cancel();
     } finally {
+      // A watcher that is left reconnects for ever.
+      await watcher?.cancel();
       client.close();
+      proxy.close();
+    }
+  }));
+
+test("npm etcd3 gets missed changes, though its connection breaks again after the confirmation", () =>
+  withCluster({ names: ["n1"], services: "etcd" }, async (cluster) => {
+    const proxy = await breaking(cluster.etcd("n1"), 100_000, 2);
+    const client = new Etcd3({ hosts: proxy.url });
+    const writer = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
+    const seen: string[] = [];
+    let watcher: Watcher | undefined;
+    try {
+      watcher = await client.watch().prefix("missed/").create();
+      watcher.on("connected", () => seen.push("connected"));
+      watcher.on("put", ({ key }) => seen.push(key.toString()));
+      // Both breaks are within this event.
+      await writer.put("missed/large").value("x".repeat(1_000_000));
+      await writer.put("missed/small").value("x");
+      await eventually("the connection has broken twice", () => proxy.breaks() === 2);
+      await writer.put("missed/last").value("x");
+      await eventually("the last change is seen", () => seen.includes("missed/last"));
+      const keys = ["missed/large", "missed/small", "missed/last"];
+      assert.deepEqual(seen, ["connected", "connected", ...keys]);
+    } finally {
+      // A watcher that is left reconnects for ever.
+      await watcher?.cancel();
+      client.close();
+      writer.close();
       proxy.close();
     }
   }));
@@ -89,6 +119,8 @@ test(
       const watcher = etcdctl.talk("watch", "-i");
       watcher.write("watch old --rev=1\n");
       await eventually("the watch is refused", () => /has been compacted/.test(watcher.stderr));
+      watcher.write("watch z a\n");
+      await eventually("the empty range is refused", () => /range is empty/.test(watcher.stderr));
       watcher.write("watch new --rev=3\n");
       await etcdctl.do(["put", "new", "seen"]);
       await watcher.prints(/^PUT\nnew\nseen$/m);
@@ -106,6 +138,8 @@ test(
       await eventually("the store is full", async () => {
         return /database space exceeded/.test((await etcdctl.try(["put", "large"], value)).stderr);
       });
+      const { kvs } = await etcdctl.json("get", "large", "--keys-only");
+      assert.equal(kvs?.[0]?.version, 9, "only the last accepted put exceeds the quota");
       const health = async (): Promise<number> => {
         return (await fetch(`http://${cluster.etcd("n1")}/health`)).status;
       };
@@ -133,7 +167,6 @@ test("leases have their full time again after a restart of all nodes", { skip: m
       const text = await etcdctl.do(["lease", "timetolive", lease]);
       return Number(/remaining\((\d+)s\)/.exec(text)?.[1]);
     };
-    // The time is rounded down, as in etcd.
     await eventually("ten seconds have passed", async () => (await remaining()) <= 3990);
     for (const name of NAMES) await cluster.process(name).killed();
     const restartedMs = performance.now();

@@ -172,7 +172,9 @@ export class WatchStream implements StreamHandler {
     const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
     const watcher = new StreamWatcher(this, id, request, next);
     this.watchers.set(id, watcher);
-    this.send({ watchId: id, created: true });
+    // npm etcd3 resumes after the revision of the confirmation, so that must precede the unsent events. Revision 1 has none.
+    const header = this.options.headers.at(Math.min(store.revision, Math.max(1, next - 1)));
+    this.send({ header, watchId: id, created: true });
     hub.add(watcher);
   }
 

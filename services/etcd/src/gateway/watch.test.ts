@@ -154,11 +154,19 @@ test("filters remove puts or deletions, in history and in new events", async () 
   ]);
 });
 
+test("the confirmation of a watcher of past changes has the revision before them", async () => {
+  await client.put("past", "1");
+  const { header } = await client.put("past", "2");
+  const watch = watching();
+  watch.create("past", { startRevision: header!.revision });
+  assert.equal((await watch.response()).header!.revision, header!.revision - 1);
+});
+
 test("a watcher of a future revision waits for it", async () => {
   const now = await revision();
   const watch = watching();
   watch.create("future", { startRevision: now + 3 });
-  await watch.response();
+  assert.equal((await watch.response()).header!.revision, now);
   for (let i = 0; i < 3; i++) await client.put("future", String(i));
   assert.deepEqual(await watch.events(1), [`0 put future@${now + 3}`]);
 });
