@@ -104,6 +104,8 @@ test(
         const client = `http://${addedNodes.etcd("n4")}`;
         const started = (await list(etcdctl)).find(([each]) => each === id);
         assert.deepEqual(started, [id, "started", "n4", place, client, "true"]);
+        // etcd refuses this with "rpc not supported for learner".
+        assert.equal(await new Etcdctl(addedNodes.etcd("n4")).do(["get", "before"]), "before\n1\n");
         await eventually("n4 is promoted", async () => {
           const { status, stderr } = await etcdctl.try(["member", "promote", id]);
           if (status !== 0) throw new Error(stderr);

@@ -117,6 +117,9 @@ test(
       for (const value of ["1", "2", "3"]) await etcdctl.do(["put", "old", value]);
       await etcdctl.do(["compact", "3"]);
       const watcher = etcdctl.talk("watch", "-i");
+      // etcdctl closes a stream without watchers, and would open another one.
+      watcher.write("watch old --rev=4\n");
+      await watcher.prints(/^PUT\nold\n3$/m);
       watcher.write("watch old --rev=1\n");
       await eventually("the watch is refused", () => /has been compacted/.test(watcher.stderr));
       watcher.write("watch z a\n");
