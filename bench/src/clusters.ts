@@ -179,6 +179,14 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / 100;
 }
 
+/** Resident memory (RSS) of each member. */
+export function residentMegabytes({ pids }: Cluster): readonly number[] {
+  return pids().map((pid) => {
+    const [, kilobytes] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
+    return Math.round(Number(kilobytes) / 1024);
+  });
+}
+
 async function stop(children: readonly ChildProcess[], directory: string): Promise<void> {
   await end(children);
   rmSync(directory, { recursive: true, force: true });

@@ -7,12 +7,11 @@
  * `QUORATE_BENCH_KEYS` is the number of keys.
  */
 
-import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { METHODS } from "@quorate/etcd/wire";
 
-import { type Cluster, hasEtcd, startEtcd, startQuorate } from "./clusters.ts";
+import { type Cluster, hasEtcd, residentMegabytes, startEtcd, startQuorate } from "./clusters.ts";
 import { connect, fill, keyOf } from "./etcd-fill.ts";
 import { report, type Row } from "./report.ts";
 
@@ -41,13 +40,6 @@ async function answers(cluster: Cluster, node: number): Promise<void> {
     }
     await pause(20);
   }
-}
-
-function residentMegabytes({ pids }: Cluster): readonly number[] {
-  return pids().map((pid) => {
-    const [, kilobytes] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
-    return Math.round(Number(kilobytes) / 1024);
-  });
 }
 
 const rows: Row[] = [];
