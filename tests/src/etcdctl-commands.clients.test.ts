@@ -63,11 +63,7 @@ async function mirror([first, , third]: Clients, cluster: Cluster): Promise<void
 }
 
 async function disarm([first, second]: Clients, cluster: Cluster): Promise<void> {
-  // A member lists alarms from its own state, which is current after a linearizable read.
-  const alarms = async (etcdctl: Etcdctl): Promise<string> => {
-    await etcdctl.do(["get", "key"]);
-    return etcdctl.do(["alarm", "list"]);
-  };
+  const alarms = (etcdctl: Etcdctl): Promise<string> => etcdctl.do(["alarm", "list"]);
   // etcdctl has no command that raises an alarm.
   const body = JSON.stringify({ action: "ACTIVATE", memberID: "7", alarm: "NOSPACE" });
   const url = `http://${cluster.etcd("n3")}/v3/maintenance/alarm`;

@@ -85,6 +85,8 @@ test("etcdctl works with the majority while the leader is partitioned", { skip: 
       "key/before\n1\n",
       "a serializable read is answered",
     );
+    const alarms = await alone.try(["alarm", "list", "--command-timeout=500ms"]);
+    assert.notEqual(alarms.status, 0, "it lists no alarms, since the majority may have raised one");
     // etcdctl requests a watch that requires a leader, so the watch ends with an error.
     assert.notEqual(await watching.ended(), 0);
     assert.match(watching.stdout + watching.stderr, /no leader/);

@@ -140,7 +140,10 @@ export class MaintenanceService {
     const respond = (alarms: readonly AlarmMember[]): void => {
       call.respond(alarmResponse.toBytes({ header: this.header(), alarms }));
     };
-    if (action === ALARM_GET) return respond(this.alarms(kind));
+    if (action === ALARM_GET) {
+      // etcd sends this request through its log, so the list has every alarm that was raised before.
+      return this.calls.whenReadable(call, undefined, () => respond(this.alarms(kind)));
+    }
     if (operations.refuses(call)) return;
     if (kind === ALARM.none) return respond([]);
     const command = alarmCommand({ member, kind, raised: action === ALARM_ACTIVATE });
