@@ -92,6 +92,35 @@ test("the status page does not guess about nodes that do not answer", () =>
     }
   }));
 
+test("the status page names all alarms, their service and the remedies, and fits narrow windows", () =>
+  withCluster({ names: ["n1"], services: "etcd,chubby" }, async (cluster) => {
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    try {
+      for (const alarm of ["NOSPACE", "CORRUPT"]) {
+        const body = JSON.stringify({ action: "ACTIVATE", memberID: "7", alarm });
+        await fetch(`http://${cluster.etcd("n1")}/v3/maintenance/alarm`, { method: "POST", body });
+      }
+      const page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      await page.goto(`http://${cluster.http("n1")}/`);
+      const verdict = await page.getByRole("heading", { name: "ALARM" }).innerText();
+      assert.equal(verdict, "Writes to etcd are rejected: ALARM NOSPACE, CORRUPT");
+      assert.match(await page.locator("#explanation").innerText(), /kv compact.*alarm disarm/);
+      assert.match(await page.locator("[data-label=Health]").innerText(), /NOSPACE, CORRUPT/);
+      for (const width of [360, 900, 1000]) {
+        await page.setViewportSize({ width, height: 800 });
+        const table = await page.locator("table").boundingBox();
+        const main = await page.locator("main").boundingBox();
+        assert.ok(table!.width <= main!.width, `the table fits into ${width} pixels`);
+      }
+      await new Etcdctl(cluster.etcd("n1")).do(["alarm", "disarm"]);
+      await page.getByRole("heading", { name: "Working, on one node" }).waitFor();
+      assert.doesNotMatch(await page.locator("#explanation").innerText(), /alarm/);
+    } finally {
+      await browser.close();
+    }
+  }));
+
 test("the status page shows the holder of a lock, those that wait, and memory beside its limit", () =>
   withCluster({ services: "etcd,chubby" }, async (cluster) => {
     const endpoints = NAMES.map((name) => cluster.http(name));

@@ -102,9 +102,24 @@ function summary(name, members) {
 
 /** @typedef {ReturnType<typeof summary>} Summary */
 
-/** @param {Report} report */
-function alarmsOf({ groups }) {
-  return groups.flatMap(({ alarms = [] }) => alarms.map((name) => `ALARM ${name}`));
+/**
+ * The alarms of these groups, each of them once; undefined without any.
+ * @param {Group[]} groups
+ */
+function alarmsOf(groups) {
+  const names = new Set(groups.flatMap(({ alarms = [] }) => alarms));
+  return names.size === 0 ? undefined : `ALARM ${[...names].join(", ")}`;
+}
+
+/**
+ * How the alarms of these groups end, in the words of `quorate status`.
+ * @param {Group[]} groups
+ */
+function remediesOf(groups) {
+  if (groups.length === 0) return [];
+  const disarm = "An alarm that a client has raised ends with “etcdctl alarm disarm”.";
+  const free = "Delete keys that are not needed, then run “quorate kv compact”.";
+  return groups.some(({ alarms }) => alarms?.includes("NOSPACE")) ? [free, disarm] : [disarm];
 }
 
 /**
@@ -117,14 +132,16 @@ function showVerdict(summaries, members) {
   const silent = members.filter(({ report }) => report === undefined);
   const spare = Math.min(...summaries.map((each) => each.spare));
   const alone = members.length === 1;
-  const alarm = members.flatMap(({ report }) => (report ? alarmsOf(report) : [])).at(0);
+  const groups = members.flatMap(({ report }) => report?.groups ?? []);
+  const alarmed = groups.filter(({ alarms = [] }) => alarms.length > 0);
   if (broken.length > 0) {
     verdict.className = "bad";
     const why = broken[0].leader === undefined ? "no leader" : "too few nodes";
     verdict.textContent = `No quorum: ${why}. Writes wait.`;
-  } else if (alarm !== undefined) {
+  } else if (alarmed.length > 0) {
     verdict.className = "bad";
-    verdict.textContent = `Writes are rejected: ${alarm}`;
+    const names = [...new Set(alarmed.map(({ name }) => name))].join(", ");
+    verdict.textContent = `Writes to ${names} are rejected: ${alarmsOf(alarmed)}`;
   } else if (summaries.length === 0) {
     // These services have no replicated log. How many nodes they need depends on the service.
     const able = members.filter(({ report }) => report?.healthy === true).length;
@@ -139,10 +156,11 @@ function showVerdict(summaries, members) {
     const nodes = spare === 1 ? "1 more node" : `${spare} more nodes`;
     verdict.textContent = `Working; ${nodes} can be lost`;
   }
-  byId("explanation").textContent =
+  const answers =
     silent.length === 0
       ? `All ${members.length} members answer.`
       : `Not answering: ${silent.map(({ name, reason }) => `${name} (${reason})`).join(", ")}.`;
+  byId("explanation").textContent = [answers, ...remediesOf(alarmed)].join(" ");
 }
 
 /** Figures that count what is at one node; the others are the same on all nodes. */
@@ -291,7 +309,7 @@ function rows(member, summaries, answeredBy) {
     return [row];
   }
   const health = cell("Health", "", "");
-  const fault = report.healthy ? alarmsOf(report).at(0) : report.reason;
+  const fault = report.healthy ? alarmsOf(report.groups) : report.reason;
   health.append(make("span", fault ?? "ok", fault === undefined ? "good" : "bad"));
   if ("memoryBytes" in report.counters) {
     const { residentBytes, memoryBytes } = report.counters;
