@@ -16,15 +16,17 @@ import { workspaces } from "./workspaces.mjs";
 
 const DIRECTORY = "apps/cli/dist/bundle";
 const MAIN = 'export * from "./apps/cli/dist/main.js";';
-const TEST_NODE = 'export const testNode = () => import("./client/dist/testing/node-worker.js");';
+const TEST_NODE = 'export { runNode } from "./client/dist/testing/node-worker.js";';
 /**
  * `included` matches the modules of each bundle that are imported on demand. Others, such as the lab's, stay separate files.
+ * With `isEager` they are evaluated at the start: see {@link withStaticImports}.
  */
 const BUNDLES = {
   node: {
     contents: MAIN + TEST_NODE,
     included:
-      /^@quorate\/(?!ethereum)|\/(serve|services\/(?!ethereum)\w+|(agent|etcd)\/run|zookeeper\/commands|node-worker)\.js$/,
+      /^@quorate\/(?!ethereum)|\/(serve|services\/(?!ethereum)\w+|(agent|etcd)\/run|zookeeper\/commands)\.js$/,
+    isEager: true,
   },
   commands: {
     contents: MAIN,
@@ -55,7 +57,7 @@ export async function bundle() {
   rmSync(DIRECTORY, { recursive: true, force: true });
   // Imported here because `setup.mjs` may have to install it first.
   const { build } = await import("esbuild");
-  for (const [name, { contents, included }] of Object.entries(BUNDLES)) {
+  for (const [name, { contents, included, isEager = false }] of Object.entries(BUNDLES)) {
     const outfile = `${DIRECTORY}/${name}.cjs`;
     await build({
       stdin: { contents, resolveDir: process.cwd() },
@@ -74,7 +76,7 @@ export async function bundle() {
       // It finds its compiled part by its own path.
       external: ["classic-level"],
       logLevel: "warning",
-      plugins: [{ name: "quorate", setup: (hooks) => plugin(hooks, included) }],
+      plugins: [{ name: "quorate", setup: (hooks) => plugin(hooks, included, isEager) }],
     });
     const source = readFileSync(outfile, "utf8").replaceAll(
       /\bimport\("(?=\.\/|@quorate\/)/g,
@@ -86,25 +88,45 @@ export async function bundle() {
   await saveCode();
 }
 
-function plugin({ onLoad, onResolve }, included) {
+function plugin({ onLoad, onResolve }, included, isEager) {
+  const isIncluded = (module, directory) =>
+    included.test(module.startsWith(".") ? path.resolve(directory, module) : module);
   onResolve({ filter: /^(\.|@quorate\/)/ }, ({ kind, path: module, resolveDir }) => {
-    const isLocal = module.startsWith(".");
+    if (kind !== "dynamic-import" || isIncluded(module, resolveDir)) return undefined;
     const file = path.resolve(resolveDir, module);
-    if (kind !== "dynamic-import" || included.test(isLocal ? file : module)) return undefined;
     const relative = path.relative(DIRECTORY, file).split(path.sep).join("/");
-    return { path: isLocal ? `./${relative}` : module, external: true };
+    return { path: module.startsWith(".") ? `./${relative}` : module, external: true };
   });
   // A large package that prom-client uses only for exemplars.
   onLoad({ filter: /@opentelemetry/ }, () => ({ contents: "" }));
-  // Modules locate workers, pages and manifests relative to their own URLs, so the bundle keeps
-  // those URLs.
   onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, ({ path: file }) => {
     const text = readFileSync(file, "utf8");
-    if (!text.includes("import.meta.url")) return undefined;
-    const relative = JSON.stringify(path.relative(DIRECTORY, file));
-    const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, ${relative})).href`;
-    return { contents: text.replaceAll("import.meta.url", url), loader: "js" };
+    const isStatic = (module) => isEager && isIncluded(module, path.dirname(file));
+    const contents = withOwnUrl(withStaticImports(text, isStatic), file);
+    return contents === text ? undefined : { contents, loader: "js" };
   });
+}
+
+/**
+ * Replaces `import()` by static imports. esbuild defers a module that is imported on demand, and all its dependencies, by
+ * assigning their classes and constants later. V8 cannot treat such variables as constants, which slows down the hot paths.
+ */
+function withStaticImports(text, isStatic) {
+  const imports = [];
+  const body = text.replaceAll(/\bimport\("((?:\.|@quorate\/)[^"]*)"\)/g, (call, module) => {
+    if (!isStatic(module)) return call;
+    const name = `imported${imports.length}`;
+    imports.push(`import * as ${name} from "${module}";`);
+    return `Promise.resolve(${name})`;
+  });
+  return imports.join("") + body;
+}
+
+/** Modules locate workers, pages and manifests relative to their own URLs, so the bundle keeps those URLs. */
+function withOwnUrl(text, file) {
+  const relative = JSON.stringify(path.relative(DIRECTORY, file));
+  const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, ${relative})).href`;
+  return text.replaceAll("import.meta.url", url);
 }
 
 /**

@@ -1,6 +1,5 @@
 /** The thread of a node in a test cluster. It loads the bundle of `quorate serve`, or its modules one by one if there is none. */
 import { loadBundle } from "../../apps/cli/bin/bundle.mjs";
 
-const testNode = loadBundle("node")?.testNode ?? (() => import("../dist/testing/node-worker.js"));
-const { runNode } = await testNode();
+const { runNode } = loadBundle("node") ?? (await import("../dist/testing/node-worker.js"));
 await runNode();

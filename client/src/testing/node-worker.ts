@@ -10,8 +10,8 @@ import { FaultyDisk } from "./faulty-disk.ts";
 import type { FromNode, NodePlan, ToNode } from "./messages.ts";
 
 const port = parentPort!;
-// The cluster passes nothing else.
-const { flags, addresses, gate } = workerData as NodePlan;
+// The cluster passes nothing else. Only functions may read it: the bundle also evaluates this module in main threads.
+const plan = workerData as NodePlan;
 const disk = new FaultyDisk();
 
 function send(message: FromNode): void {
@@ -44,7 +44,7 @@ function handle(node: RunningNode, message: ToNode): void {
       return send({ type: "done" });
     case "pause":
       send({ type: "done" });
-      Atomics.wait(new Int32Array(gate), 0, 1);
+      Atomics.wait(new Int32Array(plan.gate), 0, 1);
   }
 }
 
@@ -52,7 +52,7 @@ function handle(node: RunningNode, message: ToNode): void {
 export async function runNode(): Promise<void> {
   try {
     const node = new RunningNode({
-      settings: nodeSettings({ flags: { ...flags, ...portsOf(addresses) } }),
+      settings: nodeSettings({ flags: { ...plan.flags, ...portsOf(plan.addresses) } }),
       disk,
       onLeader: (leadership) => send({ type: "leader", ...leadership }),
       onListening: (bound) => send({ type: "listening", addresses: bound }),
