@@ -25,7 +25,7 @@ export interface EnsembleOptions {
 }
 
 export interface SessionListener {
-  /** A server has confirmed the session after `askedAt`, for `sessionMs`. */
+  /** The leader has renewed the session after `askedAt`, for `sessionMs`. */
   readonly onRenewed?: (askedAt: number, sessionMs: number) => void;
   /** The session has expired. Without this handler, the next call begins another one. */
   readonly onExpired?: () => void;
@@ -40,6 +40,8 @@ export interface CallOptions {
 
 interface Route {
   readonly connection: ClientConnection;
+  /** When the last renewal on this connection was sent, or the request that opened it. */
+  askedAt: number;
 }
 
 /** Waits for an event at a path or below it. */
@@ -52,7 +54,7 @@ const CONNECT_MS = 2000;
 /** The longest time of a timer. */
 const MOST_MS = 2 ** 31 - 1;
 /** Number of renewals per session timeout. */
-const RENEWALS = 3;
+const RENEWALS = 4;
 /** A call that can be repeated is sent to another server after this part of its time. */
 const ATTEMPTS = 3;
 
@@ -187,7 +189,7 @@ export class EnsembleSession {
     this.sessionMs = sessionMs;
     this.listener.onRenewed?.(askedAt, sessionMs);
     if (!this.isKept) void this.keepAlive();
-    return { connection };
+    return { connection, askedAt };
   }
 
   /**
@@ -207,19 +209,24 @@ export class EnsembleSession {
     }
   }
 
-  /** Returns whether a server has answered. */
+  /**
+   * Returns whether a server has answered. A server forwards renewals to the leader at intervals, and may be cut off before
+   * the next one. So an answer confirms only the renewal before it.
+   */
   private async renew(backoff: Backoff): Promise<boolean> {
-    const askedAt = performance.now();
     try {
       const options = { isBackground: true };
-      const { connection } = await this.failover.connected(askedAt, backoff, options);
+      const route = await this.failover.connected(performance.now(), backoff, options);
+      const { connection } = route;
+      const askedAt = performance.now();
       const timer = setTimeout(() => connection.close(), this.sessionMs / RENEWALS).unref();
       await connection.request(sync(ROOT), true).finally(() => clearTimeout(timer));
+      this.listener.onRenewed?.(route.askedAt, this.sessionMs);
+      route.askedAt = askedAt;
+      return true;
     } catch {
       return false;
     }
-    this.listener.onRenewed?.(askedAt, this.sessionMs);
-    return true;
   }
 
   private wake(path?: string): void {
