@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
@@ -19,6 +21,20 @@ test("commands run under locks, and files are read, written and watched", async 
   const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
   const at = ["--endpoints", endpoint];
   const script = (text: string): readonly string[] => ["--", process.execPath, "--eval", text];
+
+  // The shell ends at SIGTERM, and the process that it has started does not. The rest of the test runs meanwhile.
+  const stubborn = `process.on("SIGTERM", () => {});
+    process.on("SIGUSR2", () => process.exit(console.log("running")));
+    console.log(process.pid); setTimeout(() => {}, 1e6)`;
+  const shell = ["--", "sh", "-c", '"$@"; true', "sh", process.execPath, "--eval", stubborn];
+  const parent = new Running(t, ["lock", "run", "/script", ...at, ...shell]);
+  const worker = Number(await parent.line(() => true));
+  const probed = once(parent.child, "exit").then(() => {
+    // Fails if the process has ended.
+    spawnSync("sh", ["-c", `kill -s USR2 ${worker}`]);
+    return parent.exited;
+  });
+  await ask("lock", "break", "/script", ...at);
 
   assert.equal(
     (await ask("lock", "ls", ...at)).stdout,
@@ -86,6 +102,9 @@ test("commands run under locks, and files are read, written and watched", async 
   assert.equal(leader.stderr, "");
   const down = await ask("file", "get", "/x", "--endpoints", "127.0.0.1:1");
   assert.match(down.stderr, /no master answers \(connect ECONNREFUSED 127.0.0.1:1\)/);
+
+  assert.equal(await probed, 1);
+  assert.deepEqual(parent.lines, [String(worker)]);
 });
 
 test(

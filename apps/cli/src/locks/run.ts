@@ -1,7 +1,9 @@
 /** `quorate lock run` and `quorate elect`: a command that runs only while this process holds a lock. */
 
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import os from "node:os";
+import { setTimeout as pause } from "node:timers/promises";
 
 import type { Chubby, HeldLock } from "@quorate/chubby/client";
 
@@ -27,6 +29,7 @@ export interface ElectFlags extends HoldFlags {
 
 /** A command that ignores the loss of its lock for this time is killed, before the lock-delay is over. */
 const KILL_MS = 5000;
+const POLL_MS = 20;
 
 /** Runs a command under a lock. Its exit status is that of the command, or 1 if the lock is lost. */
 export async function run(
@@ -94,7 +97,7 @@ async function orSignal(cell: Chubby, acquire: () => Promise<HeldLock>): Promise
 }
 
 /** Runs a command, and ends it when the lock is lost. */
-function hold(
+async function hold(
   lock: HeldLock,
   [file = "", ...args]: readonly string[],
   terminal: Terminal,
@@ -107,41 +110,61 @@ function hold(
   const stopWatchdog = pid === undefined ? undefined : startWatchdog(isGroup ? -pid : pid, KILL_MS);
   const signal = (name: "SIGINT" | "SIGTERM" | "SIGKILL"): void => {
     if (!isGroup || pid === undefined) child.kill(name);
-    else if (child.exitCode === null && child.signalCode === null) process.kill(-pid, name);
+    else signalGroup(pid, name);
+  };
+  /** The group, once it has received a signal. */
+  let stopped: number | undefined;
+  const stop = (name: "SIGINT" | "SIGTERM"): void => {
+    if (isGroup) stopped = pid;
+    signal(name);
   };
   let kill: NodeJS.Timeout | undefined;
   const onLoss = (): void => {
     terminal.complain(`quorate: the lock ${lock.sequencer} is lost`);
-    signal("SIGTERM");
+    stop("SIGTERM");
     kill = setTimeout(() => signal("SIGKILL"), KILL_MS);
   };
   // A terminal sends SIGINT to the command as well, unless it is in a group of its own.
   const onInterrupt = (): void => {
-    if (isGroup) signal("SIGINT");
+    if (isGroup) stop("SIGINT");
   };
-  const onTerminate = (): void => signal("SIGTERM");
+  const onTerminate = (): void => stop("SIGTERM");
   lock.signal.addEventListener("abort", onLoss, { once: true });
   process.on("SIGINT", onInterrupt);
   process.on("SIGTERM", onTerminate);
   // When a terminal is closed, a command in a group of its own gets no signal, and would go on without the lock.
   process.on("SIGHUP", onTerminate);
-  return new Promise((resolve, reject) => {
-    const end = (): void => {
-      clearTimeout(kill);
-      stopWatchdog?.();
-      lock.signal.removeEventListener("abort", onLoss);
-      process.off("SIGINT", onInterrupt);
-      process.off("SIGTERM", onTerminate);
-      process.off("SIGHUP", onTerminate);
-    };
-    child.on("error", (error) => {
-      end();
-      reject(error);
-    });
-    child.on("close", (status) => {
-      end();
-      // The status of the command is passed on, whatever it is.
-      resolve(lock.isHeld ? ((status ?? EXIT.failed) as ExitStatus) : EXIT.failed);
-    });
-  });
+  try {
+    // The status of the command is passed on, whatever it is.
+    const [status] = (await once(child, "close")) as [ExitStatus | null];
+    const result = lock.isHeld ? (status ?? EXIT.failed) : EXIT.failed;
+    // A shell ends at a signal, without waiting for the processes that it has started.
+    if (stopped !== undefined) await endGroup(stopped);
+    return result;
+  } finally {
+    clearTimeout(kill);
+    stopWatchdog?.();
+    lock.signal.removeEventListener("abort", onLoss);
+    process.off("SIGINT", onInterrupt);
+    process.off("SIGTERM", onTerminate);
+    process.off("SIGHUP", onTerminate);
+  }
+}
+
+/** Waits until a group has no processes, and kills those that are left after {@link KILL_MS}. */
+async function endGroup(group: number): Promise<void> {
+  const deadline = performance.now() + KILL_MS;
+  while (signalGroup(group, 0)) {
+    if (performance.now() > deadline) return void signalGroup(group, "SIGKILL");
+    await pause(POLL_MS);
+  }
+}
+
+/** Returns false if the group has no process that can receive the signal. */
+function signalGroup(group: number, name: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-group, name);
+  } catch {
+    return false;
+  }
 }
