@@ -6,6 +6,7 @@ import { type ServiceOptions, SETTINGS, startCell } from "../cell.fixture.ts";
 import type { CallSocket } from "./call-socket.ts";
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";
+import type { LiveSession } from "./live-session.ts";
 import type { MasterClient } from "./master-client.ts";
 
 /** Starts a cell, and returns a way to make clients. */
@@ -163,6 +164,30 @@ test("a lock that is released after it was acquired again is not held", async (t
   const again = file.acquire();
   await lock.release();
   assert.equal((await again).isHeld, false);
+});
+
+test("a lock that is granted while the session is in jeopardy is returned when it is safe", async (t) => {
+  const cell = (await setUp(t)).client();
+  const file = await cell.open("/x", { create: "may" });
+  const calls = t.mock.method(cell, "call");
+  t.mock.getter(
+    Reflect.get(cell, "live") as LiveSession,
+    "isValid",
+    () => calls.mock.callCount() > 1,
+  );
+  assert.ok((await file.acquire()).isHeld);
+});
+
+test("a lost lock ends when its file gets the next one, even if the event has not arrived", async (t) => {
+  const cell = (await setUp(t)).client();
+  const file = await cell.open("/x", { create: "may" });
+  const lost = await file.acquire();
+  // The file loses the lock without an event.
+  const { name: session } = Reflect.get(cell, "live") as LiveSession;
+  await cell.call("release", { session, handle: 1, sequence: 2 });
+  Reflect.set(file, "sequence", 2);
+  const next = await file.acquire();
+  assert.deepEqual([lost.isHeld, lost.signal.aborted, next.isHeld], [false, true, true]);
 });
 
 test("the file of a lock is closed when the lock is released, or when the last call stops waiting", async (t) => {

@@ -10,6 +10,7 @@ import { callHandler, ChubbyError } from "./errors.ts";
 import { HeldLock } from "./held-lock.ts";
 import type { LiveSession } from "./live-session.ts";
 import type { JsonAnswer } from "./master-client.ts";
+import { pause } from "./time.ts";
 
 export interface AcquireOptions {
   /** Default `exclusive`. */
@@ -31,6 +32,9 @@ export interface FileCalls {
   call(name: string, body: object): Promise<JsonAnswer>;
   onClosed(handle: number): void;
 }
+
+/** Between two requests for a lock that was granted to a session in jeopardy. */
+const JEOPARDY_MS = 50;
 
 export class OpenFile {
   readonly path: string;
@@ -185,6 +189,8 @@ export class OpenFile {
     const { generation } = answer;
     const sequencer = sequencerText({ mode, generation, path });
     if (this.lock?.sequencer === sequencer && this.lock.isHeld) return this.lock;
+    // The event that the earlier lock is lost may not have arrived yet.
+    this.lock?.end();
     this.lock = new HeldLock(
       sequencer,
       generation,
@@ -219,13 +225,16 @@ export class OpenFile {
     }
   }
 
-  /** Repeats the request under its number until the lock is held. */
+  /** Repeats the request under its number until the lock is held under a valid lease. */
   private async take(mode: LockMode, isPatient: boolean, sequence: number): Promise<HeldLock> {
     for (;;) {
       const { losses } = this;
       const answer = await this.send("acquire", { mode, isPatient }, sequence);
       // The answer may have been overtaken by the event that the lock is lost.
-      if (answer.type !== "waiting" && losses === this.losses) return this.hold(answer, mode);
+      if (answer.type === "waiting" || losses !== this.losses) continue;
+      if (this.session.isValid) return this.hold(answer, mode);
+      // The session is in jeopardy already, so the signal of the lock would not abort before another client gets it.
+      await pause(JEOPARDY_MS);
     }
   }
 
