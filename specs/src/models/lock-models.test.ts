@@ -3,6 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { decode, encode } from "@quorate/kernel";
+import { Cell, type CellResult, commandCodec } from "@quorate/locks";
+
 import { cellBugs } from "../locks/bugs.ts";
 import { LOCK_MODELS } from "./lock-rows.ts";
 
@@ -25,6 +28,7 @@ for (const row of LOCK_MODELS) {
     assert.equal(violation, undefined);
     if (coverage !== "stopped") assert.deepEqual(unreached, []);
   });
+  if (model === "handles") continue;
   test(`chubby ${model}: the planted bug is found`, () => {
     const planted = cellBugs.find(({ bug }) => bug.name === BUGS[model]);
     assert.ok(planted, `the exam has no bug for ${model}`);
@@ -32,3 +36,18 @@ for (const row of LOCK_MODELS) {
     assert.match(violation?.invariant ?? "nothing", /^locks-[SCL]1: /);
   });
 }
+
+/** Receives each `open` as from a client that does not count its repetitions. */
+class WithoutRetries extends Cell {
+  override apply(command: Uint8Array): CellResult {
+    const { epoch, op } = decode(commandCodec, command);
+    if (op.type !== "open") return super.apply(command);
+    return super.apply(encode(commandCodec, { epoch, op: { ...op, retries: 0 } }));
+  }
+}
+
+test("chubby handles: without retries, a closed handle is opened again", () => {
+  const row = LOCK_MODELS.find(({ model }) => model === "handles")!;
+  const { violation } = row.plant(() => ({ Cell: WithoutRetries }), { maxStates: 100_000 });
+  assert.match(violation?.invariant ?? "nothing", /^locks-H1: /);
+});

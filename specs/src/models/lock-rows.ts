@@ -17,6 +17,7 @@ const USUAL = { ticks: 0, elections: 0, renewals: 0, retries: 0, inFlight: 0 };
 
 const read: Operation = { type: "read", path: "/a" };
 const write: Operation = { type: "write", path: "/a" };
+const close: Operation = { type: "close", path: "/a" };
 const lock: Operation = { type: "lock", path: "/lock" };
 const remove: Operation = { type: "remove", path: "/lock" };
 
@@ -59,6 +60,13 @@ export const LOCK_MODELS: readonly LockRow[] = [
     {},
     ["held"],
     [[lock], [remove, lock]],
+  ),
+  row(
+    "handles",
+    "a closed handle stays closed while an earlier copy of its open is in flight",
+    { retries: 1 },
+    [],
+    [[write, close]],
   ),
   row(
     "leases",

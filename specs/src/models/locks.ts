@@ -15,6 +15,7 @@ import {
 
 import { type CellClasses, PRODUCTION } from "../locks/bugs.ts";
 import { ClientNode, isClientNote } from "../locks/client-node.ts";
+import { ClosedHandles } from "../locks/closed-handles.ts";
 import type { CellVocabulary, ClientNote, Operation } from "../locks/vocabulary.ts";
 import { Witness } from "../locks/witness.ts";
 
@@ -189,18 +190,21 @@ type LockNode = IdealServers | ClientNode;
 
 interface Seen {
   readonly witness: Witness;
+  readonly handles: ClosedHandles;
   readonly broken: string | undefined;
 }
 
 const HISTORY: History<CellVocabulary, LockNode, Seen> = {
-  initial: { witness: new Witness(true), broken: undefined },
+  initial: { witness: new Witness(true), handles: new ClosedHandles(), broken: undefined },
   after(before, node, event) {
     if (event.type !== "step") return before;
     const { process } = event;
     const witness = copy(before.witness);
-    if (process instanceof IdealServers) witness.observe(process.cell);
-    const broken = process instanceof ClientNode ? witness.check(node, process) : undefined;
-    return { witness, broken: broken && `${broken.invariant}: ${broken.text}` };
+    const isClient = process instanceof ClientNode;
+    const handles = isClient ? before.handles : copy(before.handles);
+    if (!isClient) witness.observe(process.cell);
+    const broken = isClient ? witness.check(node, process) : handles.observe(process.cell);
+    return { witness, handles, broken: broken && `${broken.invariant}: ${broken.text}` };
   },
   broken: ({ broken }) => broken,
 };
