@@ -5,6 +5,7 @@ import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 
+import { KEYSPACE } from "../ledger/ledger.ts";
 import { ledgerOf } from "../participants/keyspace-address.ts";
 import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 import { messageOf } from "../participants/participant.ts";
@@ -13,6 +14,8 @@ import type { CommitRequest, Coordinator } from "./coordinator.ts";
 import { ForeignBranches } from "./foreign-branches.ts";
 
 const BODY_BYTES = 3 << 19;
+/** A body may have hundreds of thousands of issues. */
+const FIRST_ISSUE = { abortEarly: true };
 
 const text = v.pipe(v.string(), v.maxLength(256));
 const bytes = v.pipe(
@@ -39,11 +42,17 @@ const workSchema = v.strictObject({
   writes: v.array(v.strictObject({ key, value: v.optional(bytes), lease: v.optional(lease, "") })),
 });
 
+/** The ledger does not check the names of key spaces: a commit at an unknown one would stay pending permanently. */
+const registered = v.pipe(
+  text,
+  v.check((name) => !name.startsWith(KEYSPACE), "must be the name of a registered participant"),
+);
+
 const commitSchema = v.pipe(
   v.strictObject({
     tx: text,
     key: v.optional(text, ""),
-    participants: v.array(text),
+    participants: v.pipe(v.array(registered), v.maxLength(1000)),
     keyspaces: v.optional(v.record(text, workSchema), {}),
   }),
   v.transform(({ tx, key: once, participants, keyspaces }): CommitRequest => {
@@ -208,7 +217,7 @@ function post<T>(schema: v.GenericSchema<unknown, T>, run: (body: T) => Promise<
   const answer = async (request: IncomingMessage): Promise<HttpResponse> => {
     const body = await readJson(request, BODY_BYTES);
     if ("refusal" in body) return body.refusal;
-    const parsed = v.safeParse(schema, body.value);
+    const parsed = v.safeParse(schema, body.value, FIRST_ISSUE);
     if (!parsed.success) {
       const [issue] = parsed.issues;
       const error = `${v.getDotPath(issue) ?? "the body"}: ${issue.message}`;
