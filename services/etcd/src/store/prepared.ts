@@ -10,6 +10,7 @@ import { bytes, type Codec, encode, list, option, struct, text, uint } from "@qu
 import { type Binary } from "../wire/binary.ts";
 import { binaryCodec } from "./binary-codec.ts";
 import { hashBytes } from "./checksum.ts";
+import { RangeIndex } from "./range-index.ts";
 import { endOf } from "./range.ts";
 
 /** A key, or a range of keys, as a transaction has read it. */
@@ -99,6 +100,23 @@ export class PreparedTable {
   /** Whether a transaction writes a key under the lease. */
   needsLease(id: string): boolean {
     return this.list().some(({ writes }) => writes.some(({ lease }) => lease === id));
+  }
+
+  /** Whether `work` needs a locked key. Passes the locks once: a pass for each of its keys would take seconds. */
+  blocks({ reads, writes }: PreparedWork): boolean {
+    const { written, read } = this;
+    if (writes.some(({ key }) => written.has(key) || read.has(key))) return true;
+    if (reads.some(({ key, rangeEnd }) => rangeEnd === "" && written.has(key))) return true;
+    const ranges = reads.filter(({ rangeEnd }) => rangeEnd !== "");
+    if (ranges.length > 0) {
+      const index = new RangeIndex(ranges);
+      for (const key of written) if (index.overlaps(key)) return true;
+    }
+    if (this.ranges.size > 0) {
+      const index = new RangeIndex(writes);
+      for (const { key, rangeEnd } of this.ranges) if (index.overlaps(key, rangeEnd)) return true;
+    }
+    return false;
   }
 
   /** Whether a key, or one of a range, cannot be read now. */

@@ -13,12 +13,10 @@ export function prepare(keyspace: Keyspace, work: PreparedWork): boolean {
   const { prepared } = keyspace;
   const known = prepared.get(work.tx);
   if (known !== undefined) return known.attempt === work.attempt;
-  for (const read of work.reads) {
-    if (prepared.blocksRead(read.key, read.rangeEnd) || hasChanged(keyspace, read)) return false;
-  }
+  if (prepared.blocks(work) || work.reads.some((read) => hasChanged(keyspace, read))) return false;
   for (const { key, lease } of work.writes) {
     const hasLease = lease === "" || keyspace.leases.get(lease) !== undefined;
-    if (key === "" || !hasLease || prepared.blocksWrite(key)) return false;
+    if (key === "" || !hasLease) return false;
   }
   prepared.add(work);
   return true;

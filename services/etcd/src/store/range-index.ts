@@ -1,0 +1,46 @@
+/** Ranges of keys, sorted so that a binary search finds whether one of them overlaps another range. */
+
+import { type Binary } from "../wire/binary.ts";
+import { endOf } from "./range.ts";
+
+interface Range {
+  readonly key: Binary;
+  /** "" for a single key. */
+  readonly rangeEnd?: Binary;
+}
+
+/** Follows all keys, since their characters are bytes. */
+const LAST = "\u0100";
+
+export class RangeIndex {
+  /** In ascending order. */
+  private readonly starts: Binary[] = [];
+  /** For each start, the highest end of the ranges up to it. */
+  private readonly ends: Binary[] = [];
+
+  constructor(ranges: readonly Range[]) {
+    let highest = "";
+    for (const { key, rangeEnd = "" } of ranges.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
+      const end = limitOf(key, rangeEnd);
+      if (end > highest) highest = end;
+      this.starts.push(key);
+      this.ends.push(highest);
+    }
+  }
+
+  overlaps(key: Binary, rangeEnd: Binary = ""): boolean {
+    const end = limitOf(key, rangeEnd);
+    let [low, high] = [0, this.starts.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.starts[middle]! < end) low = middle + 1;
+      else high = middle;
+    }
+    return low > 0 && this.ends[low - 1]! > key;
+  }
+}
+
+/** The first key after a range. */
+function limitOf(key: Binary, rangeEnd: Binary): Binary {
+  return rangeEnd === "" ? `${key}\0` : (endOf(rangeEnd) ?? LAST);
+}
