@@ -71,7 +71,7 @@ export function prepareEtcd(
   const onError = (error: unknown): void => {
     host.logger.error({ err: error }, "a call of a distributed transaction failed");
   };
-  const keyspace = new AtomicKeyspace(store, group, () => server.isFull, onError);
+  const keyspace = new AtomicKeyspace(store, group, (bytes) => server.isFull(bytes), onError);
   return {
     listen: () => listen(server, host, settings),
     close: async (graceMs) => {

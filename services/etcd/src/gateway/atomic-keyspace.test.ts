@@ -9,7 +9,7 @@ import { Node } from "@quorate/host";
 import { EtcdStore } from "../store/store.ts";
 import { AtomicKeyspace } from "./atomic-keyspace.ts";
 
-async function setUp(t: TestContext, isFull: () => boolean) {
+async function setUp(t: TestContext, isFull: (addedBytes: number) => boolean) {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-keyspace-"));
   const onFatal = (error: unknown): void => assert.fail(String(error));
   const members = new Map([["n1", { host: "127.0.0.1", port: 0 }]]);
@@ -23,7 +23,7 @@ async function setUp(t: TestContext, isFull: () => boolean) {
     await rm(dataDir, { recursive: true });
   });
   await node.start();
-  return { keyspace };
+  return { keyspace, store };
 }
 
 test("a key space that has reached its quota prepares only deletions", async (t) => {
@@ -35,6 +35,26 @@ test("a key space that has reached its quota prepares only deletions", async (t)
   assert.equal(await keyspace.prepare("t2", "1", deletion), "prepared");
   isFull = false;
   assert.equal(await keyspace.prepare("t3", "1", put), "prepared");
+});
+
+test("pending and prepared transactions count towards the quota until they end", async (t) => {
+  const { keyspace, store } = await setUp(t, (added) => store.sizeBytes + added > quota);
+  const quota: number = store.sizeBytes + 50_000;
+  const put = (key: string): Promise<string> => {
+    const writes = [{ key, value: new Uint8Array(100_000), lease: "" }];
+    return keyspace.prepare(key, "1", { reads: [], writes });
+  };
+  assert.deepEqual(await Promise.all([put("a"), put("b")]), ["prepared", "full"]);
+  assert.equal(await put("c"), "full");
+  await keyspace.settle("a", "aborted", "");
+  assert.equal(await put("d"), "prepared");
+});
+
+test("a full key space prepares a limited amount of deletions", async (t) => {
+  const { keyspace, store } = await setUp(t, () => true);
+  Object.defineProperty(store, "preparedBytes", { value: 64 << 20 });
+  const writes = [{ key: "a", value: undefined, lease: "" }];
+  assert.equal(await keyspace.prepare("t", "1", { reads: [], writes }), "full");
 });
 
 test("ranges are read with the revision of the store", async (t) => {

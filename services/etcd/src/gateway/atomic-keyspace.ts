@@ -8,6 +8,7 @@ import { type Group } from "@quorate/host";
 
 import { prepareCommand, settleCommand } from "../store/commands.ts";
 import { type Failure } from "../store/errors.ts";
+import { footprintOf } from "../store/prepared.ts";
 import { type RangeResult } from "../store/range.ts";
 import { type EtcdResult } from "../store/results.ts";
 import { type EtcdStore } from "../store/store.ts";
@@ -45,19 +46,22 @@ const READ_KEYS = 10_000;
 const READ_BYTES = 8 << 20;
 /** Maximum number of keys in all ranges that a transaction has read. */
 const CHECKED_KEYS = 100_000;
+/** Memory for the transactions that delete or only read keys of a full store. */
+const RESERVE_BYTES = 64 << 20;
 const EVERYTHING = readRange(new Uint8Array(0), 0, 0);
 
 export class AtomicKeyspace {
   private readonly store: EtcdStore;
   private readonly calls: GroupCalls<EtcdResult>;
+  private readonly isFull: (addedBytes: number) => boolean;
+  /** Estimated memory of the transactions that this node is preparing. */
+  private pendingBytes = 0;
 
-  private readonly isFull: () => boolean;
-
-  /** @param isFull - Whether the store has reached its quota: only deletions are prepared then. */
+  /** @param isFull - Whether the store exceeds its quota with these further bytes: only deletions are prepared then. */
   constructor(
     store: EtcdStore,
     group: Group<EtcdResult>,
-    isFull: () => boolean,
+    isFull: (addedBytes: number) => boolean,
     onError: (error: unknown) => void,
   ) {
     this.store = store;
@@ -95,7 +99,10 @@ export class AtomicKeyspace {
     attempt: string,
     { reads, writes }: Work,
   ): Promise<"prepared" | "conflict" | "full" | "noLease" | "restricted" | "tooLarge" | "unknown"> {
-    if (this.isFull() && writes.some(({ value }) => value !== undefined)) return "full";
+    const usesReserve =
+      writes.every(({ value }) => value === undefined) &&
+      this.store.preparedBytes + this.pendingBytes < RESERVE_BYTES;
+    if (this.isFull(this.pendingBytes) && !usesReserve) return "full";
     // Every member examines all keys of these ranges in one step.
     const keys = reads.reduce((sum, read) => sum + this.store.countOf(boundsOf(read)), 0);
     if (keys > CHECKED_KEYS) return "tooLarge";
@@ -105,7 +112,11 @@ export class AtomicKeyspace {
       reads: reads.map((read) => ({ ...boundsOf(read), revision: read.revision })),
       writes: writes.map((write) => ({ ...write, key: binaryOf(Buffer.from(write.key)) })),
     };
-    const outcome = await this.execute(prepareCommand(work));
+    const command = prepareCommand(work);
+    const bytes = footprintOf(work);
+    this.pendingBytes += bytes;
+    const outcome = await this.execute(command);
+    this.pendingBytes -= bytes;
     if (outcome.type !== "done") return "unknown";
     // The only error of the command: clients of transactions have no users here.
     if (outcome.result.type === "error") return "restricted";

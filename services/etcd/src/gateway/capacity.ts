@@ -34,8 +34,14 @@ export class Capacity {
 
   /** Whether a command may add data. Pending commands count, since concurrent calls would all see the same size. */
   get hasRoom(): boolean {
+    return this.hasRoomBeside(0);
+  }
+
+  /** The same, with pending commands that did not come from etcd clients. */
+  hasRoomBeside(addedBytes: number): boolean {
     const { store, calls, bytes } = this;
-    return sizeOf(store) + calls.pendingBytes <= bytes && !store.alarms.has(ALARM.noSpace);
+    const size = sizeOf(store) + calls.pendingBytes + addedBytes;
+    return size <= bytes && !store.alarms.has(ALARM.noSpace);
   }
 
   /** Names of the alarms because of which this member rejects writes. */

@@ -182,9 +182,9 @@ export class EtcdServer {
     });
   }
 
-  /** Whether the store has reached its quota. */
-  get isFull(): boolean {
-    return this.capacity.exceeded;
+  /** Whether the store exceeds its quota with the pending writes and these further bytes. */
+  isFull(addedBytes: number): boolean {
+    return !this.capacity.hasRoomBeside(addedBytes);
   }
 
   /** The alarms because of which this member rejects writes: `NOSPACE`, `CORRUPT`. */

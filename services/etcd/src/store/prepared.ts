@@ -46,7 +46,13 @@ export const preparedCodec: Codec<PreparedWork> = struct<PreparedWork>({
   writes: list(struct({ key: binaryCodec, value: option(bytes), lease: text })),
 });
 
+/** Estimated memory of a transaction, and of each of its reads and writes, besides keys and values. */
+const WORK_BYTES = 500;
+const ITEM_BYTES = 200;
+
 export class PreparedTable {
+  /** Estimated memory of all that is prepared, in bytes. */
+  footprint = 0;
   private readonly works: Map<string, PreparedWork> = new Map();
   /** Keys that a transaction writes. */
   private readonly written: Set<Binary> = new Set();
@@ -79,6 +85,7 @@ export class PreparedTable {
   /** Locks the keys of `work`, which must be free for it. */
   add(work: PreparedWork): void {
     this.works.set(work.tx, work);
+    this.footprint += footprintOf(work);
     for (const { key } of work.writes) this.written.add(key);
     for (const read of work.reads) {
       if (read.rangeEnd !== "") this.ranges.add(read);
@@ -88,6 +95,7 @@ export class PreparedTable {
 
   remove(work: PreparedWork): void {
     this.works.delete(work.tx);
+    this.footprint -= footprintOf(work);
     for (const { key } of work.writes) this.written.delete(key);
     for (const read of work.reads) {
       if (this.ranges.delete(read)) continue;
@@ -133,6 +141,14 @@ export class PreparedTable {
     }
     return false;
   }
+}
+
+/** Estimated memory of a prepared transaction, in bytes. */
+export function footprintOf({ reads, writes }: PreparedWork): number {
+  let sum = WORK_BYTES + ITEM_BYTES * (reads.length + writes.length);
+  for (const { key, rangeEnd } of reads) sum += key.length + rangeEnd.length;
+  for (const { key, value } of writes) sum += key.length + (value?.length ?? 0);
+  return sum;
 }
 
 function includes(

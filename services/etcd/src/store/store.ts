@@ -74,7 +74,7 @@ export interface StoreSizes {
   readonly leases: number;
   /** Size of existing keys and values. */
   readonly live: number;
-  /** Estimated memory for keys and leases in the heap of the process. */
+  /** Estimated memory for keys, leases and prepared transactions in the heap of the process. */
   readonly heap: number;
   /** Estimated memory for all versions, with `heap`. */
   readonly total: number;
@@ -169,6 +169,11 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return new Access(this.keyspace.auth, this.keyspace.leases, caller);
   }
 
+  /** Estimated memory of the prepared transactions, in bytes. */
+  get preparedBytes(): number {
+    return this.keyspace.prepared.footprint;
+  }
+
   /** Atomic transactions that are prepared here. */
   get prepared(): readonly string[] {
     return this.keyspace.prepared.list().map(({ tx }) => tx);
@@ -227,8 +232,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   sizes(): StoreSizes {
-    const { tree, keys, leases, log, liveBytes } = this.keyspace;
-    const heap = tree.footprint + leases.footprint;
+    const { tree, keys, leases, log, liveBytes, prepared } = this.keyspace;
+    const heap = tree.footprint + leases.footprint + prepared.footprint;
     const total = log.footprint + keys.footprint + heap;
     return { keys: tree.live, leases: leases.size, live: liveBytes, heap, total };
   }
