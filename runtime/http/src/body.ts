@@ -2,10 +2,15 @@
 
 import type { IncomingMessage } from "node:http";
 
+import { hasMoreValues } from "@quorate/net";
+
 import { type HttpResponse, json } from "./response.ts";
 
 /** The body, or the error response to a request with a wrong type or a body that is too long. */
 export type Body<T> = { readonly value: T } | { readonly refusal: HttpResponse };
+
+/** JSON values of a body. They are parsed in one step, which delays heartbeats. */
+const VALUES = 200_000;
 
 /** Reads a body of `application/json`. */
 export async function readJson(request: IncomingMessage, maxBytes: number): Promise<Body<unknown>> {
@@ -17,6 +22,8 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
   }
   const text = await readText(request, maxBytes);
   if (text === undefined) return refuse(413, `the body is longer than ${maxBytes} bytes`);
+  if (hasMoreValues(text, VALUES))
+    return refuse(413, `the body has more than ${VALUES} JSON values`);
   try {
     return { value: JSON.parse(text) as unknown };
   } catch {

@@ -16,6 +16,7 @@ export {
   type FrameReader,
 } from "./framed-connection.ts";
 export { HttpConnections, type HttpHandler, type HttpOptions } from "./http-connections.ts";
+export { hasMoreValues } from "./json-values.ts";
 export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";
 export type { OperatorDenial } from "./operator-denial.ts";
 export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";

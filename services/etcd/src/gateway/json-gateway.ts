@@ -14,6 +14,7 @@ import {
   ProtobufError,
   Status,
 } from "@quorate/grpc";
+import { hasMoreValues } from "@quorate/net";
 
 import { JsonCall } from "./json-call.ts";
 import { ETCD_NAMES, JSON_METHODS, type JsonMethod } from "./json-methods.ts";
@@ -80,7 +81,9 @@ export class JsonGateway {
       return call.finish(Status.invalidArgument, "etcdserver: request is too large");
     }
     try {
-      checkValues(body, this.mostValues);
+      if (hasMoreValues(body, this.mostValues)) {
+        throw new SyntaxError(`a body may contain at most ${this.mostValues} JSON values`);
+      }
       const text = body === "" ? "{}" : body;
       const texts = STREAMS.get(path) === "bidi_stream" ? splitObjects(text) : [text];
       const messages = texts.map((each) => {
@@ -119,25 +122,6 @@ async function bodyOf(
   } finally {
     memory.give(length);
   }
-}
-
-/**
- * Counts the elements and members of all arrays and objects, without parsing. This also limits the depth.
- * @throws SyntaxError if there are more than `limit`.
- */
-function checkValues(text: string, limit: number): void {
-  let values = 0;
-  let isInString = false;
-  for (let at = 0; at < text.length && values <= limit; at++) {
-    const character = text[at];
-    if (character === '"') isInString = !isInString;
-    else if (isInString) at += character === "\\" ? 1 : 0;
-    else if (character === "," || character === "{" || character === "[") values++;
-  }
-  if (values > limit)
-    throw new SyntaxError(
-      `a body may contain at most ${limit} JSON values: split the request, or use gRPC`,
-    );
 }
 
 /**

@@ -22,3 +22,9 @@ test("the hash of a transaction is returned after the writes to other nodes, whi
   await dispatcher.answer(JSON.stringify([call, call]), "");
   assert.deepEqual(events, ["added", "added", "written", "written"]);
 });
+
+test("a request with too many values is not parsed", async () => {
+  const dispatcher = new Dispatcher({ methods: {}, onBug: (method) => assert.fail(method) });
+  const answer = await dispatcher.answer(`[${"0,".repeat(200_000)}`, "");
+  assert.match(answer!, /-32600.*at most 200000 JSON values/);
+});

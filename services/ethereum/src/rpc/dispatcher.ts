@@ -2,6 +2,8 @@
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
+import { hasMoreValues } from "@quorate/net";
+
 import { CODES, invalidParams, RpcError, unknownMethod } from "./errors.ts";
 import type { Method, Methods } from "./method.ts";
 import { Rejection } from "../pool/rejection.ts";
@@ -26,6 +28,8 @@ interface Call {
 /** Calls of a batch that are answered without letting other events run. */
 const AT_ONCE = 50;
 const BATCH = 1000;
+/** JSON values of a request. They are parsed in one step. */
+const VALUES = 200_000;
 /** Length of the answers to a batch after which its further calls are refused. */
 const RESPONSE_BYTES = 25 << 20;
 const NO_CALLS: Methods = {};
@@ -43,6 +47,10 @@ export class Dispatcher {
    * @param own - Further methods, for this connection only.
    */
   async answer(text: string, client: string, own: Methods = NO_CALLS): Promise<string | undefined> {
+    if (hasMoreValues(text, VALUES)) {
+      const reason = `a request may contain at most ${VALUES} JSON values`;
+      return failure(null, new RpcError(CODES.request, reason));
+    }
     let request: unknown;
     try {
       request = JSON.parse(text);
