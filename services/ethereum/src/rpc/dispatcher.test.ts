@@ -5,7 +5,8 @@ import { Turn } from "@quorate/net";
 
 import { Dispatcher } from "./dispatcher.ts";
 
-test("the hash of a transaction is returned after the writes to other nodes, which a batch shares", async () => {
+test("the hash of a transaction is returned after the writes to other nodes, which a batch shares", async (t) => {
+  t.mock.method(performance, "now", () => 0);
   const turn = new Turn();
   let events: string[] = [];
   const send = (): string => {
@@ -27,4 +28,18 @@ test("a request with too many values is not parsed", async () => {
   const dispatcher = new Dispatcher({ methods: {}, onBug: (method) => assert.fail(method) });
   const answer = await dispatcher.answer(`[${"0,".repeat(200_000)}`, "");
   assert.match(answer!, /-32600.*at most 200000 JSON values/);
+});
+
+test("other events run between the long calls of a batch", async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
+  const events: string[] = [];
+  const long = (): void => {
+    nowMs += 100;
+    events.push("call");
+  };
+  const dispatcher = new Dispatcher({ methods: { long }, onBug: (method) => assert.fail(method) });
+  setImmediate(() => events.push("other"));
+  await dispatcher.answer(JSON.stringify([{ method: "long" }, { method: "long" }]), "");
+  assert.deepEqual(events, ["call", "other", "call"]);
 });

@@ -25,8 +25,9 @@ interface Call {
   readonly params: unknown;
 }
 
-/** Calls of a batch that are answered without letting other events run. */
+/** Calls of a batch that are answered without letting other events run, and the time for them. */
 const AT_ONCE = 50;
+const AT_ONCE_MS = 10;
 const BATCH = 1000;
 /** JSON values of a request. They are parsed in one step. */
 const VALUES = 200_000;
@@ -77,8 +78,12 @@ export class Dispatcher {
     }
     const responses: string[] = [];
     let bytes = 0;
+    let dueMs = performance.now() + AT_ONCE_MS;
     for (const [i, each] of (request as unknown[]).entries()) {
-      if (i % AT_ONCE === AT_ONCE - 1) await otherEvents();
+      if (i % AT_ONCE === AT_ONCE - 1 || performance.now() > dueMs) {
+        await otherEvents();
+        dueMs = performance.now() + AT_ONCE_MS;
+      }
       if (bytes > RESPONSE_BYTES) {
         const { id } = readCall(each) ?? { id: null };
         const error = new RpcError(-32_003, "response too large");

@@ -218,3 +218,16 @@ test("the rules of the chain can be compared", async (t) => {
   assert.equal(current.chainId, "0x7a69");
   assert.equal(current.precompiles["P256VERIFY"], `0x${"100".padStart(40, "0")}`);
 });
+
+test("the limit for storage keys holds for all accounts of a call together", async (t) => {
+  const { url } = await startNode(t);
+  const keys = Array<string>(513).fill("0x0");
+  const wanted = { [alice.address]: keys, [bob.address]: keys };
+  const { error } = await call(url, "eth_getStorageValues", wanted, "latest");
+  assert.deepEqual(error, { code: -32_602, message: "too many slots (max 1024)" });
+  const few = { [alice.address]: keys.slice(-20), [bob.address]: [] };
+  assert.deepEqual((await call(url, "eth_getStorageValues", few, "latest")).result, {
+    [alice.address]: Array<string>(20).fill(`0x${"0".repeat(64)}`),
+    [bob.address]: [],
+  });
+});

@@ -1,5 +1,7 @@
 /** Accounts, their code and their storage. */
 
+import { setImmediate as otherEvents } from "node:timers/promises";
+
 import { type Address, bytesToHex } from "@ethereumjs/util";
 
 import type { StateView } from "../execution/state-view.ts";
@@ -9,7 +11,10 @@ import { hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
 import { address, fields, list, required } from "./parameters.ts";
 
-const PROOF_KEYS = 1024;
+/** Storage keys of one call. */
+const KEYS = 1024;
+/** Keys that are read without letting other events run. */
+const KEYS_AT_ONCE = 16;
 
 export function stateMethods({ client }: RpcNode): Methods {
   const state = async (reference: unknown): Promise<StateView> => {
@@ -40,17 +45,29 @@ export function stateMethods({ client }: RpcNode): Methods {
     eth_getStorageValues: async (params) => {
       const wanted = Object.entries(fields(required(params, 0), "storage keys"));
       if (wanted.length === 0) throw invalidParams("empty request");
-      const view = await state(params[1]);
-      const values = wanted.map(async ([owner, keys]) => {
-        const account = address(owner, "address");
-        const slots = list(keys, "storage keys", PROOF_KEYS).map(slot);
-        return [owner, await Promise.all(slots.map(async (key) => storageAt(view, account, key)))];
+      const lists = wanted.map(([owner, keys]) => {
+        return [owner, list(keys, "storage keys", KEYS)] as const;
       });
-      return Object.fromEntries(await Promise.all(values)) as unknown;
+      if (lists.reduce((sum, [, keys]) => sum + keys.length, 0) > KEYS) {
+        throw invalidParams(`too many slots (max ${KEYS})`);
+      }
+      const view = await state(params[1]);
+      const values: Record<string, readonly string[]> = {};
+      let read = 0;
+      for (const [owner, keys] of lists) {
+        const account = address(owner, "address");
+        const words: string[] = [];
+        for (const key of keys.map(slot)) {
+          if (++read % KEYS_AT_ONCE === 0) await otherEvents();
+          words.push(await storageAt(view, account, key));
+        }
+        values[owner] = words;
+      }
+      return values;
     },
     eth_getProof: async (params) => {
       const owner = address(required(params, 0), "address");
-      const given = list(required(params, 1), "storage keys", PROOF_KEYS);
+      const given = list(required(params, 1), "storage keys", KEYS);
       const proof = await (await state(params[2])).proof(owner, given.map(slot));
       const storageProof = proof.storageProof.map((item, i) => ({ ...item, key: keyAs(given[i]) }));
       return { ...proof, storageProof };
