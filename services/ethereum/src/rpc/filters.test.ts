@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { Bloom } from "@ethereumjs/vm";
+
 import { extend, open } from "../execution-client.fixture.ts";
 import { Filters } from "./filters.ts";
+import { logsOf, readLogFilter } from "./log-filter.ts";
 
 test("a filter that is not polled is removed while the chain goes on", async (t) => {
   const client = await open();
@@ -13,4 +16,12 @@ test("a filter that is not polled is removed while the chain goes on", async (t)
   await client.chain.adopt((await extend(client, client.chain.head)).hash);
   assert.throws(() => filters.kindOf(id), /filter not found/);
   filters.close();
+});
+
+test("a block does not cost a hash for each address of a filter", async (t) => {
+  const { chain } = await open();
+  const check = t.mock.method(Bloom.prototype, "check");
+  const address = ["11", "22", "33"].map((byte) => `0x${byte.repeat(20)}`);
+  assert.deepEqual(logsOf(chain.head, readLogFilter({ address })), []);
+  assert.equal(check.mock.callCount(), 0);
 });

@@ -1,22 +1,30 @@
 /** Filters logs by contract and topic. */
 
 import type { Log } from "@ethereumjs/evm";
-import { Bloom } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { invalidParams } from "./errors.ts";
 import { formatLog, type RpcLog } from "./format.ts";
 import { bytes, type Fields } from "./parameters.ts";
 
+/** An address or a topic, with a character for each byte. */
+type Key = string;
+
 export interface LogFilter {
   /** Addresses of contracts. If empty, all match. */
-  readonly addresses: readonly Uint8Array[];
+  readonly addresses: ReadonlySet<Key>;
   /** Allowed topics by position. If there are none for a position, all match. */
-  readonly topics: readonly (readonly Uint8Array[])[];
+  readonly topics: readonly ReadonlySet<Key>[];
 }
+
+/** The address of a log, then its topics. */
+type LogKeys = readonly Key[];
 
 const ALTERNATIVES = 1000;
 const POSITIONS = 4;
+
+/** Thousands of filters examine the logs of each new block. */
+const keysOfBlocks = new WeakMap<ExecutedBlock, readonly LogKeys[]>();
 
 export function readLogFilter(given: Fields): LogFilter {
   const { address = null } = given;
@@ -31,12 +39,12 @@ export function readLogFilter(given: Fields): LogFilter {
 }
 
 /** One value, several, or null for any. */
-function alternatives(value: unknown, name: string, length: number): readonly Uint8Array[] {
-  if (value === null) return [];
+function alternatives(value: unknown, name: string, length: number): ReadonlySet<Key> {
+  if (value === null) return new Set();
   const all: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (all.length > ALTERNATIVES) throw invalidParams(`exceeds max ${name}es: ${ALTERNATIVES}`);
   // Null among the alternatives admits any value.
-  return all.includes(null) ? [] : all.map((each) => bytes(each, name, length));
+  return new Set(all.includes(null) ? [] : all.map((each) => keyOf(bytes(each, name, length))));
 }
 
 /** The logs of a block that a filter admits. @param removed - The block is canonical no more. */
@@ -45,33 +53,38 @@ export function logsOf(
   filter: LogFilter,
   removed: boolean = false,
 ): readonly RpcLog[] {
-  if (!mayMatch(executed, filter)) return [];
+  const keys = keysOf(executed);
   const found: RpcLog[] = [];
   let logIndex = 0;
   for (const [index, { logs }] of executed.receipts.entries()) {
     for (const log of logs) {
-      if (matches(log, filter)) found.push(formatLog(log, executed, index, logIndex, removed));
+      if (matches(keys[logIndex]!, filter))
+        found.push(formatLog(log, executed, index, logIndex, removed));
       logIndex++;
     }
   }
   return found;
 }
 
-/** Whether the bloom filter in the header leaves the possibility of a match. */
-function mayMatch({ block }: ExecutedBlock, { addresses, topics }: LogFilter): boolean {
-  const bloom = new Bloom(block.header.logsBloom);
-  return [addresses, ...topics].every((each) => {
-    return each.length === 0 || each.some((item) => bloom.check(item));
-  });
+function keysOf(executed: ExecutedBlock): readonly LogKeys[] {
+  let keys = keysOfBlocks.get(executed);
+  if (keys === undefined) {
+    const logs: readonly Log[] = executed.receipts.flatMap((receipt) => receipt.logs);
+    keys = logs.map(([address, topics]) => [address, ...topics].map(keyOf));
+    keysOfBlocks.set(executed, keys);
+  }
+  return keys;
 }
 
-function matches([address, own]: Log, { addresses, topics }: LogFilter): boolean {
-  if (topics.length > own.length || !admits(addresses, address)) return false;
-  return topics.every((alternatives, i) => admits(alternatives, own[i]!));
+function keyOf(value: Uint8Array): Key {
+  return Buffer.from(value.buffer, value.byteOffset, value.length).toString("latin1");
 }
 
-function admits(alternatives: readonly Uint8Array[], value: Uint8Array): boolean {
-  return (
-    alternatives.length === 0 || alternatives.some((each) => Buffer.compare(each, value) === 0)
-  );
+function matches(keys: LogKeys, { addresses, topics }: LogFilter): boolean {
+  if (topics.length >= keys.length || !admits(addresses, keys[0]!)) return false;
+  return topics.every((alternatives, i) => admits(alternatives, keys[i + 1]!));
+}
+
+function admits(alternatives: ReadonlySet<Key>, key: Key): boolean {
+  return alternatives.size === 0 || alternatives.has(key);
 }
