@@ -25,3 +25,15 @@ test("a block does not cost a hash for each address of a filter", async (t) => {
   assert.deepEqual(logsOf(chain.head, readLogFilter({ address })), []);
   assert.equal(check.mock.callCount(), 0);
 });
+
+test("the addresses in a client's filters are limited, and leave room for other clients", async () => {
+  const filters = new Filters(await open());
+  const address = Array.from({ length: 950 }, (_, i) => `0x${String(i).padStart(40, "0")}`);
+  const kind = { type: "logs", filter: readLogFilter({ address }), from: 0, to: 0 } as const;
+  const ids = Array.from({ length: 500 }, () => filters.add(kind, "10.0.0.1"));
+  assert.throws(() => filters.add(kind, "10.0.0.1"), /too many filters/);
+  filters.remove(ids[0]);
+  filters.add(kind, "10.0.0.1");
+  filters.add(kind, "10.0.0.2");
+  filters.close();
+});

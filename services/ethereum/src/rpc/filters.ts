@@ -10,6 +10,10 @@ import { hashOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { type LogFilter, logsOf } from "./log-filter.ts";
 import { refused } from "./errors.ts";
+import { FilterBudget } from "./filter-budget.ts";
+
+/** The number of a block, or a tag that is resolved for each search. */
+export type Height = number | "latest" | "safe" | "finalized";
 
 export type FilterKind =
   | { readonly type: "blocks" }
@@ -17,17 +21,17 @@ export type FilterKind =
   | {
       readonly type: "logs";
       readonly filter: LogFilter;
-      readonly from: unknown;
-      readonly to: unknown;
+      readonly from: Height;
+      readonly to: Height;
     };
 
 interface Open {
   readonly kind: FilterKind;
+  readonly release: () => void;
   changes: unknown[];
   polledMs: number;
 }
 
-const FILTERS = 10_000;
 /** A filter that is not polled for so long is removed. */
 const IDLE_MS = 300_000;
 /** Changes that a filter keeps at most. */
@@ -38,6 +42,7 @@ const ALL_CHANGES = 1_000_000;
 export class Filters {
   /** By id, the one that was polled last at the end. */
   private readonly open = new Map<string, Open>();
+  private readonly budget = new FilterBudget();
   private readonly release: readonly (() => void)[];
 
   constructor({ chain, pool }: ExecutionClient) {
@@ -50,13 +55,15 @@ export class Filters {
     ];
   }
 
-  /** @returns the id of the filter. */
-  add(kind: FilterKind): string {
+  /**
+   * @param client - The address of the client.
+   * @returns the id of the filter.
+   */
+  add(kind: FilterKind, client: string = ""): string {
     this.removeIdle();
-    if (this.open.size >= FILTERS)
-      throw refused("too many filters: remove those that are not used");
+    const release = this.budget.take(client, kind.type === "logs" ? kind.filter : undefined);
     const id = `0x${randomBytes(16).toString("hex").replace(/^0+/, "") || "0"}`;
-    this.open.set(id, { kind, changes: [], polledMs: performance.now() });
+    this.open.set(id, { kind, release, changes: [], polledMs: performance.now() });
     return id;
   }
 
@@ -76,7 +83,9 @@ export class Filters {
   }
 
   remove(id: unknown): boolean {
-    return typeof id === "string" && this.open.delete(id);
+    if (typeof id !== "string") return false;
+    this.open.get(id)?.release();
+    return this.open.delete(id);
   }
 
   close(): void {
@@ -107,13 +116,13 @@ export class Filters {
       }
       total += filter.changes.length;
       // A filter that dropped changes would return an incomplete list, so it is removed.
-      if (total > ALL_CHANGES || filter.changes.length > CHANGES) this.open.delete(id);
+      if (total > ALL_CHANGES || filter.changes.length > CHANGES) this.remove(id);
     }
   }
 
   private removeIdle(): void {
     const limitMs = performance.now() - IDLE_MS;
-    for (const [id, { polledMs }] of this.open) if (polledMs < limitMs) this.open.delete(id);
+    for (const [id, { polledMs }] of this.open) if (polledMs < limitMs) this.remove(id);
   }
 }
 

@@ -7,7 +7,7 @@ import { numberOf } from "../chain/executed-block.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { findBlock } from "./block-parameter.ts";
 import { invalidParams, refused } from "./errors.ts";
-import type { Filters } from "./filters.ts";
+import type { Filters, Height } from "./filters.ts";
 import type { RpcLog } from "./format.ts";
 import { type LogFilter, logsOf, readLogFilter } from "./log-filter.ts";
 import type { Methods, RpcNode } from "./method.ts";
@@ -24,7 +24,7 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
       const given = fields(required(params, 0), "filter");
       const filter = readLogFilter(given);
       if (given["blockHash"] === undefined) {
-        return search(client, filter, given["fromBlock"], given["toBlock"]);
+        return search(client, filter, readHeight(given["fromBlock"]), readHeight(given["toBlock"]));
       }
       if (given["fromBlock"] !== undefined || given["toBlock"] !== undefined) {
         throw invalidParams(
@@ -35,13 +35,14 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
       if (block === undefined) throw refused("unknown block");
       return logsOf(block, filter);
     },
-    eth_newFilter: (params) => {
+    eth_newFilter: (params, address) => {
       const given = fields(required(params, 0), "filter");
-      const { fromBlock: from, toBlock: to } = given;
-      return filters.add({ type: "logs", filter: readLogFilter(given), from, to });
+      const [from, to] = [readHeight(given["fromBlock"]), readHeight(given["toBlock"])];
+      return filters.add({ type: "logs", filter: readLogFilter(given), from, to }, address);
     },
-    eth_newBlockFilter: () => filters.add({ type: "blocks" }),
-    eth_newPendingTransactionFilter: () => filters.add({ type: "transactions" }),
+    eth_newBlockFilter: (_params, address) => filters.add({ type: "blocks" }, address),
+    eth_newPendingTransactionFilter: (_params, address) =>
+      filters.add({ type: "transactions" }, address),
     eth_getFilterChanges: (params) => filters.take(params[0]),
     eth_getFilterLogs: (params) => {
       const kind = filters.kindOf(params[0]);
@@ -55,8 +56,8 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
 async function search(
   { chain }: ExecutionClient,
   filter: LogFilter,
-  from: unknown,
-  to: unknown,
+  from: Height,
+  to: Height,
 ): Promise<readonly RpcLog[]> {
   const first = heightOf(chain, from);
   const last = heightOf(chain, to);
@@ -81,19 +82,23 @@ async function search(
   return found.toReversed().flat();
 }
 
-function heightOf(chain: Chain, value: unknown): number {
+function heightOf(chain: Chain, height: Height): number {
+  if (typeof height === "number") return height;
+  return numberOf(height === "latest" ? chain.head : chain[height]);
+}
+
+function readHeight(value: unknown): Height {
   switch (value) {
     case "earliest":
       return 0;
     case "safe":
-      return numberOf(chain.safe);
     case "finalized":
-      return numberOf(chain.finalized);
+      return value;
     case undefined:
     case null:
     case "latest":
     case "pending":
-      return numberOf(chain.head);
+      return "latest";
     default:
       return Number(quantity(value, "block"));
   }

@@ -55,6 +55,7 @@ test("parameters are checked before they are used", async (t) => {
     ["eth_getBalance", alice.address, "0xzz"],
     ["eth_getBlockByNumber", -1],
     ["eth_getStorageAt", alice.address, "0xzz"],
+    ["eth_newFilter", { fromBlock: ["kept"] }],
     ["eth_call", "transaction"],
     ["eth_call", { to: alice.address, data: "0x123" }],
     ["eth_call", { to: alice.address, data: "0x12", input: "0x13" }],

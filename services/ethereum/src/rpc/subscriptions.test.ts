@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { WebSocket } from "ws";
 
 import { startNode } from "../clients/node.fixture.ts";
+import { FilterBudget } from "./filter-budget.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
 test("a connection that has ended gets no further subscriptions", async (t) => {
@@ -35,4 +36,22 @@ test("a client has the id of a subscription before its first notification, also 
     messages.map((text) => text.includes("eth_subscription")),
     [false, true],
   );
+});
+
+test("the subscriptions of a client are limited across its connections", async (t) => {
+  const { node } = await startNode(t);
+  const budget = new FilterBudget();
+  const connections = Array.from(
+    { length: 11 },
+    () => new Subscriptions(node.client, () => {}, budget),
+  );
+  const subscribe = (connection: Subscriptions): unknown => {
+    return connection.methods(Promise.resolve())["eth_subscribe"]!(["newHeads"], "10.0.0.1");
+  };
+  const last = connections.pop()!;
+  for (const each of connections) for (let i = 0; i < 1000; i++) subscribe(each);
+  assert.throws(() => subscribe(last), /too many filters/);
+  for (const each of connections) each.close();
+  subscribe(last);
+  last.close();
 });

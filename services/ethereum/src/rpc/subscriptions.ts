@@ -2,24 +2,39 @@
 
 import { randomBytes } from "node:crypto";
 
+import { unreachable } from "@quorate/kernel";
+
 import { hashOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { invalidParams, refused } from "./errors.ts";
+import { FilterBudget } from "./filter-budget.ts";
 import { changedLogs } from "./filters.ts";
 import { formatHeader, formatTransaction } from "./format.ts";
-import { readLogFilter } from "./log-filter.ts";
+import { type LogFilter, readLogFilter } from "./log-filter.ts";
 import type { Methods } from "./method.ts";
 import { fields } from "./parameters.ts";
+
+type Kind =
+  | { readonly type: "newHeads" }
+  | { readonly type: "logs"; readonly filter: LogFilter }
+  | { readonly type: "newPendingTransactions"; readonly isFull: boolean };
 
 const SUBSCRIPTIONS = 1000;
 
 export class Subscriptions {
   private readonly client: ExecutionClient;
   private readonly send: (text: string) => void;
+  private readonly budget: FilterBudget;
   private readonly open = new Map<string, () => void>();
   private isClosed = false;
 
-  constructor(client: ExecutionClient, send: (text: string) => void) {
+  /** @param budget - Shared by all connections. */
+  constructor(
+    client: ExecutionClient,
+    send: (text: string) => void,
+    budget: FilterBudget = new FilterBudget(),
+  ) {
+    this.budget = budget;
     this.client = client;
     this.send = send;
   }
@@ -27,7 +42,8 @@ export class Subscriptions {
   /** The methods for one request. @param answered - Resolves when its response was sent, which for a batch may take long. */
   methods(answered: Promise<void>): Methods {
     return {
-      eth_subscribe: ([type, options]) => this.subscribe(type, options, answered),
+      eth_subscribe: ([type, options], address = "") =>
+        this.subscribe(readKind(type, options), address, answered),
       eth_unsubscribe: ([id]) => this.unsubscribe(id),
     };
   }
@@ -38,10 +54,11 @@ export class Subscriptions {
     this.open.clear();
   }
 
-  private subscribe(type: unknown, options: unknown, answered: Promise<void>): string {
+  private subscribe(kind: Kind, address: string, answered: Promise<void>): string {
     // A call that was under way when the connection ended: nothing would remove the subscription.
     if (this.isClosed) throw refused("the connection is closed");
     if (this.open.size >= SUBSCRIPTIONS) throw refused("too many subscriptions");
+    const release = this.budget.take(address, kind.type === "logs" ? kind.filter : undefined);
     const id = `0x${randomBytes(16).toString("hex")}`;
     const send = (result: unknown): void => {
       if (!this.open.has(id)) return;
@@ -50,27 +67,29 @@ export class Subscriptions {
     };
     // The client must have the id before the first notification.
     const notify = (result: unknown): void => void answered.then(() => setImmediate(send, result));
-    this.open.set(id, this.listen(type, options, notify));
+    const stop = this.listen(kind, notify);
+    this.open.set(id, () => {
+      stop();
+      release();
+    });
     return id;
   }
 
-  private listen(type: unknown, options: unknown, notify: (result: unknown) => void): () => void {
+  private listen(kind: Kind, notify: (result: unknown) => void): () => void {
     const { chain, pool } = this.client;
-    switch (type) {
+    switch (kind.type) {
       case "newHeads":
         return chain.onHead(({ added }) => {
           for (const block of added) notify(formatHeader(block));
         });
-      case "logs": {
-        const filter = readLogFilter(options === undefined ? {} : fields(options, "filter"));
+      case "logs":
         return chain.onHead((change) => {
-          for (const log of changedLogs(change, filter)) notify(log);
+          for (const log of changedLogs(change, kind.filter)) notify(log);
         });
-      }
       case "newPendingTransactions":
-        return pool.onAdded((tx) => notify(options === true ? formatTransaction(tx) : hashOf(tx)));
+        return pool.onAdded((tx) => notify(kind.isFull ? formatTransaction(tx) : hashOf(tx)));
       default:
-        throw invalidParams(`no "${String(type)}" subscription in eth namespace`);
+        return unreachable(kind);
     }
   }
 
@@ -80,5 +99,21 @@ export class Subscriptions {
     release();
     // `release` was found by this id.
     return this.open.delete(id as string);
+  }
+}
+
+function readKind(type: unknown, options: unknown): Kind {
+  switch (type) {
+    case "newHeads":
+      return { type };
+    case "logs":
+      return {
+        type,
+        filter: readLogFilter(options === undefined ? {} : fields(options, "filter")),
+      };
+    case "newPendingTransactions":
+      return { type, isFull: options === true };
+    default:
+      throw invalidParams(`no "${String(type)}" subscription in eth namespace`);
   }
 }

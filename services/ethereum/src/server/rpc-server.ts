@@ -9,6 +9,7 @@ import { WebSocket, WebSocketServer } from "ws";
 
 import type { ExecutionClient } from "../execution-client.ts";
 import type { Dispatcher } from "../rpc/dispatcher.ts";
+import { FilterBudget } from "../rpc/filter-budget.ts";
 import { Subscriptions } from "../rpc/subscriptions.ts";
 import { type AllowedOrigins, isAllowed } from "./origins.ts";
 
@@ -36,6 +37,7 @@ const TOO_SLOW = 1008;
 export class RpcServer {
   private readonly options: RpcServerOptions;
   private readonly port: HttpPort;
+  private readonly subscribed = new FilterBudget();
   private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: REQUEST_BYTES });
 
   constructor(options: RpcServerOptions) {
@@ -113,7 +115,7 @@ export class RpcServer {
       }
       if (connection.readyState === WebSocket.OPEN) connection.send(text);
     };
-    const subscriptions = new Subscriptions(client, send);
+    const subscriptions = new Subscriptions(client, send, this.subscribed);
     let running = 0;
     const answer = async (request: string): Promise<void> => {
       running++;
