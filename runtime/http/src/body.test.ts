@@ -24,3 +24,16 @@ test("a body with too many values is not parsed", async () => {
   assert.equal(await statusOf(`[${"0,".repeat(200_000)}0]`), 413);
   assert.equal(await statusOf(`"${"0,".repeat(200_000)}"`), 200);
 });
+
+test("bodies that have arrived in part share a limit, and have a deadline", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const part = Buffer.alloc(4 << 20);
+  const requests = Array.from({ length: 70 }, begin);
+  for (const { body } of requests) body.write(part);
+  assert.equal(await statusOf("[]"), 200);
+  const pending = Promise.resolve(0);
+  assert.equal(await Promise.race([requests.at(-1)!.status, pending]), 503);
+  t.mock.timers.tick(10_000);
+  assert.equal(await requests[0]!.status, 408);
+  assert.equal(await statusOf(`"${"x".repeat(5 << 20)}"`), 200);
+});

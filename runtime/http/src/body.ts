@@ -2,26 +2,41 @@
 
 import type { IncomingMessage } from "node:http";
 
-import { hasMoreValues } from "@quorate/net";
+import { hasMoreValues, SharedBudget } from "@quorate/net";
 
 import { type HttpResponse, json } from "./response.ts";
 
-/** The body, or the error response to a request with a wrong type or a body that is too long. */
+/** The body, or the error response to a request that is refused. */
 export type Body<T> = { readonly value: T } | { readonly refusal: HttpResponse };
+
+/** The reason why a body was not read, with its HTTP status. */
+export interface Unread {
+  readonly status: number;
+  readonly error: string;
+}
 
 /** JSON values of a body. They are parsed in one step, which delays heartbeats. */
 const VALUES = 200_000;
+/** Bodies up to this length need no part of the budget, so that long ones cannot block them. */
+const SHORT_BYTES = 16 << 10;
+/** Time for the rest of a longer body. A port may allow requests more time, for uploads that are not collected. */
+const LONG_MS = 10_000;
+
+/** Memory for the bodies that have arrived in part, at all ports of the process. */
+const partial = new SharedBudget(256 << 20);
 
 /** Reads a body of `application/json`. */
 export async function readJson(request: IncomingMessage, maxBytes: number): Promise<Body<unknown>> {
   const refuse = (status: number, error: string) => {
-    return { refusal: json(status, { error, code: "badRequest" }) };
+    return {
+      refusal: json(status, { error, code: status === 503 ? "unavailable" : "badRequest" }),
+    };
   };
   if (!/^application\/json\s*(;|$)/i.test(request.headers["content-type"] ?? "")) {
     return refuse(415, "the body must be JSON, with Content-Type: application/json");
   }
   const text = await readText(request, maxBytes);
-  if (text === undefined) return refuse(413, `the body is longer than ${maxBytes} bytes`);
+  if (typeof text !== "string") return refuse(text.status, text.error);
   if (hasMoreValues(text, VALUES))
     return refuse(413, `the body has more than ${VALUES} JSON values`);
   try {
@@ -31,17 +46,41 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
   }
 }
 
-/** Reads a body of any type; undefined if it is too long. */
-export function readText(request: IncomingMessage, maxBytes: number): Promise<string | undefined> {
+/** Reads a body of any type. */
+export function readText(request: IncomingMessage, maxBytes: number): Promise<string | Unread> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
-    request.on("data", (chunk: Buffer) => {
+    let held = 0;
+    let deadline: NodeJS.Timeout | undefined;
+    const release = (): void => {
+      request.off("data", onData);
+      clearTimeout(deadline);
+      partial.give(held);
+      held = 0;
+      chunks.length = 0;
+    };
+    const finish = (result: string | Unread): void => {
+      release();
+      resolve(result);
+    };
+    const refuse = (status: number, error: string): void => finish({ status, error });
+    const onData = (chunk: Buffer): void => {
       bytes += chunk.length;
-      if (bytes <= maxBytes) chunks.push(chunk);
-      else resolve(undefined);
+      if (bytes > maxBytes) return refuse(413, `the body is longer than ${maxBytes} bytes`);
+      chunks.push(chunk);
+      if (bytes <= SHORT_BYTES) return;
+      if (!partial.take(bytes - held, held)) {
+        return refuse(503, "too many long requests are arriving: try again");
+      }
+      held = bytes;
+      deadline ??= setTimeout(refuse, LONG_MS, 408, "the body arrives too slowly");
+    };
+    request.on("data", onData);
+    request.on("error", (error) => {
+      release();
+      reject(error);
     });
-    request.on("error", reject);
-    request.on("end", () => resolve(Buffer.concat(chunks).toString("utf8")));
+    request.on("end", () => finish(Buffer.concat(chunks).toString("utf8")));
   });
 }

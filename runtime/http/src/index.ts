@@ -3,5 +3,6 @@ export { readJson, readText } from "./body.ts";
 export { FRAME_HEAD_BYTES, writeFrameHead } from "./frames.ts";
 export { HttpPort, type HttpPortOptions } from "./http-port.ts";
 export { type ClientTls, JsonClient, type TextResponse } from "./json-client.ts";
+export { limitPartialMessages } from "./partial-messages.ts";
 export { type Route, router } from "./router.ts";
 export { type AcceptUpgrade, upgradeRouter } from "./upgrades.ts";

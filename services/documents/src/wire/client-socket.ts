@@ -2,6 +2,7 @@
 
 import type { Socket } from "node:net";
 
+import { limitPartialMessages } from "@quorate/http";
 import type { SharedBudget } from "@quorate/net";
 import { WebSocket } from "ws";
 
@@ -45,23 +46,15 @@ export class ClientSocket {
   /** Unsent bytes at the last write; 0 once all are sent. */
   private unsentBytes = 0;
   private isEnding = false;
-  /** Bytes since the last complete message. */
-  private partialBytes = 0;
-  private hasMessage = false;
 
   constructor(connection: WebSocket, socket: Socket, buffers: Buffers) {
     this.connection = connection;
     this.socket = socket;
     this.buffers = buffers;
     this.from = `${socket.remoteAddress}:${socket.remotePort}`;
-    connection.on("message", () => this.completed());
-    connection.once("close", () => {
-      this.completed();
-      this.keep(0);
-    });
+    limitPartialMessages(connection, socket, buffers.partial);
+    connection.once("close", () => this.keep(0));
     socket.on("drain", () => this.keep(0));
-    // The listener of the library is called first: messages that end in these bytes have been delivered.
-    socket.on("data", (data: Buffer) => this.received(data.length));
   }
 
   get isOpen(): boolean {
@@ -112,21 +105,6 @@ export class ClientSocket {
   private keep(unsentBytes: number): void {
     this.buffers.unsent.charge(unsentBytes - this.unsentBytes);
     this.unsentBytes = unsentBytes;
-  }
-
-  private completed(): void {
-    this.buffers.partial.give(this.partialBytes);
-    this.partialBytes = 0;
-    this.hasMessage = true;
-  }
-
-  private received(bytes: number): void {
-    const { hasMessage } = this;
-    this.hasMessage = false;
-    // What follows a complete message is short.
-    if (hasMessage) return;
-    if (!this.buffers.partial.take(bytes, this.partialBytes)) return this.connection.terminate();
-    this.partialBytes += bytes;
   }
 
   /** Stops reading, to limit what a client has in progress. May be called repeatedly. */

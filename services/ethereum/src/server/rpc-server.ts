@@ -3,8 +3,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
-import { HttpPort, readText } from "@quorate/http";
-import type { Address, PeerWarnings, PortTls } from "@quorate/net";
+import { HttpPort, limitPartialMessages, readText } from "@quorate/http";
+import { type Address, type PeerWarnings, type PortTls, SharedBudget } from "@quorate/net";
 import { WebSocket, WebSocketServer } from "ws";
 
 import type { ExecutionClient } from "../execution-client.ts";
@@ -23,6 +23,8 @@ export interface RpcServerOptions {
 }
 
 const REQUEST_BYTES = 5 << 20;
+/** Memory for the WebSocket messages of all connections that have arrived in part. */
+const PARTIAL_BYTES = 256 << 20;
 /** Unsent bytes beyond which a WebSocket client is too slow for its subscriptions. */
 const UNSENT_BYTES = 32 << 20;
 /** Calls of one WebSocket connection that run at the same time. */
@@ -38,6 +40,7 @@ export class RpcServer {
   private readonly options: RpcServerOptions;
   private readonly port: HttpPort;
   private readonly subscribed = new FilterBudget();
+  private readonly partial = new SharedBudget(PARTIAL_BYTES);
   private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: REQUEST_BYTES });
 
   constructor(options: RpcServerOptions) {
@@ -88,9 +91,9 @@ export class RpcServer {
     }
     if (method !== "POST") return end(response, 200, "");
     const text = await readText(request, REQUEST_BYTES);
-    if (text === undefined) {
+    if (typeof text !== "string") {
       response.setHeader("Connection", "close");
-      return end(response, 413, `the request is longer than ${REQUEST_BYTES} bytes\n`);
+      return end(response, text.status, `${text.error}\n`);
     }
     const answer = await this.options.dispatcher.answer(text, clientOf(request));
     response.setHeader("Content-Type", "application/json");
@@ -103,6 +106,7 @@ export class RpcServer {
       return;
     }
     this.sockets.handleUpgrade(request, socket, head, (connection) => {
+      limitPartialMessages(connection, socket, this.partial);
       this.serve(connection, clientOf(request));
     });
   }
