@@ -70,7 +70,6 @@ export class Connection {
       this.onMessage(data);
     });
     connection.on("pong", () => (this.hasAnswered = true));
-    connection.on("error", () => connection.terminate());
     connection.on("close", () => this.onClose());
   }
 

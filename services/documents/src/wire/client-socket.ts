@@ -53,6 +53,8 @@ export class ClientSocket {
     this.buffers = buffers;
     this.from = `${socket.remoteAddress}:${socket.remotePort}`;
     limitPartialMessages(connection, socket, buffers.partial);
+    // Also while a refused connection closes: an error without a listener ends the process.
+    connection.on("error", () => connection.terminate());
     connection.once("close", () => this.keep(0));
     socket.on("drain", () => this.keep(0));
   }
