@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 
+import { HttpPort } from "@quorate/http";
 import { type ClientOptions, WebSocket } from "ws";
 
+import { CallPort } from "./call-port.ts";
 import { startCell } from "./cell.fixture.ts";
 
 async function connect(t: TestContext, options: ClientOptions = {}): Promise<WebSocket> {
@@ -47,4 +49,21 @@ test("a malformed request, or one of a web page, ends its connection", async (t)
   }
   const page = await connect(t, { origin: "http://127.0.0.1" });
   assert.equal((await once(page, "close"))[0], 1008);
+});
+
+test("a message that has arrived in part ends its connection beyond its share of memory", async (t) => {
+  const port = new HttpPort(new CallPort(new Map(), 1000).http);
+  t.after(() => port.close());
+  const address = await port.listen({ host: "127.0.0.1", port: 0 });
+  const socket = new WebSocket(`ws://127.0.0.1:${address.port}/chubby`);
+  await once(socket, "open");
+  socket.send(" ".repeat(600), { fin: false });
+  await once(socket, "close", { signal: AbortSignal.timeout(10_000) });
+});
+
+test("an invalid frame after the refusal of a web page ends only its connection", async (t) => {
+  const page = new WebSocket(`ws://${await startCell(t)}/chubby`, { origin: "http://127.0.0.1" });
+  // Before the client reads the refusal.
+  page.once("open", () => page.send("x", { mask: false }));
+  await once(page, "close");
 });

@@ -14,13 +14,14 @@ import {
   FRAME_HEAD_BYTES,
   type HttpResponse,
   json,
+  limitPartialMessages,
   readJson,
   type Route,
   router,
   upgradeRouter,
   writeFrameHead,
 } from "@quorate/http";
-import type { HttpOptions } from "@quorate/net";
+import { type HttpOptions, SharedBudget } from "@quorate/net";
 import { WebSocket, WebSocketServer } from "ws";
 
 import { responseTo } from "./calls.ts";
@@ -47,6 +48,8 @@ const PENDING_BYTES = 16 << 20;
 const CALL_BYTES = 1 << 10;
 /** Unsent bytes beyond which a client reads too slowly. */
 const UNSENT_BYTES = 16 << 20;
+/** Memory for the messages of all connections that have arrived in part. */
+const PARTIAL_BYTES = 256 << 20;
 /** Finds connections to machines that have failed. */
 const PROBE_MS = 30_000;
 /** The status code of WebSocket for a client that breaks a rule. */
@@ -58,11 +61,13 @@ export class CallPort {
   /** WebSocket requests, by path. */
   readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
   private readonly handlers: ReadonlyMap<string, CallHandler>;
+  private readonly partial: SharedBudget;
   private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: BODY_BYTES });
 
   /** @param handlers - By the names of calls. */
-  constructor(handlers: ReadonlyMap<string, CallHandler>) {
+  constructor(handlers: ReadonlyMap<string, CallHandler>, partialBytes: number = PARTIAL_BYTES) {
     this.handlers = handlers;
+    this.partial = new SharedBudget(partialBytes);
     this.routes = new Map(
       Array.from(handlers, ([name, handler]) => [`/chubby/${name}`, routeTo(handler)]),
     );
@@ -83,14 +88,15 @@ export class CallPort {
 
   private accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
     this.sockets.handleUpgrade(request, socket, head, (connection) => {
+      limitPartialMessages(connection, socket, this.partial);
+      // It is closed then. Also a refused connection needs this: an error without a listener ends the process.
+      connection.on("error", () => {});
       const { authorization, origin } = request.headers;
       // Pages of any site can connect.
       if (origin !== undefined) return connection.close(REFUSED, "web pages must use HTTP");
       socket.setKeepAlive(true, PROBE_MS);
       const served = new ServedConnection(this.handlers, connection, { socket, authorization });
       connection.on("message", (data: Buffer) => served.onMessage(data));
-      // It is closed then.
-      connection.on("error", () => {});
     });
   }
 }
