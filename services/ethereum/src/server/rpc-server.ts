@@ -12,6 +12,7 @@ import type { Dispatcher } from "../rpc/dispatcher.ts";
 import { FilterBudget } from "../rpc/filter-budget.ts";
 import { Subscriptions } from "../rpc/subscriptions.ts";
 import { type AllowedOrigins, isAllowed } from "./origins.ts";
+import { UnreadResponses } from "./unread-responses.ts";
 
 export interface RpcServerOptions {
   readonly client: ExecutionClient;
@@ -27,6 +28,10 @@ const REQUEST_BYTES = 5 << 20;
 const PARTIAL_BYTES = 256 << 20;
 /** Unsent bytes beyond which a WebSocket client is too slow for its subscriptions. */
 const UNSENT_BYTES = 32 << 20;
+/** Memory for the responses of all connections that were not sent yet. */
+const UNREAD_BYTES = 512 << 20;
+/** Time for which a client of HTTP may read nothing of a response. */
+const STALLED_MS = 30_000;
 /** Calls of one WebSocket connection that run at the same time. */
 const IN_FLIGHT = 100;
 /**
@@ -41,6 +46,7 @@ export class RpcServer {
   private readonly port: HttpPort;
   private readonly subscribed = new FilterBudget();
   private readonly partial = new SharedBudget(PARTIAL_BYTES);
+  private readonly unread = new UnreadResponses(UNREAD_BYTES);
   private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: REQUEST_BYTES });
 
   constructor(options: RpcServerOptions) {
@@ -96,6 +102,15 @@ export class RpcServer {
       return end(response, text.status, `${text.error}\n`);
     }
     const answer = await this.options.dispatcher.answer(text, clientOf(request));
+    const onSent = this.unread.hold(request.socket, answer?.length ?? 0);
+    if (onSent === undefined) {
+      return end(
+        response,
+        503,
+        "the request was executed, but there is no room for its response\n",
+      );
+    }
+    response.once("finish", onSent).setTimeout(STALLED_MS);
     response.setHeader("Content-Type", "application/json");
     end(response, 200, answer ?? "");
   }
@@ -107,17 +122,18 @@ export class RpcServer {
     }
     this.sockets.handleUpgrade(request, socket, head, (connection) => {
       limitPartialMessages(connection, socket, this.partial);
-      this.serve(connection, clientOf(request));
+      this.serve(connection, socket, clientOf(request));
     });
   }
 
-  private serve(connection: WebSocket, address: string): void {
+  private serve(connection: WebSocket, socket: Socket, address: string): void {
     const { client, dispatcher } = this.options;
     const send = (text: string): void => {
-      if (connection.bufferedAmount > UNSENT_BYTES) {
-        return connection.close(TOO_SLOW, "the client reads too slowly");
-      }
-      if (connection.readyState === WebSocket.OPEN) connection.send(text);
+      if (connection.readyState !== WebSocket.OPEN) return;
+      const isSlow = connection.bufferedAmount > UNSENT_BYTES;
+      const onSent = isSlow ? undefined : this.unread.hold(socket, text.length);
+      if (onSent === undefined) connection.close(TOO_SLOW, "the client reads too slowly");
+      else connection.send(text, onSent);
     };
     const subscriptions = new Subscriptions(client, send, this.subscribed);
     let running = 0;

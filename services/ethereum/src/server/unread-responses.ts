@@ -1,0 +1,49 @@
+/** Limits the memory for responses and notifications that clients have not read. */
+
+import type { Socket } from "node:net";
+
+import { SharedBudget } from "@quorate/net";
+
+type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: () => void): void };
+
+/** A connection may always have this much, so that short responses do not depend on other clients. */
+const SHORT_BYTES = 64 << 10;
+
+export class UnreadResponses {
+  private readonly budget: SharedBudget;
+  private readonly held = new WeakMap<Connection, { bytes: number }>();
+
+  constructor(totalBytes: number) {
+    this.budget = new SharedBudget(totalBytes);
+  }
+
+  /**
+   * Counts a response until it is sent or its connection ends.
+   * @returns A function to call when it is sent; undefined if it exceeds the share of the connection, or that has ended.
+   */
+  hold(connection: Connection, bytes: number): (() => void) | undefined {
+    if (connection.destroyed) return undefined;
+    const held = this.heldBy(connection);
+    if (held.bytes + bytes > SHORT_BYTES && !this.budget.allows(bytes, held.bytes))
+      return undefined;
+    this.budget.charge(bytes);
+    held.bytes += bytes;
+    return () => this.release(held, bytes);
+  }
+
+  private heldBy(connection: Connection): { bytes: number } {
+    const known = this.held.get(connection);
+    if (known !== undefined) return known;
+    const held = { bytes: 0 };
+    this.held.set(connection, held);
+    connection.once("close", () => this.release(held, held.bytes));
+    return held;
+  }
+
+  private release(held: { bytes: number }, bytes: number): void {
+    // The end of the connection may have released all.
+    const released = Math.min(bytes, held.bytes);
+    held.bytes -= released;
+    this.budget.give(released);
+  }
+}
