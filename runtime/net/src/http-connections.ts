@@ -33,6 +33,8 @@ export interface HttpOptions {
 
 const KEEP_ALIVE_MS = 10_000;
 const HEAD_BYTES = 16 << 10;
+/** Requests of one connection that wait for the responses before them. */
+const PIPELINED = 128;
 
 interface ClientError extends Error {
   readonly code: string;
@@ -48,6 +50,7 @@ export class HttpConnections {
   private readonly server: Server;
   private readonly warnings: PeerWarnings | undefined;
   private readonly open = new Map<Socket, Incoming>();
+  private readonly pipelined = new WeakMap<Socket, number>();
 
   constructor(options: HttpOptions) {
     const { handler, warnings, onUpgrade, headMs = 5000, keepAliveMs = KEEP_ALIVE_MS } = options;
@@ -66,16 +69,25 @@ export class HttpConnections {
         warnings?.warn(endpoint(request.socket), "a request could not be handled", error);
         response.destroy();
       };
-      try {
-        Promise.resolve(handler(request, response)).catch(fail);
-      } catch (error) {
-        fail(error);
-      }
+      const handle = (): void => {
+        try {
+          Promise.resolve(handler(request, response)).catch(fail);
+        } catch (error) {
+          fail(error);
+        }
+      };
+      if (response.socket === null) this.defer(request.socket, response, handle);
+      else handle();
     });
     if (onUpgrade !== undefined) {
       this.server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
         this.open.get(socket)?.handshakeDone();
-        onUpgrade(request, socket, head);
+        try {
+          onUpgrade(request, socket, head);
+        } catch (error) {
+          warnings?.warn(endpoint(socket), "a request could not be handled", error);
+          socket.destroy();
+        }
       });
     }
     this.server.on("clientError", (error: ClientError, socket: Socket) => {
@@ -100,6 +112,23 @@ export class HttpConnections {
   close(): void {
     this.server.close();
     for (const socket of this.open.keys()) socket.destroy();
+  }
+
+  /** Handles a pipelined request when the responses before it are sent. Otherwise a few bytes could order gigabytes. */
+  private defer(socket: Socket, response: ServerResponse, handle: () => void): void {
+    const waiting = this.pipelined.get(socket) ?? 0;
+    if (waiting >= PIPELINED) {
+      if (!socket.destroyed) this.warnings?.warn(endpoint(socket), "too many pipelined requests");
+      return void socket.destroy();
+    }
+    this.pipelined.set(socket, waiting + 1);
+    response.once("socket", () => {
+      this.pipelined.set(socket, this.pipelined.get(socket)! - 1);
+      // node:http is still assigning the socket.
+      setImmediate(() => {
+        if (!socket.destroyed) handle();
+      });
+    });
   }
 
   private onClientError(error: ClientError, socket: Socket): void {
