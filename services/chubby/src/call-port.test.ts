@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { on, once } from "node:events";
 import { test, type TestContext } from "node:test";
 
-import { HttpPort } from "@quorate/http";
+import { HttpPort, json } from "@quorate/http";
 import { type ClientOptions, WebSocket } from "ws";
 
-import { CallPort } from "./call-port.ts";
+import { type CallHandler, CallPort } from "./call-port.ts";
 import { startCell } from "./cell.fixture.ts";
 
 async function connect(t: TestContext, options: ClientOptions = {}): Promise<WebSocket> {
@@ -66,4 +66,29 @@ test("an invalid frame after the refusal of a web page ends only its connection"
   // Before the client reads the refusal.
   page.once("open", () => page.send("x", { mask: false }));
   await once(page, "close");
+});
+
+test("long answers are encoded in several turns, and all arrive in order", async (t) => {
+  const replies: Parameters<CallHandler>[2][] = [];
+  let encoded = 0;
+  let inFirstTurn = 0;
+  const long = () => json(200, `${encoded++}`.padEnd(300_000));
+  const get: CallHandler = (_body, _caller, reply) => {
+    if (replies.push(reply) < 10) return;
+    setImmediate(() => (inFirstTurn = encoded));
+    for (const each of replies) each(long);
+  };
+  const port = new HttpPort(new CallPort(new Map([["get", get]])).http);
+  t.after(() => port.close());
+  const address = await port.listen({ host: "127.0.0.1", port: 0 });
+  const socket = new WebSocket(`ws://127.0.0.1:${address.port}/chubby`);
+  t.after(() => socket.terminate());
+  await once(socket, "open");
+  for (let number = 0; number < 10; number++) socket.send(JSON.stringify([number, "get", {}]));
+  let next = 0;
+  for await (const [data] of on(socket, "message")) {
+    assert.ok(String(data).startsWith(`[${next},200,"${next} `));
+    if (++next === 10) break;
+  }
+  assert.equal(inFirstTurn, 1);
 });

@@ -34,7 +34,8 @@ export interface Caller {
   readonly authorization: string | undefined;
 }
 
-type Reply = (response: HttpResponse) => void;
+/** A function is called when the connection has room for its response. */
+type Reply = (response: HttpResponse | (() => HttpResponse)) => void;
 
 /** Replies to a call once, now or later. Without a promise, since thousands of KeepAlives wait at a time. */
 export type CallHandler = (body: unknown, caller: Caller, reply: Reply) => void;
@@ -48,6 +49,8 @@ const PENDING_BYTES = 16 << 20;
 const CALL_BYTES = 1 << 10;
 /** Unsent bytes beyond which a client reads too slowly. */
 const UNSENT_BYTES = 16 << 20;
+/** Answers are encoded up to this many bytes at a time: a short call may have a long answer. */
+const WRITE_BYTES = 256 << 10;
 /** Memory for the messages of all connections that have arrived in part. */
 const PARTIAL_BYTES = 256 << 20;
 /** Finds connections to machines that have failed. */
@@ -101,13 +104,22 @@ export class CallPort {
   }
 }
 
+interface PendingAnswer {
+  readonly number: number;
+  /** Of the call. */
+  readonly bytes: number;
+  readonly response: Parameters<Reply>[0];
+}
+
 class ServedConnection {
   private readonly handlers: ReadonlyMap<string, CallHandler>;
   private readonly connection: WebSocket;
   private readonly caller: Caller;
   private pendingBytes = 0;
-  /** Answers that are sent at the end of the turn. */
-  private readonly frames: Buffer[] = [];
+  /** Answers that are not encoded yet. Their calls count as pending. */
+  private readonly answers: PendingAnswer[] = [];
+  /** Whether a flush is due, at the end of the turn or after the last write. */
+  private isFlushing = false;
 
   constructor(handlers: ReadonlyMap<string, CallHandler>, connection: WebSocket, caller: Caller) {
     this.handlers = handlers;
@@ -124,45 +136,71 @@ class ServedConnection {
     const handler = this.handlers.get(name);
     if (handler === undefined) {
       const reason = `there is no call ${name}`;
-      return this.send(number, responseTo({ type: "refused", code: "badRequest", reason }));
+      return this.refuse(number, responseTo({ type: "refused", code: "badRequest", reason }));
     }
     const bytes = data.length + CALL_BYTES;
     if (this.pendingBytes + bytes > PENDING_BYTES) {
-      return this.send(number, responseTo({ type: "unavailable" }));
+      return this.refuse(number, responseTo({ type: "unavailable" }));
     }
     this.pendingBytes += bytes;
     const caller = authorization === undefined ? this.caller : { ...this.caller, authorization };
-    handle(handler, body, caller, (response) => {
-      this.pendingBytes -= bytes;
-      this.send(number, response);
-    });
+    handle(handler, body, caller, (response) => this.send({ number, bytes, response }));
   }
 
-  private send(number: number, { status, body }: HttpResponse): void {
-    const { connection, caller, frames } = this;
+  private refuse(number: number, response: HttpResponse): void {
+    const { connection, caller } = this;
     if (connection.readyState !== WebSocket.OPEN) return;
     if (caller.socket.writableLength > UNSENT_BYTES) return connection.terminate();
-    // All answers are JSON.
-    frames.push(frameOf(`[${number},${status},${body as string}]`));
-    if (frames.length > 1) return;
+    caller.socket.write(frameOf(number, response));
+  }
+
+  private send(answer: PendingAnswer): void {
+    this.answers.push(answer);
+    if (this.isFlushing) return;
+    this.isFlushing = true;
     // The answers of a turn leave in one write.
-    if (this.pendingBytes > 0) process.nextTick(() => this.flush());
+    if (this.pendingBytes > answer.bytes) process.nextTick(() => this.flush());
     else this.flush();
   }
 
   private flush(): void {
-    const [first, ...others] = this.frames.splice(0);
-    this.caller.socket.write(others.length === 0 ? first! : Buffer.concat([first!, ...others]));
+    const { connection, answers } = this;
+    const { socket } = this.caller;
+    if (connection.readyState !== WebSocket.OPEN) return;
+    const frames: Buffer[] = [];
+    let length = 0;
+    for (const { number, bytes, response } of answers) {
+      if (length >= WRITE_BYTES) break;
+      this.pendingBytes -= bytes;
+      frames.push(frameOf(number, built(response)));
+      length += frames.at(-1)!.length;
+    }
+    answers.splice(0, frames.length);
+    const data = frames.length === 1 ? frames[0]! : Buffer.concat(frames);
+    this.isFlushing = socket.writableLength + length >= WRITE_BYTES;
+    if (this.isFlushing) socket.write(data, () => setImmediate(() => this.onWritten()));
+    else socket.write(data);
+  }
+
+  private onWritten(): void {
+    if (this.answers.length > 0) this.flush();
+    else this.isFlushing = false;
   }
 }
 
-/** A text message as a WebSocket frame. `ws` needs two writes for each. */
-function frameOf(text: string): Buffer {
+/** An answer as a WebSocket frame. `ws` needs two writes for each. */
+function frameOf(number: number, { status, body }: HttpResponse): Buffer {
+  // All answers are JSON.
+  const text = `[${number},${status},${body as string}]`;
   const length = Buffer.byteLength(text);
   const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + length);
   const start = writeFrameHead(frame, 0, "text", length);
   frame.write(text, start);
   return frame.subarray(0, start + length);
+}
+
+function built(response: Parameters<Reply>[0]): HttpResponse {
+  return typeof response === "function" ? response() : response;
 }
 
 function handle(handler: CallHandler, body: unknown, caller: Caller, reply: Reply): void {
@@ -195,7 +233,9 @@ function routeTo(handler: CallHandler): Route {
       if ("refusal" in body) return body.refusal;
       const { socket, headers } = request;
       const caller = { socket, authorization: headers.authorization };
-      return new Promise((resolve) => handle(handler, body.value, caller, resolve));
+      return new Promise((resolve) => {
+        handle(handler, body.value, caller, (response) => resolve(built(response)));
+      });
     },
   };
 }

@@ -150,7 +150,7 @@ export class ChubbyServer {
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
       if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
-      this.ask(call, caller, (answer) => reply(responseTo(answer)));
+      this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
     };
   }
 
