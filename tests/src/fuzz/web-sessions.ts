@@ -32,6 +32,13 @@ const TRANSACTION_CALLS = {
   abort: { tx: "fuzz-2" },
   committed: { key: "fuzz" },
   read: { keyspace: "etcd", key: "~fuzz", isPrefix: true },
+  "branch/prepare": {
+    keyspace: "etcd",
+    tx: "q.fuzz.1.1",
+    work: { reads: [{ key: "~fuzz/a", revision: 1 }], writes: [{ key: "~fuzz/b", value: KEY }] },
+  },
+  "branch/settle": { keyspace: "etcd", tx: "q.fuzz.1.1", outcome: "aborted" },
+  "branch/in-doubt": { keyspace: "etcd", ledger: "fuzz" },
 };
 
 const ACCOUNT = `0x${"1".repeat(40)}`;
@@ -95,6 +102,8 @@ export function documentSessions(): readonly Session[] {
   return [
     [upgrade("/documents/fuzz"), ...frames],
     [upgrade("/documents/fuzz"), frames[3]!],
+    // A connection that is refused.
+    [upgrade("/documents/fuzz?schema=none"), ...frames],
   ];
 }
 
