@@ -5,4 +5,5 @@ export { HttpPort, type HttpPortOptions } from "./http-port.ts";
 export { type ClientTls, JsonClient, type TextResponse } from "./json-client.ts";
 export { limitPartialMessages } from "./partial-messages.ts";
 export { type Route, router } from "./router.ts";
+export { UnreadResponses } from "./unread-responses.ts";
 export { type AcceptUpgrade, upgradeRouter } from "./upgrades.ts";

@@ -76,3 +76,21 @@ test("requests from pages of other sites are rejected, also with DNS rebinding",
   // DNS rebinding: both headers contain the name of the other site.
   assert.equal(await statusWith({ host: "evil.example", origin: "http://evil.example" }), 403);
 });
+
+test("a response needs room among the unread ones until it is sent", async (t) => {
+  const route: Route = {
+    method: "GET",
+    answer: ({ url }) => json(200, "x".repeat(Number(url!.slice(1)))),
+  };
+  const handler = router({ routes: () => new Map([["/*", route]]), unreadBytes: 250_000 });
+  const port = new HttpPort({ handler });
+  t.after(() => port.close());
+  const address = await port.listen({ host: "127.0.0.1", port: 0 });
+  const statuses: number[] = [];
+  for (const length of [100_000, 100_000, 100_000, 200_000]) {
+    const response = await fetch(`http://127.0.0.1:${address.port}/${length}`);
+    await response.text();
+    statuses.push(response.status);
+  }
+  assert.deepEqual(statuses, [200, 200, 200, 503]);
+});

@@ -6,6 +6,7 @@ import type { HttpHandler } from "@quorate/net";
 
 import { type HttpResponse, json, send } from "./response.ts";
 import { foreignOrigin } from "./origin.ts";
+import { UnreadResponses } from "./unread-responses.ts";
 
 export interface Route {
   /** GET includes HEAD. */
@@ -20,18 +21,28 @@ export interface RouterOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Names of this server besides its addresses. Default: any, but on loopback. */
   readonly hostNames?: () => readonly string[];
+  /** Memory for texts that clients have not read. Default 512 MiB. */
+  readonly unreadBytes?: number;
 }
 
+const NO_ROOM = json(503, {
+  error: "there is no room for the response: try again",
+  code: "unavailable",
+});
+
 /** The handler of an HTTP port. It refuses requests from pages of other sites. */
-export function router({ routes, headers, hostNames }: RouterOptions): HttpHandler {
+export function router({ routes, headers, hostNames, unreadBytes }: RouterOptions): HttpHandler {
+  const unread = new UnreadResponses(unreadBytes);
   return async (request, response) => {
     const refusal = foreignOrigin(request, hostNames);
-    const answer =
+    const wanted =
       refusal === undefined
         ? await answerTo(request, routes()).catch((error: unknown) => {
             return json(500, { error: error instanceof Error ? error.message : String(error) });
           })
         : json(403, { error: refusal });
+    const fits = typeof wanted.body !== "string" || unread.admits(response, wanted.body.length);
+    const answer = fits ? wanted : NO_ROOM;
     await send(request, response, { ...answer, headers: { ...headers, ...answer.headers } });
   };
 }

@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
-import { HttpPort, limitPartialMessages, readText } from "@quorate/http";
+import { HttpPort, limitPartialMessages, readText, UnreadResponses } from "@quorate/http";
 import { type Address, type PeerWarnings, type PortTls, SharedBudget } from "@quorate/net";
 import { WebSocket, WebSocketServer } from "ws";
 
@@ -12,7 +12,6 @@ import type { Dispatcher } from "../rpc/dispatcher.ts";
 import { FilterBudget } from "../rpc/filter-budget.ts";
 import { Subscriptions } from "../rpc/subscriptions.ts";
 import { type AllowedOrigins, isAllowed } from "./origins.ts";
-import { UnreadResponses } from "./unread-responses.ts";
 
 export interface RpcServerOptions {
   readonly client: ExecutionClient;
@@ -28,10 +27,6 @@ const REQUEST_BYTES = 5 << 20;
 const PARTIAL_BYTES = 256 << 20;
 /** Unsent bytes beyond which a WebSocket client is too slow for its subscriptions. */
 const UNSENT_BYTES = 32 << 20;
-/** Memory for the responses of all connections that were not sent yet. */
-const UNREAD_BYTES = 512 << 20;
-/** Time for which a client of HTTP may read nothing of a response. */
-const STALLED_MS = 30_000;
 /** Calls of one WebSocket connection that run at the same time. */
 const IN_FLIGHT = 100;
 /**
@@ -46,7 +41,7 @@ export class RpcServer {
   private readonly port: HttpPort;
   private readonly subscribed = new FilterBudget();
   private readonly partial = new SharedBudget(PARTIAL_BYTES);
-  private readonly unread = new UnreadResponses(UNREAD_BYTES);
+  private readonly unread = new UnreadResponses();
   private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: REQUEST_BYTES });
 
   constructor(options: RpcServerOptions) {
@@ -102,15 +97,13 @@ export class RpcServer {
       return end(response, text.status, `${text.error}\n`);
     }
     const answer = await this.options.dispatcher.answer(text, clientOf(request));
-    const onSent = this.unread.hold(request.socket, answer?.length ?? 0);
-    if (onSent === undefined) {
+    if (!this.unread.admits(response, answer?.length ?? 0)) {
       return end(
         response,
         503,
         "the request was executed, but there is no room for its response\n",
       );
     }
-    response.once("finish", onSent).setTimeout(STALLED_MS);
     response.setHeader("Content-Type", "application/json");
     end(response, 200, answer ?? "");
   }

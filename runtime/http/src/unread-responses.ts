@@ -1,5 +1,6 @@
 /** Limits the memory for responses and notifications that clients have not read. */
 
+import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
 import { SharedBudget } from "@quorate/net";
@@ -8,12 +9,16 @@ type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: (
 
 /** A connection may always have this much, so that short responses do not depend on other clients. */
 const SHORT_BYTES = 64 << 10;
+/** Time for which a client of HTTP may read nothing of a response. */
+const STALLED_MS = 30_000;
+const TOTAL_BYTES = 512 << 20;
 
+/** The responses of one port. */
 export class UnreadResponses {
   private readonly budget: SharedBudget;
   private readonly held = new WeakMap<Connection, { bytes: number }>();
 
-  constructor(totalBytes: number) {
+  constructor(totalBytes: number = TOTAL_BYTES) {
     this.budget = new SharedBudget(totalBytes);
   }
 
@@ -29,6 +34,14 @@ export class UnreadResponses {
     this.budget.charge(bytes);
     held.bytes += bytes;
     return () => this.release(held, bytes);
+  }
+
+  /** Counts a response of HTTP, and ends its connection if the client stops reading. False if there is no room for it. */
+  admits(response: ServerResponse, bytes: number): boolean {
+    if (bytes <= SHORT_BYTES) return true;
+    const onSent = this.hold(response.req.socket, bytes);
+    if (onSent !== undefined) response.once("finish", onSent).setTimeout(STALLED_MS);
+    return onSent !== undefined;
   }
 
   private heldBy(connection: Connection): { bytes: number } {
