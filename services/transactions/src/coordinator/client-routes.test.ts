@@ -1,14 +1,24 @@
 import assert from "node:assert/strict";
+import type { IncomingMessage } from "node:http";
+import { Readable } from "node:stream";
 import { after, before, test } from "node:test";
 
 import * as v from "valibot";
 
+import type { Keyspace } from "../participants/keyspace.ts";
 import { type Manager, startManager } from "../services.fixture.ts";
 
 let manager: Manager;
 
+const keyspace: Keyspace = {
+  read: () => Promise.resolve({ revision: 1, kvs: [{ key: "a", value: new Uint8Array(100_000) }] }),
+  prepare: () => Promise.resolve("prepared"),
+  settle: () => Promise.resolve(),
+  inDoubt: () => Promise.resolve([]),
+};
+
 before(async () => {
-  manager = await startManager();
+  manager = await startManager(new Map([["etcd", keyspace]]));
 });
 
 after(() => manager.stop());
@@ -35,4 +45,22 @@ test("a commit cannot name participants at which recovery would never end it", a
   assert.equal(await commit(["keyspace:none"]), 400);
   assert.equal(await commit(Array<string>(1001).fill("orders")), 400);
   assert.equal(manager.ledger.unfinished.size, 0);
+});
+
+test("other events run between the responses to concurrent long reads", async () => {
+  const events: string[] = [];
+  const read = async (): Promise<void> => {
+    const body = Readable.from([Buffer.from('{"keyspace": "etcd", "key": "a"}')]);
+    const request = Object.assign(body, { headers: { "content-type": "application/json" } });
+    // The parts of a request that are used.
+    await manager.server.routes
+      .get("/transactions/read")!
+      .answer(request as unknown as IncomingMessage);
+    events.push("response");
+  };
+  const [first, ...others] = [read(), read(), read()];
+  await first;
+  setImmediate(() => events.push("other"));
+  await Promise.all(others);
+  assert.ok(events.slice(0, 3).includes("other"));
 });

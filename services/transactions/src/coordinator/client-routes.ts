@@ -1,7 +1,10 @@
 /** The requests of clients, on the HTTP port of every node. */
 
 import type { IncomingMessage } from "node:http";
+import { setImmediate as otherEvents } from "node:timers/promises";
+
 import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
+import { OneAtATime } from "@quorate/kernel";
 import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 
@@ -14,6 +17,8 @@ import type { CommitRequest, Coordinator } from "./coordinator.ts";
 import { ForeignBranches } from "./foreign-branches.ts";
 
 const BODY_BYTES = 3 << 19;
+/** Reads of more keys or bytes are encoded one per turn: concurrent ones would block the node together. */
+const SHORT_READ = { keys: 100, bytes: 64 << 10 };
 /** A body may have hundreds of thousands of issues. */
 const FIRST_ISSUE = { abortEarly: true };
 
@@ -75,6 +80,7 @@ export function clientRoutes(
 ): ReadonlyMap<string, Route> {
   const { ledger } = coordinator;
   const known = keyspaceName(keyspaces);
+  const longReads = new OneAtATime();
   const routes = new Map<string, Route>([
     ...viewRoutes(coordinator, denialOf),
     // Idempotent across all nodes.
@@ -100,6 +106,9 @@ export function clientRoutes(
         const found = await keyspaces.get(keyspace)!.read(keys);
         if ("refused" in found) return found;
         const { revision: at, kvs } = found;
+        const length = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+        if (kvs.length > SHORT_READ.keys || length > SHORT_READ.bytes)
+          await longReads.run(() => otherEvents());
         return {
           revision: at,
           kvs: kvs.map((kv) => ({ key: kv.key, value: Buffer.from(kv.value).toString("base64") })),
