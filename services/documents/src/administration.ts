@@ -36,7 +36,7 @@ export type Answer<T> =
   /** The change may happen, now or later. */
   | { readonly type: "unknown" };
 
-/** Each attempt copies the document twice, and blocks the node meanwhile. */
+/** Each attempt copies the document, and blocks the node meanwhile. */
 const RESTORE_ATTEMPTS = 3;
 
 export class Administration {

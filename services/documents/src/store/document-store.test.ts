@@ -123,6 +123,24 @@ test("a version is restored for editors with unsent edits, rich text and maps in
   assert.deepEqual(editor.getMap("settings").toJSON(), { title: "one" });
 });
 
+test("a restored text does not get the formatting of the text that it replaces", () => {
+  const { store, editor, text, send, apply } = edited();
+  text.insert(0, "plain");
+  send();
+  apply({ type: "keep", name: "a", label: "first" });
+  text.format(0, 3, { bold: true });
+  // Together, these changes leave a mark that begins bold text, and none that ends it.
+  const other = new Y.Doc();
+  Y.applyUpdate(other, Y.encodeStateAsUpdate(editor));
+  other.getText("text").format(0, 1, { bold: null });
+  text.format(0, 3, { bold: null });
+  Y.applyUpdate(editor, Y.encodeStateAsUpdate(other));
+  send();
+  const [version] = store.documents.get("a")!.versions;
+  Y.applyUpdate(editor, restoring(store.read("a"), version!.packed));
+  assert.deepEqual(text.toDelta(), [{ insert: "plain" }]);
+});
+
 test("a deleted document stays deleted when an old copy is sent, and can be written anew", () => {
   const { store, editor, text, send, apply } = edited();
   text.insert(0, "secret");
