@@ -11,10 +11,12 @@ import { commandCodec, type DocumentResult } from "./store/commands.ts";
 import { DocumentStore } from "./store/document-store.ts";
 
 /** The document `a` with the text "bad old", and a version with "old". Letters in `meanwhile` follow the next command. */
-async function withVersion() {
+async function withVersion(stepMs: number = 1) {
   const store = new DocumentStore();
-  let timeMs = 0;
-  const apply = (command: Uint8Array): DocumentResult => store.apply(command, { timeMs: ++timeMs });
+  let timeMs = 1;
+  const apply = (command: Uint8Array): DocumentResult => {
+    return store.apply(command, { timeMs: (timeMs += stepMs) });
+  };
   const editor = new Y.Doc();
   editor.on("update", (update: Uint8Array) => {
     apply(encode(commandCodec, { type: "edit", name: "a", schema: 0, isFirst: false, update }));
@@ -121,4 +123,12 @@ test("a restore that other restores precede three times is refused, and changes 
   );
   assert.equal(stored(), "old");
   assert.equal(store.documents.get("a")!.restores, 3);
+});
+
+test("each version can be restored, also if the time of the log has stood still", async () => {
+  const { administration, restore, store, stored } = await withVersion(0);
+  await restore();
+  const beforeRestore = store.documents.get("a")!.versions.at(-1)!;
+  assert.equal((await administration.restore("a", beforeRestore.timeMs)).type, "done");
+  assert.equal(stored(), "bad old");
 });

@@ -94,7 +94,8 @@ export class StoredDocument {
     this.size += update.length;
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
-    this.changedMs = timeMs;
+    // A version is identified by its time. That of the log is the same for a batch, and stands still after a clock was ahead.
+    this.changedMs = Math.max(timeMs, (this.versions.at(-1)?.timeMs ?? -1) + 1);
   }
 
   /** Deletes the content and all versions. Returns the update for copies. */
