@@ -19,7 +19,10 @@ export function restoring(doc: Doc, version: Uint8Array): Uint8Array {
   restored.apply(clearingOf(doc));
   restored.transact(() => {
     for (const name of past.rootNames()) {
-      past.root(name, SharedArray).copy().fill(restored, restored.root(name, SharedArray).branch);
+      const draft = past.root(name, SharedArray).copy();
+      const { branch } = restored.root(name, SharedArray);
+      // oxlint-disable-next-line unicorn/no-array-fill-with-reference-type -- a draft is not an array
+      draft.fill(restored, branch);
     }
   });
   return restored.encode(doc.stateVector());
