@@ -64,9 +64,19 @@ export async function exportOne(
     if (includes(doc, erasureOf(doc))) {
       throw new CliError({ code: "usage", reason: `there is nothing in the document ${name}` });
     }
-    terminal.write(text === undefined ? doc.encode() : doc.root(text, SharedText).toString());
+    terminal.write(text === undefined ? doc.encode() : textIn(doc, text));
   });
   return EXIT.fine;
+}
+
+/** @throws CliError if the root is missing, empty or of another kind: an empty file would pass for a copy. */
+function textIn(doc: Doc, root: string): string {
+  // Opening a root creates it.
+  const roots = doc.rootNames().map((name) => JSON.stringify(name));
+  const text = doc.root(root, SharedText).toString();
+  if (text !== "") return text;
+  const reason = `the document has no plain text in ${JSON.stringify(root)}; its roots are ${roots.join(", ")}. Without --text, all of them are exported`;
+  throw new CliError({ code: "usage", reason });
 }
 
 /** @throws CliError if the document cannot be edited, or the input is not an update. */

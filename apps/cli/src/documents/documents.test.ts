@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { addressIn, ask, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+
+test("a text is imported, restored and deleted, and a missing one is not exported as empty", async (t) => {
+  const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
+  const node = new Running(t, ["serve", "--name", "n1", "--services", "documents", ...flags]);
+  const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
+  const at = ["--endpoints", endpoint];
+  const documents = (...args: string[]) => ask("documents", ...args, ...at);
+  const write = (input: string) => {
+    return run(["documents", "import", "notes", "--text", "text", ...at], { input });
+  };
+
+  await write("old");
+  await documents("keep", "notes", "first");
+  await write("new");
+  assert.equal((await documents("export", "notes", "--text", "text")).stdout, "new");
+  const [time] = /^\d\S+/m.exec((await documents("versions", "notes")).stdout)!;
+  await documents("restore", "notes", time);
+  assert.equal((await documents("export", "notes", "--text", "text")).stdout, "old");
+
+  const misspelled = await documents("export", "notes", "--text", "txet");
+  assert.equal(misspelled.status, 2);
+  assert.match(misspelled.stderr, /no plain text in "txet"; its roots are "text"/);
+
+  await documents("delete", "notes");
+  assert.equal((await documents("ls")).stdout, "there are no documents\n");
+});
