@@ -74,15 +74,9 @@ export async function elect(
     for (;;) {
       const lock = await orSignal(cell, async () => {
         const held = await cell.lock(path, { lockDelayMs: 1000 * flags.delay });
-        const file = await cell.open(path);
-        // The next leader's name must not be replaced by a late write of this one.
-        await file.setSequencer(held.sequencer);
-        await file.write(value);
-        await file.close();
-        return held;
+        return (await cell.writeAsHolder(held, path, value)) ? held : "lost";
       });
-      // It may have been lost while the leader's name was written.
-      if (lock.signal.aborted) continue;
+      if (lock === "lost") continue;
       const status = await hold(lock, command, terminal);
       if (lock.isHeld) return status;
     }
@@ -90,7 +84,7 @@ export async function elect(
 }
 
 /** Waits for a lock. A signal ends the command. */
-async function orSignal(cell: Chubby, acquire: () => Promise<HeldLock>): Promise<HeldLock> {
+async function orSignal<T>(cell: Chubby, acquire: () => Promise<T>): Promise<T> {
   const lock = await untilSignal(cell, acquire);
   if (lock === undefined) throw new CliError({ code: "reported" });
   return lock;

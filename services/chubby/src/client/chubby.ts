@@ -198,6 +198,32 @@ export class Chubby {
     }
   }
 
+  /**
+   * Writes a file, such as the name of a leader, unless `lock` is lost: a late write cannot replace that of the next holder.
+   * Resolves to whether the lock is still held. If not, the file may or may not have been written before the loss.
+   * @throws ChubbyError if the write fails although the lock is held.
+   */
+  async writeAsHolder(
+    lock: HeldLock,
+    path: string,
+    contents: Uint8Array | string,
+  ): Promise<boolean> {
+    let file: OpenFile | undefined;
+    try {
+      file = await this.open(path);
+      await file.setSequencer(lock.sequencer);
+      await file.write(contents);
+      return lock.isHeld;
+    } catch (error) {
+      // The refusal may arrive before the event that the lock is lost.
+      if (lock.isHeld && (await this.check(lock.sequencer))) throw error;
+      return false;
+    } finally {
+      // If this fails, the handle ends with the session.
+      void file?.close().catch(() => {});
+    }
+  }
+
   /** Ends the session: locks are free at once, and calls that wait fail. */
   close(): Promise<void> {
     this.closing ??= this.end();
