@@ -3,9 +3,12 @@ import { test } from "node:test";
 
 import { Chubby } from "./chubby.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
+import { testLocks } from "./suites/locks.fixture.ts";
+import { CELL_QUEUES } from "./suites/queues.fixture.ts";
 import { startLockNode } from "./suites/servers.fixture.ts";
 
 testLiveMaps("the lock service", startLockNode);
+testLocks("the lock service", startLockNode, CELL_QUEUES);
 
 test("the lock service: keys are written, read, listed, changed in a transaction and deleted", async (t) => {
   const { client } = await startLockNode(t);
@@ -87,7 +90,7 @@ test("the lock service: after a lock was broken its holder can write nothing thr
     const signal = AbortSignal.timeout(100);
     const busy = b.lock("jobs", () => assert.fail("the lock is held"), { signal });
     await assert.rejects(busy, { name: "TimeoutError" });
-    await breakLock(address, "jobs");
+    await CELL_QUEUES.revoke(address, "jobs");
     await next;
     const refused = { code: "lost", outcome: "never" };
     await assert.rejects(lock.put("owner", "a"), refused);
@@ -100,6 +103,43 @@ test("the lock service: after a lock was broken its holder can write nothing thr
   assert.equal(await b.get("new"), undefined);
   assert.ok(tokens[1]! > tokens[0]!);
   assert.equal(await b.lead("jobs", () => "led"), "led");
+});
+
+test("the lock service: a write continues in a new session if the last one has expired unnoticed", async (t) => {
+  const { client } = await startLockNode(t);
+  const q = client();
+  /** The session ends before the next call with this name. */
+  let last: string | undefined;
+  const call = Reflect.get(Chubby.prototype, "call");
+  const expiring: typeof call = async function (this: Chubby, name, body, repetition) {
+    if (name === last) {
+      last = undefined;
+      await call.call(this, "end", { session: Reflect.get(body, "session") });
+    }
+    return call.call(this, name, body, repetition);
+  };
+  t.mock.method(Chubby.prototype, "call", expiring);
+  last = "open";
+  await q.put("a", "1");
+  assert.equal(await q.get("a"), "1");
+  last = "setSequencer";
+  await q.lock("jobs", ({ put }) => put("a", "2"));
+  assert.equal(last, undefined);
+  // An earlier copy of the write itself may have been executed.
+  last = "set";
+  await assert.rejects(q.put("a", "3"), { outcome: "unknown" });
+  assert.equal(await q.get("a"), "2");
+});
+
+test("the lock service: a lock below the file of another one is refused, as is a value of one above", async (t) => {
+  const { client } = await startLockNode(t);
+  const q = client();
+  await q.lock("rooms", () => {});
+  const below = q.lock("rooms/daily", () => {});
+  await assert.rejects(below, { code: "refused", message: "/locks/rooms is a file" });
+  await q.lock("halls/daily", () => {});
+  const above = q.lock("halls", () => {}, { value: "me" });
+  await assert.rejects(above, { code: "refused", message: "/locks/halls is a directory" });
 });
 
 test("the lock service: the deletion of a prefix that fails after the first key has an unknown outcome", async (t) => {
@@ -115,17 +155,10 @@ test("the lock service: the deletion of a prefix that fails after the first key 
   await q.put("a/2", "2");
   const open = Reflect.get(Chubby.prototype, "open");
   t.mock.method(Chubby.prototype, "open", async function (this: Chubby, path: string, how = {}) {
-    if (path === "/a/2") await breakLock(address, "jobs");
+    if (path === "/a/2") await CELL_QUEUES.revoke(address, "jobs");
     return open.call(this, path, how);
   });
   const lost = q.lock("jobs", (lock) => lock.delete({ prefix: "a/" }));
   await assert.rejects(lost, { code: "lost", outcome: "unknown" });
   assert.deepEqual([await q.get("a/1"), await q.get("a/2")], [undefined, "2"]);
 });
-
-async function breakLock(address: string, name: string): Promise<void> {
-  const body = JSON.stringify({ path: `/locks/${name}` });
-  const headers = { "Content-Type": "application/json" };
-  const url = `${address.replace("chubby", "http")}/chubby/break`;
-  assert.ok((await fetch(url, { method: "POST", headers, body })).ok);
-}

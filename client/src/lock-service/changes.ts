@@ -77,18 +77,23 @@ async function filesOf(
 }
 
 async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> {
-  const { path, contents, revision } = change;
+  const { path, contents, revision, sequencer } = change;
   for (;;) {
+    let mayHaveChanged = false;
     try {
       const create = contents === undefined ? "never" : "may";
       const file = await cell.open(path, { create });
       try {
+        if (sequencer !== undefined) await file.setSequencer(sequencer);
+        mayHaveChanged = true;
         return await changeOpened(file, change);
       } finally {
         // If this fails, the handle ends with the session.
         void file.close().catch(() => {});
       }
     } catch (error) {
+      // The session has expired, as after a pause of the process. The next attempt begins a new one.
+      if (isCode(error, "expired") && !mayHaveChanged) continue;
       if (isCode(error, "staleSequencer")) return { type: "lost" };
       if (isCode(error, "notFound") && revision === undefined) {
         return { type: "committed", revision: 0, deleted: 0 };
@@ -102,9 +107,8 @@ async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> 
 
 async function changeOpened(
   file: OpenFile,
-  { contents, revision, sequencer }: FileChange,
+  { contents, revision }: FileChange,
 ): Promise<Committed> {
-  if (sequencer !== undefined) await file.setSequencer(sequencer);
   if (contents !== undefined && revision === undefined) {
     return { type: "committed", revision: await file.write(contents), deleted: 0 };
   }

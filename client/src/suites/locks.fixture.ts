@@ -1,15 +1,19 @@
-/** Locks and leaders, on etcd and ZooKeeper. Both store the queue of a lock below its name. */
+/** Locks and leaders, on etcd, ZooKeeper and the lock service. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Lock } from "../index.ts";
+import { KEY_QUEUES, type Queues } from "./queues.fixture.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
-/** @param server - Named in the titles. */
-export function testLocks(server: string, start: StartServer): void {
+/**
+ * @param server - Named in the titles.
+ * @param queues - Where the service stores the holder of a lock and the clients that wait.
+ */
+export function testLocks(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
   test(`${server}: holders of a lock follow each other, with increasing tokens`, async (t) => {
-    const { client } = await start(t);
+    const { address, client } = await start(t);
     const clients = [client(), client(), client()];
     const tokens: number[] = [];
     let holders = 0;
@@ -28,17 +32,17 @@ export function testLocks(server: string, start: StartServer): void {
       tokens.toSorted((a, b) => a - b),
     );
     assert.equal(await clients[0]!.get("last"), String(tokens[2]));
-    assert.deepEqual(await clients[0]!.list({ prefix: "jobs/" }), []);
+    assert.equal(await queues.length(address, "jobs"), 0);
   });
 
   test(`${server}: a client can stop to wait for a lock`, async (t) => {
-    const { client } = await start(t);
+    const { address, client } = await start(t);
     const [a, b] = [client(), client()];
     await a.lock("jobs", async () => {
       const signal = AbortSignal.timeout(100);
       const waiting = b.lock("jobs", () => assert.fail("the lock is held"), { signal });
       await assert.rejects(waiting, { name: "TimeoutError" });
-      assert.equal((await b.list({ prefix: "jobs/" })).length, 1);
+      assert.equal(await queues.length(address, "jobs"), 1);
     });
     // Nor does it get a free lock afterwards.
     const controller = new AbortController();
@@ -49,12 +53,12 @@ export function testLocks(server: string, start: StartServer): void {
   });
 
   test(`${server}: after the loss of a lock its holder can write nothing through it`, async (t) => {
-    const { client } = await start(t);
+    const { address, client } = await start(t);
     const [a, b] = [client(), client()];
     const work = async (lock: Lock): Promise<void> => {
       await lock.put("owner", "a");
       // As when the lease has run out.
-      await b.delete({ prefix: "jobs/" });
+      await queues.revoke(address, "jobs");
       await b.lock("jobs", ({ put }) => put("owner", "b"));
       const lost = { code: "lost", outcome: "never" };
       await assert.rejects(lock.put("owner", "a"), lost);
@@ -77,6 +81,7 @@ export function testLocks(server: string, start: StartServer): void {
     assert.equal(await q.lock("reports", () => "free", { signal }), "free");
   });
 
+  // On the lock service this holds only if the lower lock is used first: lock-service.test.ts has the other order.
   test(`${server}: a lock below another one is independent of it`, async (t) => {
     const { client } = await start(t);
     const q = client();
@@ -97,12 +102,12 @@ export function testLocks(server: string, start: StartServer): void {
   });
 
   test(`${server}: a client that lost the leadership is elected again, and its errors end the candidacy`, async (t) => {
-    const { client } = await start(t);
-    const [a, b] = [client(), client()];
+    const { address, client } = await start(t);
+    const a = client();
     const tokens: number[] = [];
     const result = await a.lead("reports", async ({ token, put }) => {
       tokens.push(token);
-      if (tokens.length === 1) await b.delete({ prefix: "reports/" });
+      if (tokens.length === 1) await queues.revoke(address, "reports");
       await put("reported", "yes");
       return "ended";
     });

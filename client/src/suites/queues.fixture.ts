@@ -1,0 +1,45 @@
+/** The queue of a lock, which the services store in different places. */
+
+import assert from "node:assert/strict";
+
+import { Chubby } from "../chubby.ts";
+import { connect } from "../index.ts";
+
+/** `address` is that of a server, as for {@link connect}. */
+export interface Queues {
+  /** The number of clients that hold a lock or wait for it. */
+  readonly length: (address: string, name: string) => Promise<number>;
+  /** Takes a lock from its holder. */
+  readonly revoke: (address: string, name: string) => Promise<void>;
+}
+
+/** On etcd and ZooKeeper the queue consists of the keys below the name of the lock. */
+export const KEY_QUEUES: Queues = {
+  async length(address, name) {
+    await using q = connect(address);
+    return (await q.list({ prefix: `${name}/` })).length;
+  },
+  async revoke(address, name) {
+    await using q = connect(address);
+    await q.delete({ prefix: `${name}/` });
+  },
+};
+
+/** On the lock service the queue belongs to the file of the lock, and has no keys. */
+export const CELL_QUEUES: Queues = {
+  async length(address, name) {
+    const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });
+    try {
+      const { holders, waiting } = await cell.lockStatus(`/locks/${name}`);
+      return holders.length + waiting;
+    } finally {
+      await cell.close();
+    }
+  },
+  async revoke(address, name) {
+    const body = JSON.stringify({ path: `/locks/${name}` });
+    const headers = { "Content-Type": "application/json" };
+    const url = `${address.replace("chubby", "http")}/chubby/break`;
+    assert.ok((await fetch(url, { method: "POST", headers, body })).ok);
+  },
+};
