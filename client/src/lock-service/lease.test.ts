@@ -3,6 +3,7 @@ import { test, type TestContext } from "node:test";
 
 import { Chubby, ChubbyError } from "@quorate/chubby/client";
 
+import { CELL_QUEUES } from "../suites/queues.fixture.ts";
 import { startLockNode } from "../suites/servers.fixture.ts";
 import { LockServiceLease } from "./lease.ts";
 
@@ -10,7 +11,12 @@ async function setUp(t: TestContext) {
   const { address, client } = await startLockNode(t);
   const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });
   await cell.connect();
-  return { cell, lease: new LockServiceLease(cell, new AbortController()), other: client() };
+  return {
+    address,
+    cell,
+    lease: new LockServiceLease(cell, new AbortController()),
+    other: client(),
+  };
 }
 
 test("a lease can put a key again after a put with an unknown outcome has created it", async (t) => {
@@ -37,4 +43,23 @@ test("concurrent puts of a new key through one lease both succeed", async (t) =>
   assert.equal(await other.get("nodes/a"), "2");
   await lease.put("nodes/a", "3");
   assert.equal(await other.get("nodes/a"), "3");
+});
+
+test("a lock that is broken while its value is written is lost, also before the event arrives", async (t) => {
+  const { address, cell, lease } = await setUp(t);
+  await using _ = lease;
+  const open = cell.open.bind(cell);
+  const withoutEvents: typeof open = async (...request) => {
+    const file = await open(...request);
+    t.mock.method(file, "notify", () => {});
+    return file;
+  };
+  t.mock.method(cell, "open", withoutEvents);
+  const call = cell.call.bind(cell);
+  const breaking: typeof call = async (name, ...rest) => {
+    if (name === "set") await CELL_QUEUES.revoke(address, "jobs");
+    return call(name, ...rest);
+  };
+  t.mock.method(cell, "call", breaking);
+  await assert.rejects(lease.acquire("jobs", "me", undefined), { code: "lost", outcome: "never" });
 });

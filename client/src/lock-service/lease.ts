@@ -63,7 +63,7 @@ export class LockServiceLease implements Session {
     try {
       const lock = await this.cell.lock(path, { signal: stop });
       lock.signal.addEventListener("abort", () => this.ended.abort(lostLock(name)), { once: true });
-      if (value !== "") await this.describe(path, value, lock.sequencer);
+      if (value !== "" && !(await this.cell.writeAsHolder(lock, path, value))) throw lostLock(name);
       return { token: lock.generation, proof: lock.sequencer };
     } catch (error) {
       signal?.throwIfAborted();
@@ -79,12 +79,5 @@ export class LockServiceLease implements Session {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.end();
-  }
-
-  private async describe(path: string, value: string, sequencer: string): Promise<void> {
-    const file = await this.cell.open(path);
-    await file.setSequencer(sequencer);
-    await file.write(value);
-    await file.close();
   }
 }
