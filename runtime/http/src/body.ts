@@ -38,7 +38,7 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
   const text = await readText(request, maxBytes);
   if (typeof text !== "string") return refuse(text.status, text.error);
   if (hasMoreValues(text, VALUES))
-    return refuse(413, `the body has more than ${VALUES} JSON values`);
+    return refuse(413, `the body has more than ${VALUES} JSON values: split the request`);
   try {
     return { value: JSON.parse(text) as unknown };
   } catch {

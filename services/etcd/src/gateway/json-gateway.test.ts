@@ -146,7 +146,7 @@ test("deep and wide JSON is rejected before it is converted, and the member cont
   const nested = (open: string, close: string, depth: number): string => {
     return `${open.repeat(depth)}{}${close.repeat(depth)}`;
   };
-  const many = /a body may contain at most 50000 JSON values/;
+  const many = /a body may contain at most 50000 JSON values: split the request/;
   const bodies = [
     ["kv/txn", nested('{"success":[{"request_txn":', "}]}", 1000), /too deep/],
     ["kv/range", `{"key":${nested("[", "]", 40_000)}}`, /key is not a string/],

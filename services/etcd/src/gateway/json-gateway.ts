@@ -82,7 +82,9 @@ export class JsonGateway {
     }
     try {
       if (hasMoreValues(body, this.mostValues)) {
-        throw new SyntaxError(`a body may contain at most ${this.mostValues} JSON values`);
+        throw new SyntaxError(
+          `a body may contain at most ${this.mostValues} JSON values: split the request, or use gRPC`,
+        );
       }
       const text = body === "" ? "{}" : body;
       const texts = STREAMS.get(path) === "bidi_stream" ? splitObjects(text) : [text];

@@ -49,7 +49,7 @@ export class Dispatcher {
    */
   async answer(text: string, client: string, own: Methods = NO_CALLS): Promise<string | undefined> {
     if (hasMoreValues(text, VALUES)) {
-      const reason = `a request may contain at most ${VALUES} JSON values`;
+      const reason = `a request may contain at most ${VALUES} JSON values: split it`;
       return failure(null, new RpcError(CODES.request, reason));
     }
     let request: unknown;

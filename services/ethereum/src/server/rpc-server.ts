@@ -101,7 +101,7 @@ export class RpcServer {
       return end(
         response,
         503,
-        "the request was executed, but there is no room for its response\n",
+        "the request was executed, but there is no room for its response: request less data at a time\n",
       );
     }
     response.setHeader("Content-Type", "application/json");
