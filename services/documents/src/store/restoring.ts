@@ -13,17 +13,21 @@ import { clearingOf, Doc, load, SharedArray } from "@quorate/crdt/document";
 export function restoring(doc: Doc, version: Uint8Array): Uint8Array {
   const client = Math.floor(Math.random() * 2 ** 32);
   const past = load(version, { client });
-  const restored = new Doc({ client, cleansUp: false });
-  restored.apply(doc.encode());
-  // Deleting a range would leave its formatting marks, and one without an end would format the copy.
-  restored.apply(clearingOf(doc));
+  const restored = clearedCopyOf(doc, client);
   restored.transact(() => {
     for (const name of past.rootNames()) {
       const draft = past.root(name, SharedArray).copy();
       const { branch } = restored.root(name, SharedArray);
-      // oxlint-disable-next-line unicorn/no-array-fill-with-reference-type -- a draft is not an array
       draft.fill(restored, branch);
     }
   });
   return restored.encode(doc.stateVector());
+}
+
+function clearedCopyOf(doc: Doc, client: number): Doc {
+  const copy = new Doc({ client, cleansUp: false });
+  copy.apply(doc.encode());
+  // Deleting a range would leave its formatting marks, and one without an end would format the restored content.
+  copy.apply(clearingOf(doc));
+  return copy;
 }
