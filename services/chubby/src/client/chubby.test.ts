@@ -5,6 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { type ServiceOptions, SETTINGS, startCell } from "../cell.fixture.ts";
 import type { CallSocket } from "./call-socket.ts";
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
+import type { WakingClock } from "./clock.ts";
 import { ChubbyError } from "./errors.ts";
 import type { LiveSession } from "./live-session.ts";
 import type { MasterClient } from "./master-client.ts";
@@ -221,6 +222,26 @@ test("a client that is closed waits no longer for a lock", async (t) => {
   await other.close();
   await waiting;
   assert.equal((await holder.lockStatus("/x")).waiting, 0);
+});
+
+test("a client that is closed during an election frees its lock at the next master", async (t) => {
+  const { client } = await setUp(t);
+  const [holder, other] = [client(), client()];
+  await holder.lock("/x");
+  const master = Reflect.get(holder, "master") as MasterClient;
+  const ask = master.ask.bind(master);
+  let now = 0;
+  t.mock.method(Reflect.get(holder, "clock") as WakingClock, "now", () => now);
+  let hasEnded = false;
+  t.mock.method(master, "ask", (name: string, call: object, waitMs: number) => {
+    // The longest election timeout, by default.
+    if (name === "end" && (now += 500) <= 2000) return Promise.resolve({ type: "notMaster" });
+    hasEnded ||= name === "end";
+    return ask(name, call, waitMs);
+  });
+  await holder.close();
+  assert.ok(hasEnded);
+  assert.ok((await other.lock("/x")).isHeld);
 });
 
 test("a write that arrives after close has ended the session fails as closed", async (t) => {

@@ -27,6 +27,12 @@ export interface SessionListener {
 /** An answer may take this much longer than the master waits with it. */
 export const ANSWER_MS = 1000;
 
+/**
+ * Time to end a session, longer than an election. The next master would renew a session that was not ended: its locks
+ * would stay, and changes in the whole cell would wait for its lease.
+ */
+const CLOSE_MS = 3000;
+
 /** Between two looks at the state of the session. */
 const MOST_WAIT_MS = 1000;
 
@@ -98,11 +104,11 @@ export class LiveSession {
     this.observe();
   }
 
-  /** Ends the session. If no master answers within {@link ANSWER_MS}, the session expires with its lease. */
+  /** Ends the session. If no master answers within {@link CLOSE_MS}, the session expires with its lease. */
   async close(): Promise<void> {
     this.isClosed = true;
     clearTimeout(this.timer);
-    const deadline = this.clock.now() + ANSWER_MS;
+    const deadline = this.clock.now() + CLOSE_MS;
     while (this.clock.now() < deadline) {
       const asked = this.master.ask("end", { session: this.name }, ANSWER_MS);
       const answer = await asked.catch(() => undefined);
