@@ -202,9 +202,9 @@ export class Cluster {
   private learn(leadership: Leadership): void {
     const { group, term, leader } = leadership;
     const known = this.leaderships.get(group);
-    // A follower without a leader says nothing about the term.
-    if (known !== undefined && (known.term > term || (known.term === term && leader === null)))
-      return;
+    if (known !== undefined && known.term > term) return;
+    // A follower may have no leader yet. Paxos may have several in a round, of which the highest name stays.
+    if (known?.term === term && (leader === null || leader < (known.leader ?? ""))) return;
     this.leaderships.set(group, leadership);
   }
 

@@ -186,7 +186,9 @@ export class Supervisor {
 
   private onLeader(group: string, leader: string | null, term: number): void {
     const known = this.leaders.get(group);
-    if (leader === null || (known !== undefined && known.term >= term)) return;
+    if (leader === null || (known !== undefined && known.term > term)) return;
+    // Paxos may have several leaders in a round, of which the highest name stays.
+    if (known?.term === term && leader <= known.leader) return;
     this.leaders.set(group, { leader, term });
     if (this.ready) this.options.onEvent({ event: "leader", group, leader, term });
   }
