@@ -1,10 +1,10 @@
 /** Changes of keys, and the same under the condition that a lock is held. */
 
-import { QuorateError } from "./errors.ts";
+import { Conflicts } from "./conflicts.ts";
+import type { QuorateError } from "./errors.ts";
 import { bytesOfValue, checkKey, type Keys, textOf } from "./keys.ts";
 import type { Committed, Condition, KeyChange, Place, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
-import { Backoff } from "./time.ts";
 
 /** Reads and changes of a transaction. The changes are made together at its end, or not at all. */
 export interface Transaction {
@@ -29,9 +29,6 @@ interface Observed {
 
 type Success = Extract<Committed, { readonly type: "committed" }>;
 
-/** Other clients may change the keys of a transaction for this long. */
-const CONFLICT_MS = 10_000;
-
 export class Writes {
   private readonly service: Service;
   private readonly guard: Guard | undefined;
@@ -52,8 +49,7 @@ export class Writes {
   }
 
   async transact<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
-    const deadline = performance.now() + CONFLICT_MS;
-    const backoff = new Backoff(1);
+    const conflicts = new Conflicts();
     for (;;) {
       const attempt = new Attempt(this.service);
       const outcome = await settled(() => work(attempt));
@@ -61,13 +57,7 @@ export class Writes {
         if (outcome.type === "failed") throw outcome.error;
         return outcome.value;
       }
-      if (performance.now() > deadline) {
-        throw new QuorateError(
-          "conflict",
-          "other clients keep changing the keys of the transaction",
-        );
-      }
-      await backoff.wait();
+      await conflicts.wait();
     }
   }
 

@@ -6,7 +6,7 @@ import { testFaults } from "./suites/faults.fixture.ts";
 import { startZooKeeperCluster } from "./suites/servers.fixture.ts";
 import { Validity } from "./validity.ts";
 
-testFaults("ZooKeeper on Quorate", startZooKeeperCluster, false);
+testFaults("ZooKeeper on Quorate", startZooKeeperCluster, ["watch"]);
 
 test("a holder stops before the next one begins if its server is cut off before it has forwarded a renewal", async (t) => {
   const cluster = await startZooKeeperCluster();

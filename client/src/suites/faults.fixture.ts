@@ -37,14 +37,14 @@ async function begin(t: TestContext, start: () => Promise<FaultyCluster>): Promi
 
 /**
  * @param server - Named in the titles.
- * @param hasHistory - Whether there are watches.
+ * @param missing - Calls that the service refuses.
  */
 export function testFaults(
   server: string,
   start: () => Promise<FaultyCluster>,
-  hasHistory: boolean = true,
+  missing: readonly ("watch" | "members")[] = [],
 ): void {
-  if (hasHistory) testWatch(server, start);
+  if (!missing.includes("watch")) testWatch(server, start);
 
   test(`${server}: every call survives the loss of the leader, or says that its outcome is unknown`, async (t) => {
     const { cluster, client } = await begin(t, start);
@@ -56,12 +56,12 @@ export function testFaults(
       put: () => q.put("a", "1"),
       delete: () => q.delete("b"),
       txn: () => q.txn(async (tx) => tx.put("a", `${await tx.get("a")}+`)),
-      ...(hasHistory && { watch: () => q.watch("a") }),
+      ...(!missing.includes("watch") && { watch: () => q.watch("a") }),
       live: () => q.live("a"),
       lease: async () => (await q.lease(30)).end(),
       lock: () => q.lock("l", () => "held", { ttl: 30 }),
       lead: () => q.lead("e", () => "led", { ttl: 30 }),
-      members: () => q.members(),
+      ...(!missing.includes("members") && { members: () => q.members() }),
     };
     // The calls arrive shortly before and after the crash.
     for (const delayMs of [0, 3, 10]) {
@@ -95,6 +95,8 @@ export function testFaults(
 
   test(`${server}: a leader that is cut off knows it before another one is elected`, async (t) => {
     const { cluster, client } = await begin(t, start);
+    // The very first leader of Paxos may be replaced at once.
+    await client().put("ready", "yes");
     const node = await cluster.leader();
     const [first, second] = [
       client(node),

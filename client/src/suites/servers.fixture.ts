@@ -74,12 +74,26 @@ export async function startEtcd(t: TestContext): Promise<Server> {
 }
 
 /** An ensemble of ours. */
-export async function startZooKeeperCluster(): Promise<FaultyCluster> {
-  const cluster = await Cluster.start({ services: ["zookeeper"] });
+export const startZooKeeperCluster = (): Promise<FaultyCluster> => {
+  return startCluster("zookeeper", "zookeeper");
+};
+
+/** A cell of the lock service. */
+export const startLockCluster = (): Promise<FaultyCluster> => {
+  // Only the master answers, so a client of one node needs it to stay the master on a busy machine.
+  return startCluster("chubby", "http", { electionMs: 1000 });
+};
+
+async function startCluster(
+  service: "zookeeper" | "chubby",
+  port: string,
+  flags: Readonly<Record<string, unknown>> = {},
+): Promise<FaultyCluster> {
+  const cluster = await Cluster.start({ services: [service], flags });
   const { nodes } = cluster;
   return {
     nodes,
-    endpoints: nodes.map((name) => `zookeeper://${cluster.address(name, "zookeeper")}`),
+    endpoints: nodes.map((name) => `${service}://${cluster.address(name, port)}`),
     leader: () => cluster.leader(),
     crash: (name) => cluster.crash(name),
     restart: (name) => cluster.restart(name),

@@ -23,17 +23,15 @@ import {
   sync,
 } from "@quorate/zookeeper/client";
 
+import { Conflicts } from "../conflicts.ts";
 import { QuorateError } from "../errors.ts";
 import { bytesOfValue } from "../keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
-import { Backoff } from "../time.ts";
 import type { EnsembleSession } from "./session.ts";
 import { expectOk, isMissing, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
 
 /** The longest request that servers accept by default. */
 const MOST_BYTES = 1_048_575;
-/** Other clients may change the same keys for this long. */
-const CONFLICT_MS = 10_000;
 const READ = { mayRepeat: true };
 /** Another client has changed a node between the reads and the `multi`. */
 const RACES: ReadonlySet<number> = new Set([
@@ -49,15 +47,11 @@ export async function commit(
   changes: Commit,
   isEphemeral: boolean = false,
 ): Promise<Committed> {
-  const deadline = performance.now() + CONFLICT_MS;
-  const backoff = new Backoff(1);
+  const conflicts = new Conflicts();
   for (;;) {
     const result = await new Attempt(session, isEphemeral).run(changes);
     if (result !== undefined) return result;
-    if (performance.now() > deadline) {
-      throw new QuorateError("conflict", "other clients keep changing the same keys");
-    }
-    await backoff.wait();
+    await conflicts.wait();
   }
 }
 
