@@ -1,6 +1,6 @@
 # Three members of a cluster, each with a volume of its own: kubectl apply -f deploy/kubernetes.yaml
 # Clients in the same namespace use http://quorate-client:2379. After the loss of its volume, a pod becomes a new member in place
-# of its former one. See docs/deployment.md for certificates.
+# of its former one. See docs/operating/deployment.md for certificates.
 apiVersion: v1
 kind: Service
 metadata:

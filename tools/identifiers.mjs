@@ -2,12 +2,12 @@
  * Checks that each rule and each scenario is defined in exactly one place:
  *
  * - a rule (`raft-R3`, `K4`) where a list item or a heading of a document begins with it;
- * - a scenario in a row of docs/scenarios.md, with a link to each transcript of that name.
+ * - a scenario in a row of docs/internals/scenarios.md, with a link to each transcript of that name.
  */
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 
-const SCENARIOS = "docs/scenarios.md";
+const SCENARIOS = "docs/internals/scenarios.md";
 const DEFINED = /^(?:(?:[-*]|\d+\.) +\*\*([a-z][a-z-]*-[A-Z]{1,2}\d+)\b|#+ +(K\d+)\b)/gm;
 
 /** @returns {[file: string, text: string][]} Problems in `files`, which are all files in git. */

@@ -8,7 +8,7 @@
  * - every workspace has a README with an example; the root has the standard files;
  * - the project names no registry host and no path of one machine;
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
- * - plain language (docs/style.md): no pronouns for machines, and no broken links.
+ * - plain language (docs/internals/style.md): no pronouns for machines, and no broken links.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -188,7 +188,12 @@ const LONG_FILES = {
 /** Pronouns for people, which are not used for machines. */
 const PRONOUNS = /\b(who|whom|whose|whoever|nobody|somebody|everybody|anybody)\b/gi;
 /** Files in which they refer to people, or that were written elsewhere. */
-const PRONOUNS_ALLOWED = new Set(["docs/style.md", "CHANGELOG.md", "LICENSE", "package-lock.json"]);
+const PRONOUNS_ALLOWED = new Set([
+  "docs/internals/style.md",
+  "CHANGELOG.md",
+  "LICENSE",
+  "package-lock.json",
+]);
 
 const ROOT_FILES = ["README.md", "LICENSE", "CONTRIBUTING.md", "CHANGELOG.md", ".ci/run"];
 
@@ -276,7 +281,10 @@ function checkLanguage(file, text) {
   if (/\.(ts|mjs|md|txt|html|java)$/.test(file)) {
     for (const { index, 0: word } of text.matchAll(PRONOUNS)) {
       const line = text.slice(0, index).split("\n").length;
-      problem(`${file}:${line}`, `"${word}": name the thing that is meant (docs/style.md)`);
+      problem(
+        `${file}:${line}`,
+        `"${word}": name the thing that is meant (docs/internals/style.md)`,
+      );
     }
   }
   if (!file.endsWith(".md")) return;

@@ -1,4 +1,4 @@
-/** Retries of a change whose keys other clients have changed first. */
+/** Retries of a change after other clients have changed its keys first. */
 
 import { QuorateError } from "./errors.ts";
 import { Backoff } from "./time.ts";

@@ -1,4 +1,4 @@
-/** Clients of etcd keep running while their cluster is replaced by one with older data (docs/backup.md). */
+/** Clients of etcd keep running while their cluster is replaced by one with older data (docs/operating/backup.md). */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-/** Responses that clients rely on, in a cluster without faults: see docs/services/etcd.md. */
+/** Responses that clients rely on, in a cluster without faults: see docs/guides/etcd.md. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** What clients rely on, and often lose with other servers: see docs/services/etcd.md. */
+/** What clients rely on, and often lose with other servers: see docs/guides/etcd.md. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

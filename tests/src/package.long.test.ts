@@ -118,10 +118,10 @@ test("types and values are the same for every kind of module", async () => {
       throw new QuorateError("lost", "");
     }`,
   );
-  const election = exampleOf("In a program", "docs/services/chubby.md");
+  const election = exampleOf("In a program", "docs/guides/chubby.md");
   const report = "declare function sendNextReport(sequencer: string): Promise<void>;";
   installed.write("election.mts", `${election}${report}`);
-  const transactions = exampleOf("Transactions across databases", "docs/services/transactions.md");
+  const transactions = exampleOf("Transactions across databases", "docs/guides/transactions.md");
   installed.write("transactions.mts", transactions);
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
   const types = path.join(ROOT, "node_modules/@types");

@@ -1,4 +1,4 @@
-/** etcdctl and `quorate` with a cluster with certificates that were made by the commands in docs/certificates.md. */
+/** etcdctl and `quorate` with a cluster with certificates that were made by the commands in docs/operating/certificates.md. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -19,7 +19,10 @@ const missing =
 
 /** Runs the commands of the page for nodes on this machine. Returns the directory of the files. */
 function createDocumentedCertificates(cluster: Cluster): string {
-  const page = fs.readFileSync(new URL("../../docs/certificates.md", import.meta.url), "utf8");
+  const page = fs.readFileSync(
+    new URL("../../docs/operating/certificates.md", import.meta.url),
+    "utf8",
+  );
   const [, commands = ""] = /## Make them.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const directory = path.join(cluster.directory, "as-the-page-says");
   fs.mkdirSync(directory);
@@ -31,7 +34,7 @@ function createDocumentedCertificates(cluster: Cluster): string {
 }
 
 test(
-  "etcdctl works with the certificates of docs/certificates.md while a node is killed and restarted",
+  "etcdctl works with the certificates of docs/operating/certificates.md while a node is killed and restarted",
   { skip: missing },
   () =>
     withCluster({ tls: true }, async (cluster) => {

@@ -9,8 +9,8 @@ const ROOT = new URL("../../../", import.meta.url);
 
 /** Documents in which every TypeScript block is a region of a source file, named in the line above it. */
 const DOCUMENTS = [
-  "docs/lab.md",
-  "docs/writing-a-protocol.md",
+  "docs/guides/lab.md",
+  "docs/guides/writing-a-protocol.md",
   "kernel/README.md",
   "lab/README.md",
   "protocols/clocks/README.md",

@@ -1,4 +1,4 @@
-/** The subject of `Maximum` for the lab: the smallest complete one. `docs/lab.md` explains it. */
+/** The subject of `Maximum` for the lab: the smallest complete one. `docs/guides/lab.md` explains it. */
 
 import {
   type Broken,

@@ -1,4 +1,4 @@
-/** What must hold on all nodes: numbered in docs/protocols/blockchain.md. */
+/** What must hold on all nodes: numbered in docs/internals/protocols/blockchain.md. */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 

@@ -1,6 +1,6 @@
 /**
  * Atomic commitment: all nodes that a transaction touches commit, or none does. A transaction manager uses this
- * interface with any protocol; docs/protocols/commit.md numbers the guarantees.
+ * interface with any protocol; docs/internals/protocols/commit.md numbers the guarantees.
  */
 
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";

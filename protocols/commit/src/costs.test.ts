@@ -1,4 +1,4 @@
-/** Counts the costs of all protocols, and compares them with the tables in docs/protocols/commit.md. */
+/** Counts the costs of all protocols, and compares them with the tables in docs/internals/protocols/commit.md. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -16,7 +16,10 @@ const N = 5;
 const F = 1;
 
 const acceptors = Array.from({ length: 2 * F + 1 }, (_, i) => `a${i + 1}`);
-const page = readFileSync(new URL("../../../docs/protocols/commit.md", import.meta.url), "utf8");
+const page = readFileSync(
+  new URL("../../../docs/internals/protocols/commit.md", import.meta.url),
+  "utf8",
+);
 
 function allVote(vote: Vote, participants = N): readonly Vote[] {
   return Array.from({ length: participants }, () => vote);
@@ -30,7 +33,7 @@ function presuming(presumption: Presumption): () => CommitNode {
 function assertListed(cells: readonly (string | number)[]): void {
   const row = `| ${cells.join(" | ")} |`;
   const rows = page.split("\n").map((line) => line.replaceAll(/ +/g, " "));
-  assert.ok(rows.includes(row), `docs/protocols/commit.md lacks the row\n${row}`);
+  assert.ok(rows.includes(row), `docs/internals/protocols/commit.md lacks the row\n${row}`);
 }
 
 /** Mohan, Lindsay & Obermarck count acknowledgements, and the writes that these wait for. */

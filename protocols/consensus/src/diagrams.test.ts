@@ -55,9 +55,9 @@ function draw(script: string): string {
 }
 
 for (const document of [
-  "docs/protocols/raft.md",
-  "docs/protocols/paxos.md",
-  "docs/protocols/zab.md",
+  "docs/internals/protocols/raft.md",
+  "docs/internals/protocols/paxos.md",
+  "docs/internals/protocols/zab.md",
 ]) {
   test(`the diagrams in ${document} match their transcripts`, () => {
     const url = new URL(document, ROOT);

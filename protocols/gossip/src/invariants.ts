@@ -1,4 +1,4 @@
-/** Invariants of membership, checked on a whole cluster from outside. Numbers: docs/protocols/gossip.md. */
+/** Invariants of membership, checked on a whole cluster from outside. Numbers: docs/internals/protocols/gossip.md. */
 
 import type { Invariant, NodeId } from "@quorate/kernel";
 

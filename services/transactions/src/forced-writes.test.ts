@@ -1,4 +1,4 @@
-/** The coordinator's column of the cost table in docs/protocols/commit.md, counted in the write-ahead log of a node. */
+/** The coordinator's column of the cost table in docs/internals/protocols/commit.md, counted in the write-ahead log of a node. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

@@ -1,5 +1,5 @@
 /**
- * The diagrams of docs/protocols/blockchain.md, drawn from simulated runs. `QUORATE_DIAGRAMS=write` updates them; otherwise they
+ * The diagrams of docs/internals/protocols/blockchain.md, drawn from simulated runs. `QUORATE_DIAGRAMS=write` updates them; otherwise they
  * must match what the engines do.
  */
 
@@ -17,7 +17,7 @@ import type { LedgerMessage, LedgerVocabulary } from "./ledger.ts";
 import { proofOfStake } from "./stake.ts";
 import { proofOfWork } from "./work.ts";
 
-const DIRECTORY = new URL("../../../docs/protocols/diagrams/", import.meta.url);
+const DIRECTORY = new URL("../../../docs/internals/protocols/diagrams/", import.meta.url);
 
 function check(name: string, title: string, draw: () => Recorder): void {
   test(`the diagram ${name} shows what the engine does`, () => {

@@ -1,4 +1,4 @@
-/** Three-phase commit with one bug at a time, named after the rule of docs/protocols/commit.md that it breaks. */
+/** Three-phase commit with one bug at a time, named after the rule of docs/internals/protocols/commit.md that it breaks. */
 
 import {
   type CommitVocabulary,

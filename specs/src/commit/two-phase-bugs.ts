@@ -1,6 +1,6 @@
 /**
  * Two-phase commit with one bug at a time: the production class with one method changed. Each is named after the rule
- * of docs/protocols/commit.md that it breaks.
+ * of docs/internals/protocols/commit.md that it breaks.
  */
 
 import {

@@ -6,7 +6,7 @@ import { compareProtocols } from "./report.ts";
 import { COMMITS } from "./commits.ts";
 import { LOGS } from "./logs.ts";
 
-const FILE = new URL("../../../docs/comparison.md", import.meta.url);
+const FILE = new URL("../../../docs/reference/comparison.md", import.meta.url);
 const BEGIN = "<!-- quorate compare -->";
 const END = "<!-- end -->";
 
@@ -20,7 +20,7 @@ function withTables(text: string, tables: readonly string[]): string {
   }, head!);
 }
 
-test("the tables in docs/comparison.md are those that quorate compare prints", () => {
+test("the tables in docs/reference/comparison.md are those that quorate compare prints", () => {
   const { protocols, messages, metadata } = compareProtocols();
   const text = fs.readFileSync(FILE, "utf8");
   const now = withTables(text, [protocols, messages, metadata]);

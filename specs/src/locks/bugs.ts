@@ -1,4 +1,4 @@
-/** Planted bugs of the lock service: a production class with one rule of docs/protocols/locks.md left out. */
+/** Planted bugs of the lock service: a production class with one rule of docs/internals/protocols/locks.md left out. */
 
 import {
   CachedFiles,

@@ -1,5 +1,5 @@
 /**
- * Planted bugs of Zab, each with the sentence that it breaks: a rule of docs/protocols/zab.md, the
+ * Planted bugs of Zab, each with the sentence that it breaks: a rule of docs/internals/protocols/zab.md, the
  * paper (2011), or an issue of ZooKeeper.
  */
 

@@ -1,4 +1,4 @@
-/** The commands of docs/protocols/commit.md, taken from the page, have the results that the page states. */
+/** The commands of docs/internals/protocols/commit.md, taken from the page, have the results that the page states. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -6,7 +6,10 @@ import { test } from "node:test";
 
 import { ask, type Ran } from "../harness.fixture.ts";
 
-const PAGE = readFileSync(new URL("../../../../docs/protocols/commit.md", import.meta.url), "utf8");
+const PAGE = readFileSync(
+  new URL("../../../../docs/internals/protocols/commit.md", import.meta.url),
+  "utf8",
+);
 const HELD = /\nEvery invariant held: /;
 
 function section(title: string): string {

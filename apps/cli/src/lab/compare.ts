@@ -1,4 +1,4 @@
-/** `quorate compare`: measures all protocols in simulated clusters, and prints the tables of docs/comparison.md. */
+/** `quorate compare`: measures all protocols in simulated clusters, and prints the tables of docs/reference/comparison.md. */
 
 import { compareProtocols } from "@quorate/specs/comparison";
 

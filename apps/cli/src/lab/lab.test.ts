@@ -184,8 +184,8 @@ test("the list of a protocol names parameters, scenarios, invariants and bugs", 
   }
 });
 
-test("the commands in docs/lab.md work", async () => {
-  const page = readFileSync(new URL("../../../../docs/lab.md", import.meta.url), "utf8");
+test("the commands in docs/guides/lab.md work", async () => {
+  const page = readFileSync(new URL("../../../../docs/guides/lab.md", import.meta.url), "utf8");
   const blocks = [...page.matchAll(/```sh\n([^`]*)```/g)].map(([, block]) => block!.trim());
   assert.ok(blocks.length >= 4);
   for (const block of blocks) {

@@ -1,5 +1,5 @@
 /**
- * Raft's invariants, as docs/protocols/raft.md numbers them. Those without a check here are asserted by the class
+ * Raft's invariants, as docs/internals/protocols/raft.md numbers them. Those without a check here are asserted by the class
  * itself.
  */
 

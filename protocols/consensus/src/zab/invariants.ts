@@ -1,4 +1,4 @@
-/** Zab's invariants (docs/protocols/zab.md). Those without a check here are asserted by the class itself. */
+/** Zab's invariants (docs/internals/protocols/zab.md). Those without a check here are asserted by the class itself. */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 

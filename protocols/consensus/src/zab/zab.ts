@@ -6,7 +6,7 @@
  * leader's new epoch), synchronisation (a quorum takes over the leader's history) and broadcast. This class dispatches
  * events and makes the decisions that need a quorum. Its parts: {@link Election}, {@link FollowerSession},
  * {@link ZabLeadership} with a {@link LeaderSession} for each member, and {@link History}, the durable state. The rules
- * (zab-B1 to zab-B26) and invariants (zab-H1 to zab-H11) are those of docs/protocols/zab.md.
+ * (zab-B1 to zab-B26) and invariants (zab-H1 to zab-H11) are those of docs/internals/protocols/zab.md.
  */
 
 import {

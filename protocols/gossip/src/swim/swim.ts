@@ -5,7 +5,7 @@
  *
  * Each node probes one member per interval. Failures and other changes are
  * gossiped, on the probes' packets and beside them; push/pulls of whole states
- * repair what gossip lost. Rules are cited as in docs/protocols/gossip.md.
+ * repair what gossip lost. Rules are cited as in docs/internals/protocols/gossip.md.
  */
 
 import { type Context, type Process, type RequestId, unreachable } from "@quorate/kernel";

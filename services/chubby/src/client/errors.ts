@@ -3,7 +3,7 @@ import type { RefusalCode } from "@quorate/locks";
 /** `unreachable`: no master has answered within the grace period. `closed`: the client was closed. */
 export type ChubbyErrorCode = RefusalCode | "unreachable" | "closed";
 
-/** Why a call had no effect. docs/services/chubby.md says what a program should do about each code. */
+/** Why a call had no effect. docs/guides/chubby.md says what a program should do about each code. */
 export class ChubbyError extends Error {
   override readonly name = "ChubbyError";
   readonly code: ChubbyErrorCode;

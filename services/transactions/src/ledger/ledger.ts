@@ -2,7 +2,7 @@
  * The coordinator of two-phase commit as a replicated state machine: a crash of one node blocks no transaction.
  *
  * It follows presumed abort (Mohan, Lindsay & Obermarck 1986, §3): the commit is recorded and remembered until every
- * branch has ended (commit-C2, commit-C4 in docs/protocols/commit.md), and a transaction without a record was aborted
+ * branch has ended (commit-C2, commit-C4 in docs/internals/protocols/commit.md), and a transaction without a record was aborted
  * (commit-C3). Since clients prepare the branches themselves, a late client must not commit what recovery has taken for
  * aborted: a commit is refused after the deadline in the transaction's name, and an abort before that is recorded. So
  * all nodes always return the same outcome of a transaction.

@@ -1,6 +1,6 @@
 /**
  * Where this server deviates from ZooKeeper on purpose, and where it follows ZooKeeper although that surprises users: the
- * rows of the tables in docs/services/zookeeper.md, by their titles.
+ * rows of the tables in docs/guides/zookeeper.md, by their titles.
  */
 
 import assert from "node:assert/strict";
@@ -37,7 +37,7 @@ const EPHEMERAL = 1;
 const CONTAINER = 4;
 const TTL = 5;
 const DAY_MS = 24 * 60 * 60 * 1000;
-const PAGE = new URL("../../../../docs/services/zookeeper.md", import.meta.url);
+const PAGE = new URL("../../../../docs/guides/zookeeper.md", import.meta.url);
 
 /** Titles of the tests below. */
 const decisions: string[] = [];

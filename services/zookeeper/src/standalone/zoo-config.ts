@@ -87,7 +87,7 @@ export interface ZooConfig {
 /** A packet becomes a command of the log, with fields about its client. */
 const MAX_PACKET_BYTES = REPLICA_DEFAULTS.commandBytes - ORIGIN_BYTES;
 
-/** ZooKeeper's keys without an effect. docs/services/zookeeper.md has the reasons. */
+/** ZooKeeper's keys without an effect. docs/guides/zookeeper.md has the reasons. */
 const SUPERFLUOUS = new Set([
   "initLimit",
   "syncLimit",

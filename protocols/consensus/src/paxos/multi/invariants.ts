@@ -1,5 +1,5 @@
 /**
- * Invariants of Multi-Paxos, as docs/protocols/paxos.md numbers them. Those without a check are asserted by the
+ * Invariants of Multi-Paxos, as docs/internals/protocols/paxos.md numbers them. Those without a check are asserted by the
  * class.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Multi-Paxos (Lamport 1998, 2001; van Renesse & Altinbuken 2015): one value is chosen for each slot of a log. Every node
- * is an acceptor and a learner, and one voter the distinguished proposer. Rules are those of docs/protocols/paxos.md.
+ * is an acceptor and a learner, and one voter the distinguished proposer. Rules are those of docs/internals/protocols/paxos.md.
  */
 
 import {

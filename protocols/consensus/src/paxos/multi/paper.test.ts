@@ -1,4 +1,4 @@
-/** Rules of docs/protocols/paxos.md and sentences of the papers, as far as a single node shows them. */
+/** Rules of docs/internals/protocols/paxos.md and sentences of the papers, as far as a single node shows them. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
