@@ -16,7 +16,7 @@ import { workspaces } from "./workspaces.mjs";
 
 const DIRECTORY = "apps/cli/dist/bundle";
 const MAIN = 'export * from "./apps/cli/dist/main.js";';
-const TEST_NODE = 'export { runNode } from "./client/dist/testing/node-worker.js";';
+const TEST_NODE = 'export { runNode } from "./package/dist/testing/node-worker.js";';
 /**
  * `included` matches the modules of each bundle that are imported on demand. Others, such as the lab's, stay separate files.
  * With `isEager` they are evaluated at the start: see {@link withStaticImports}.

@@ -34,24 +34,24 @@ const STAGE = mkdtempSync(path.join(tmpdir(), "quorate-pack-"));
 const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
 /** Exports as CommonJS, by name. */
 const PLAIN = {
-  index: "client/dist/index.js",
-  testing: "client/dist/testing/index.js",
-  transactions: "client/dist/transactions.js",
-  chubby: "client/dist/chubby.js",
+  index: "package/dist/index.js",
+  testing: "package/dist/testing/index.js",
+  transactions: "package/dist/transactions.js",
+  chubby: "package/dist/chubby.js",
 };
 /** Exports that also run in browsers. */
-const PORTABLE = { documents: "client/dist/documents.js" };
+const PORTABLE = { documents: "package/dist/documents.js" };
 const MODULES = {
-  node: "client/dist/node/index.js",
+  node: "package/dist/node/index.js",
   quorate: "apps/cli/bin/quorate.mjs",
-  "node-worker": "client/bin/node-worker.mjs",
+  "node-worker": "package/bin/node-worker.mjs",
   "fleet-worker": "apps/cli/dist/lab/fleet-worker.js",
   "exam-worker": "apps/cli/dist/lab/exam-worker.js",
   "mining-worker": "services/ethereum/dist/consensus/mining-worker.js",
   "password-worker": "services/etcd/dist/gateway/auth/password-worker.js",
 };
 
-const manifest = JSON.parse(readFileSync("client/package.json", "utf8"));
+const manifest = JSON.parse(readFileSync("package/package.json", "utf8"));
 const drivers = Object.fromEntries(
   ["transactions", "ethereum"].flatMap((service) => {
     const own = JSON.parse(readFileSync(`services/${service}/package.json`, "utf8"));
@@ -178,7 +178,7 @@ function writeManifest() {
     if (from === undefined) continue;
     const file = name === "." ? "index" : name.slice(2);
     const isPlain = file in PLAIN;
-    const declarations = types.add(path.join("client", from), isPlain ? ".d.ts" : ".d.mts");
+    const declarations = types.add(path.join("package", from), isPlain ? ".d.ts" : ".d.mts");
     if (name !== ".") typesVersions[file] = [declarations.replace(".d.mts", ".d.ts")];
     exported[name] = {
       types: declarations,

@@ -29,7 +29,7 @@ const CORE = /^(kernel|lab|protocols|specs)\//;
  * Hooks of all these files run first, so those that start clusters are in smaller groups.
  */
 const GROUPS = [
-  { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|tests|bench)/, files: 4 },
+  { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
   {
     packages: /^(kernel|lab|protocols|specs|apps\/(web|cli\/dist\/lab))\//,
     files: 20,

@@ -1,4 +1,4 @@
 import { testFaults } from "./suites/faults.fixture.ts";
-import { Cluster } from "./testing/index.ts";
+import { Cluster } from "quorate/testing";
 
 testFaults("Quorate", () => Cluster.start());

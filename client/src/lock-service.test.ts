@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Chubby } from "./chubby.ts";
+import { Chubby } from "@quorate/chubby/client";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
 import { CELL_QUEUES } from "./suites/queues.fixture.ts";

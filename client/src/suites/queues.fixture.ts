@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { Chubby } from "../chubby.ts";
+import { Chubby } from "@quorate/chubby/client";
 import { connect } from "../index.ts";
 
 /** `address` is that of a server, as for {@link connect}. */

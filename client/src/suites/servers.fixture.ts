@@ -11,7 +11,7 @@ import { nodeSettings, RunningNode } from "@quorate/server";
 import { ownAddress } from "@quorate/transactions/testing";
 
 import { connect, type ConnectOptions, type Quorate } from "../index.ts";
-import { Cluster } from "../testing/index.ts";
+import { Cluster } from "quorate/testing";
 
 export interface Server {
   /** For {@link connect}. */
