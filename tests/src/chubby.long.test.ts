@@ -25,10 +25,10 @@ async function masterOf(cluster: Cluster): Promise<NodeName> {
   await eventually("the cell has a master", async () => {
     for (const name of NAMES) {
       const status = (await cluster.ask(cluster.http(name)).catch(() => ({ groups: [] }))) as {
-        readonly groups: readonly { name: string; figures: Record<string, number> }[];
+        readonly groups: readonly { name: string; stats: Record<string, number> }[];
       };
       const group = status.groups.find((each) => each.name === "chubby");
-      if (group?.figures["isMaster"] === 1) master = name;
+      if (group?.stats["isMaster"] === 1) master = name;
     }
     return master !== undefined;
   });

@@ -28,7 +28,7 @@ interface GroupStatus {
   readonly leader: NodeName | null;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  readonly figures: Readonly<Record<string, number>>;
+  readonly stats: Readonly<Record<string, number>>;
 }
 
 export interface NodeStatus {

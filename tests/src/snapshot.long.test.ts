@@ -27,7 +27,7 @@ test("a node that was down while the others truncated their logs catches up thro
     const [own, leading] = await Promise.all(
       [lagging!, leader].map(async (name) => (await cluster.status(name)).group),
     );
-    assert.deepEqual(own!.figures, leading!.figures);
+    assert.deepEqual(own!.stats, leading!.stats);
 
     const client = connect(cluster.etcd(lagging!));
     try {

@@ -15,7 +15,7 @@ import {
   RawClient,
   type Reply,
 } from "../../services/zookeeper/dist/gateway/server.fixture.js";
-import { create, setData } from "../../services/zookeeper/dist/tree/requests.fixture.js";
+import { create, setData } from "../../services/zookeeper/dist/state/requests.fixture.js";
 import { eventually } from "./wait.ts";
 import type { Ensemble } from "./zookeeper-ensemble.ts";
 

@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 
 import { RawClient } from "../../services/zookeeper/dist/gateway/server.fixture.js";
-import { create } from "../../services/zookeeper/dist/tree/requests.fixture.js";
+import { create } from "../../services/zookeeper/dist/state/requests.fixture.js";
 import { eventually } from "./wait.ts";
 import { Ensemble } from "./zookeeper-ensemble.ts";
 

@@ -16,7 +16,7 @@ import {
   remove,
   setAcl,
   setData,
-} from "../../services/zookeeper/dist/tree/requests.fixture.js";
+} from "../../services/zookeeper/dist/state/requests.fixture.js";
 import { Conversation, installed, run } from "./programs.ts";
 import { eventually } from "./wait.ts";
 import { Ensemble, QUORATE } from "./zookeeper-ensemble.ts";

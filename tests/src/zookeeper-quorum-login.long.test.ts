@@ -10,7 +10,7 @@ import tls from "node:tls";
 
 import { RawClient } from "../../services/zookeeper/dist/gateway/server.fixture.js";
 import { readZooConfig } from "../../services/zookeeper/dist/standalone/zoo-config.js";
-import { create } from "../../services/zookeeper/dist/tree/requests.fixture.js";
+import { create } from "../../services/zookeeper/dist/state/requests.fixture.js";
 import { Authority } from "./authority.ts";
 import { eventually } from "./wait.ts";
 import { Ensemble } from "./zookeeper-ensemble.ts";

@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
 import { RawClient, serve } from "../../services/zookeeper/dist/gateway/server.fixture.js";
-import { create, setData } from "../../services/zookeeper/dist/tree/requests.fixture.js";
+import { create, setData } from "../../services/zookeeper/dist/state/requests.fixture.js";
 import { Authority } from "./authority.ts";
 
 const HOST = "127.0.0.1";

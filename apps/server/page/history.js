@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The history of the cluster: charts of the figures that its nodes remember, the values at any moment of them, and the
+ * The history of the cluster: charts of the stats that its nodes remember, the values at any moment of them, and the
  * events of all nodes.
  */
 
@@ -18,7 +18,7 @@ const POLL_MS = 5000;
 const LEAST_SECONDS = 120;
 /** Of the slider. */
 const STEP_SECONDS = 5;
-/** Nodes remember their figures for so long. */
+/** Nodes remember their stats for so long. */
 const SPAN_MS = 900_000;
 /** Points that are further apart are not connected: the node did not run. */
 const GAP_MS = 15_000;

@@ -9,8 +9,8 @@ import { byId, count, decimal, duration, make, renew, size } from "./elements.js
 import { tell } from "./history.js";
 
 /** @typedef {{ name: string, mode: string, holders: string[], waiting: number }} Lock */
-/** @typedef {{ name: string, engine: string, role: string, term: number, leader: string | null, commitIndex: number, appliedIndex: number, voters: string[], learners: string[], figures: Record<string, number>, size?: { bytes: number, maxBytes: number }, alarms?: string[], locks?: Lock[] }} Group */
-/** @typedef {{ name: string, version: string, healthy: boolean, reason: string, uptimeMs: number, peers: Record<string, boolean>, groups: Group[], figures?: Record<string, Record<string, number>>, counters: Record<string, number> }} Report */
+/** @typedef {{ name: string, engine: string, role: string, term: number, leader: string | null, commitIndex: number, appliedIndex: number, voters: string[], learners: string[], stats: Record<string, number>, size?: { bytes: number, maxBytes: number }, alarms?: string[], locks?: Lock[] }} Group */
+/** @typedef {{ name: string, version: string, healthy: boolean, reason: string, uptimeMs: number, peers: Record<string, boolean>, groups: Group[], stats?: Record<string, Record<string, number>>, counters: Record<string, number> }} Report */
 /** @typedef {{ name: string, http: string, services: Record<string, string>, report?: Report, reason?: string }} Member */
 /** @typedef {{ answeredBy: string, clusterId: string, version: string, members: Member[] }} Cluster */
 /** @typedef {{ member: Member, report: Report, group: Group }} View */
@@ -57,7 +57,7 @@ function show(cluster) {
   const summaries = names.map((name) => summary(name, members));
   noteChanges(summaries, members);
   showVerdict(summaries, members);
-  showFigures(summaries, members);
+  showStats(summaries, members);
   renew(
     byId("members"),
     members.flatMap((member) => rows(member, summaries, answeredBy)),
@@ -95,9 +95,9 @@ function summary(name, members) {
   const needed = Math.floor(voters.length / 2) + 1;
   const commit = Math.max(...views.map(({ group }) => group.commitIndex));
   const works = leader !== undefined && able >= needed;
-  const { figures, size: state, locks = [] } = (newest ?? views[0]).group;
+  const { stats, size: state, locks = [] } = (newest ?? views[0]).group;
   const spare = able - needed;
-  return { name, engine, leader, term, voters, able, spare, commit, works, figures, state, locks };
+  return { name, engine, leader, term, voters, able, spare, commit, works, stats, state, locks };
 }
 
 /** @typedef {ReturnType<typeof summary>} Summary */
@@ -163,7 +163,7 @@ function showVerdict(summaries, members) {
   byId("explanation").textContent = [answers, ...remediesOf(alarmed)].join(" ");
 }
 
-/** Figures that count what is at one node; the others are the same on all nodes. */
+/** Stats that count what is at one node; the others are the same on all nodes. */
 const LOCAL = new Set(["watchers", "pending", "clients", "subscribers", "hashesPerSecond"]);
 
 /**
@@ -171,27 +171,27 @@ const LOCAL = new Set(["watchers", "pending", "clients", "subscribers", "hashesP
  * @param {Summary[]} summaries
  * @param {Member[]} members
  */
-function showFigures(summaries, members) {
+function showStats(summaries, members) {
   const replicated = summaries.map((summary) => {
-    const { name, engine, leader, term, commit, figures: own, state, locks } = summary;
+    const { name, engine, leader, term, commit, stats: own, state, locks } = summary;
     const groups = members.flatMap(({ report }) => report?.groups ?? []);
-    const all = groups.filter((group) => group.name === name).map(({ figures }) => figures);
+    const all = groups.filter((group) => group.name === name).map(({ stats }) => stats);
     /** @type {[string, string][]} */
-    const figures = [["entries/s", rate(`${name} commit`, commit)]];
+    const stats = [["entries/s", rate(`${name} commit`, commit)]];
     for (const [figure, value] of Object.entries(own)) {
       // The next figure shows it beside its limit.
       if (figure === "bytes" && state !== undefined) continue;
-      figures.push(worded(figure, LOCAL.has(figure) ? sum(all, figure) : value));
+      stats.push(worded(figure, LOCAL.has(figure) ? sum(all, figure) : value));
     }
     if (state !== undefined) {
-      figures.push(["data", `${size(state.bytes)} of ${size(state.maxBytes)}`]);
+      stats.push(["data", `${size(state.bytes)} of ${size(state.maxBytes)}`]);
     }
     const led = leader === undefined ? "no leader" : `led by ${leader} in term ${term}`;
-    const box = serviceBox(name, `${engine}, ${led}`, figures);
+    const box = serviceBox(name, `${engine}, ${led}`, stats);
     if (locks.length > 0) box.append(lockList(locks));
     return box;
   });
-  renew(byId("figures"), [...replicated, ...otherServices(members)]);
+  renew(byId("stats"), [...replicated, ...otherServices(members)]);
 }
 
 /**
@@ -200,15 +200,15 @@ function showFigures(summaries, members) {
  */
 function otherServices(members) {
   const reports = members.flatMap(({ report }) => report ?? []);
-  const names = new Set(reports.flatMap(({ figures = {} }) => Object.keys(figures)));
+  const names = new Set(reports.flatMap(({ stats = {} }) => Object.keys(stats)));
   return Array.from(names, (name) => {
-    const all = reports.flatMap(({ figures = {} }) => figures[name] ?? []);
+    const all = reports.flatMap(({ stats = {} }) => stats[name] ?? []);
     const keys = [...new Set(all.flatMap((each) => Object.keys(each)))];
-    const figures = keys.map((figure) => {
+    const stats = keys.map((figure) => {
       const highest = Math.max(...all.map((each) => each[figure] ?? 0));
       return worded(figure, LOCAL.has(figure) ? sum(all, figure) : highest);
     });
-    return serviceBox(name, `on ${all.length} ${all.length === 1 ? "node" : "nodes"}`, figures);
+    return serviceBox(name, `on ${all.length} ${all.length === 1 ? "node" : "nodes"}`, stats);
   });
 }
 
@@ -229,14 +229,14 @@ function worded(figure, value) {
 /**
  * @param {string} name
  * @param {string} note
- * @param {[string, string][]} figures
+ * @param {[string, string][]} stats
  */
-function serviceBox(name, note, figures) {
+function serviceBox(name, note, stats) {
   const box = make("section", "", "service");
   const title = make("h2", `${name} `);
   title.append(make("span", note, "note"));
   const list = document.createElement("dl");
-  for (const [term, value] of figures) {
+  for (const [term, value] of stats) {
     const pair = document.createElement("div");
     pair.append(make("dt", term), make("dd", value));
     list.append(pair);
@@ -263,7 +263,7 @@ function lockList(locks) {
  * @param {string} figure
  */
 function sum(nodes, figure) {
-  return nodes.reduce((total, figures) => total + (figures[figure] ?? 0), 0);
+  return nodes.reduce((total, stats) => total + (stats[figure] ?? 0), 0);
 }
 
 /**

@@ -64,7 +64,7 @@ export interface PreparedService {
   /** For etcd's list of members: where clients reach this node, if not at its address for peers. */
   readonly clientUrls?: readonly string[];
   /** Metrics of the service for the node's status. */
-  readonly figures: () => Readonly<Record<string, number>>;
+  readonly stats: () => Readonly<Record<string, number>>;
   /**
    * For a service without a group: the reason why the cluster makes no progress, or "". It fails `/health`, but does not
    * prevent changes of the members.

@@ -5,14 +5,14 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
 
-import type { Clock } from "@quorate/gateway";
+import type { Clock } from "@quorate/service";
 import { type Group, Node } from "@quorate/host";
 import { HttpPort } from "@quorate/http";
 import { Cell, type CellResult, type SessionSettings } from "@quorate/locks";
 import { type Address, formatAddress } from "@quorate/net";
 
-import { Identities } from "./identities.ts";
-import { ChubbyServer } from "./server.ts";
+import { Identities } from "./gateway/identities.ts";
+import { ChubbyServer } from "./gateway/server.ts";
 
 /** Short, so that tests need not wait long. */
 export const SETTINGS: SessionSettings = {

@@ -1,4 +1,4 @@
-export { Identities } from "./identities.ts";
-export { NameServer } from "./name-server.ts";
-export { ChubbyProxy } from "./proxy.ts";
-export { ChubbyServer, type ChubbyServerOptions } from "./server.ts";
+export { Identities } from "./gateway/identities.ts";
+export { NameServer } from "./gateway/name-server.ts";
+export { ChubbyProxy } from "./gateway/proxy.ts";
+export { ChubbyServer, type ChubbyServerOptions } from "./gateway/server.ts";

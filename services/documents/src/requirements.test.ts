@@ -9,7 +9,7 @@ import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
 
-import { tokenAccess } from "./access.ts";
+import { tokenAccess } from "./gateway/access.ts";
 import { type Editor, openWithYWebsocket, startService, until } from "./service.fixture.ts";
 import { CLOSE } from "./wire/client-socket.ts";
 import { addressOf, MESSAGE, SYNC, syncMessage } from "./wire/messages.ts";

@@ -11,9 +11,9 @@ import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 
-import { DocumentServer, type DocumentServerOptions } from "./server.ts";
-import type { DocumentResult } from "./store/commands.ts";
-import { DocumentStore } from "./store/document-store.ts";
+import { DocumentServer, type DocumentServerOptions } from "./gateway/server.ts";
+import type { DocumentResult } from "./state/commands.ts";
+import { DocumentStore } from "./state/document-store.ts";
 
 export interface RunningService {
   /** `ws://HOST:PORT/documents`. */

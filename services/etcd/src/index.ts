@@ -1,10 +1,10 @@
-export type { HeldLock } from "@quorate/gateway";
+export type { HeldLock } from "@quorate/service";
 export { EtcdServer, type EtcdServerOptions } from "./gateway/server.ts";
 export { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
 export { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
 export { type Retention } from "./gateway/auto-compaction.ts";
 export { type MemberUrls } from "./gateway/members.ts";
-export { type ChangeQuery, type Changes, type Event } from "./store/changes.ts";
+export { type ChangeQuery, type Changes, type Event } from "./state/changes.ts";
 export {
   checkDeleteRange,
   checkLeaseTtl,
@@ -14,24 +14,24 @@ export {
   isReadOnly,
   MAX_LEASE_TTL,
   MAX_TXN_OPS,
-} from "./store/check.ts";
+} from "./state/check.ts";
 export {
   expireCommand,
   keepAliveCommand,
   type LeaseExpiry,
   requestCommand,
   type RequestKind,
-} from "./store/commands.ts";
+} from "./state/commands.ts";
 export { type BoltSource } from "./snapshot/bolt-reader.ts";
-export { type Failure, type FailureName, FAILURES } from "./store/errors.ts";
-export { type HashResult } from "./store/hash.ts";
-export { type RangeResult } from "./store/range.ts";
+export { type Failure, type FailureName, FAILURES } from "./state/errors.ts";
+export { type HashResult } from "./state/hash.ts";
+export { type RangeResult } from "./state/range.ts";
 export {
   type DeleteRangeResult,
   type EtcdResult,
   type OpResult,
   type PutResult,
   type TxnResult,
-} from "./store/results.ts";
-export { EtcdStore, type LeaseInfo, type StoreSizes } from "./store/store.ts";
+} from "./state/results.ts";
+export { EtcdStore, type LeaseInfo, type StoreSizes } from "./state/store.ts";
 export { type Binary, binaryOf, bytesOf, NO_END, prefixEnd } from "./wire/binary.ts";

@@ -11,5 +11,5 @@ export {
 export { type AgentEvent, eventName } from "./agent/event.ts";
 export { AgentError, parseKey, readKeyring, readTags } from "./agent/files.ts";
 export { type EventHandler, parseHandler } from "./agent/handlers.ts";
-export { type SerfAddresses, SerfService, type SerfServiceOptions } from "./service.ts";
+export { type SerfAddresses, SerfService, type SerfServiceOptions } from "./server.ts";
 export { Keyring } from "./wire/keyring.ts";

@@ -66,9 +66,9 @@ export function registerMetrics(
   );
   metrics.gauge(
     "quorate_gossip_figure",
-    "Figures of the agent, as serf info shows them.",
+    "Stats of the agent, as serf info shows them.",
     (report) => {
-      for (const [name, value] of Object.entries(agent.figures())) report(value, { name });
+      for (const [name, value] of Object.entries(agent.stats())) report(value, { name });
     },
     ["name"],
   );

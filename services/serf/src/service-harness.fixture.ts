@@ -7,7 +7,7 @@ import type { Address } from "@quorate/net";
 
 import { type AgentConfig, agentConfig } from "./agent/config.ts";
 import { type EventHandler } from "./agent/handlers.ts";
-import { SerfService } from "./service.ts";
+import { SerfService } from "./server.ts";
 
 export interface Running {
   readonly service: SerfService;

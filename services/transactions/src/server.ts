@@ -81,7 +81,7 @@ export class TransactionServer {
   }
 
   /** Counters for the status of the node. */
-  figures(): Readonly<Record<string, number>> {
+  stats(): Readonly<Record<string, number>> {
     const { ledger, counts } = this.coordinator;
     return {
       participants: ledger.participants.size,

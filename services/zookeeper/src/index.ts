@@ -7,4 +7,4 @@ export { LOG_SETTINGS } from "./log-settings.ts";
 export { EnsembleServer } from "./standalone/ensemble-server.ts";
 export { ZooConfigError } from "./standalone/config-error.ts";
 export { readZooConfig, type ZooConfig } from "./standalone/zoo-config.ts";
-export { ZooKeeperStore } from "./tree/store.ts";
+export { ZooKeeperStore } from "./state/store.ts";

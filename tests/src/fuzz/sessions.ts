@@ -8,8 +8,8 @@ import { ENCRYPTION_OVERHEAD, type Keyring } from "../../../services/serf/dist/w
 import { encodePacket } from "../../../services/serf/dist/wire/packet.js";
 import { MEMBERS, PARTS, STATE } from "../../../services/serf/dist/wire/samples.fixture.js";
 import { encodeStream } from "../../../services/serf/dist/wire/stream.js";
-import { JuteWriter } from "../../../services/zookeeper/dist/jute/writer.js";
-import { create, multi, setData } from "../../../services/zookeeper/dist/tree/requests.fixture.js";
+import { JuteWriter } from "../../../services/zookeeper/dist/wire/writer.js";
+import { create, multi, setData } from "../../../services/zookeeper/dist/state/requests.fixture.js";
 import type { Session } from "./bytes.ts";
 
 /**

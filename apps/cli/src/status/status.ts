@@ -65,14 +65,14 @@ interface Chain {
 /** The blockchain of the cluster, as the node with the newest block has it. */
 function chainOf({ nodes }: Survey): Chain | undefined {
   const chains = nodes.flatMap(({ report }) => {
-    const figures = report?.figures["ethereum"];
-    return figures === undefined ? [] : [figures];
+    const stats = report?.stats["ethereum"];
+    return stats === undefined ? [] : [stats];
   });
   if (chains.length === 0) return undefined;
   return {
-    height: Math.max(...chains.map((figures) => figures["height"] ?? 0)),
+    height: Math.max(...chains.map((stats) => stats["height"] ?? 0)),
     // A chain for development has no regular blocks, and no age.
-    age: Math.min(...chains.map((figures) => figures["secondsSinceBlock"] ?? 0)),
+    age: Math.min(...chains.map((stats) => stats["secondsSinceBlock"] ?? 0)),
   };
 }
 
@@ -132,7 +132,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
       const numbers =
         group === undefined
           ? Array.from({ length: 6 }, () => "-")
-          : figures(group, commitOf(seen, group.name));
+          : stats(group, commitOf(seen, group.name));
       return [name, String(report.pid), healthOf(report, group)].concat(
         service,
         numbers,
@@ -163,7 +163,7 @@ function chainVerdict({ height, age }: Chain, paint: Terminal["paint"]): string 
   return paint("red", `ethereum has stopped: ${block}, ${duration(age * 1000)} old`);
 }
 
-function figures(group: GroupReport, commit: number): readonly Cell[] {
+function stats(group: GroupReport, commit: number): readonly Cell[] {
   const lag = commit - group.appliedIndex;
   const { engine, generation } = group;
   return [

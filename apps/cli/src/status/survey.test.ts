@@ -29,7 +29,7 @@ function answered(
     gossip: {},
     peers: {},
     met: [],
-    figures: {},
+    stats: {},
     counters: {},
     groups: [
       {
@@ -45,7 +45,7 @@ function answered(
         promotable: [],
         engine: "raft",
         generation: 1,
-        figures: {},
+        stats: {},
         ...group,
       },
     ],
@@ -105,8 +105,8 @@ test("a group with an alarm rejects writes, and keeps its quorum", () => {
 
 test("a chain without new blocks has stopped", () => {
   const of = (secondsSinceBlock: number): Survey => {
-    const figures = { ethereum: { height: 23, secondsSinceBlock } };
-    return { nodes: [answered("n1", {}, { groups: [], figures })], groups: [] };
+    const stats = { ethereum: { height: 23, secondsSinceBlock } };
+    return { nodes: [answered("n1", {}, { groups: [], stats })], groups: [] };
   };
   assert.match(statusText(of(2), painter(false)), /^ethereum works: the newest block is 23$/m);
   assert.match(statusText(of(75), painter(false)), /has stopped: .* is 23, 1 min 15 s old$/m);

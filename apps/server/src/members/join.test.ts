@@ -21,7 +21,7 @@ function listed(name: string, peer: string): MemberReport {
 
 function group(name: string): NodeReport["groups"][number] {
   const log = { role: "leader", term: 1, leader: "n1", engine: "paxos", generation: 1 };
-  const nothing = { commitIndex: 0, appliedIndex: 0, lastIndex: 0, figures: {} };
+  const nothing = { commitIndex: 0, appliedIndex: 0, lastIndex: 0, stats: {} };
   return { name, ...log, ...nothing, voters: [], learners: [], promotable: [] };
 }
 
@@ -45,7 +45,7 @@ class FakeMember {
     met: [],
     groups: [],
     gossip: {},
-    figures: {},
+    stats: {},
     counters: {},
   };
   private contact = "";

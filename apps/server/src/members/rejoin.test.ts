@@ -14,7 +14,7 @@ const SELF = { name: "n1", host: "h1", port: 7001 };
 
 function group(lastIndex: number): GroupReport {
   const log = { role: "leader", term: 1, leader: "n2", engine: "raft", generation: 1 };
-  const nothing = { commitIndex: 0, appliedIndex: 0, figures: {} };
+  const nothing = { commitIndex: 0, appliedIndex: 0, stats: {} };
   const parts = { voters: [], learners: [], promotable: [] };
   return { name: "etcd", lastIndex, ...log, ...nothing, ...parts };
 }
@@ -41,7 +41,7 @@ function report(lastIndex: number, more: Partial<NodeReport> = {}): NodeReport {
     met: ["n1", "n3"],
     groups: [group(lastIndex)],
     gossip: {},
-    figures: {},
+    stats: {},
     counters: {},
     ...more,
   };

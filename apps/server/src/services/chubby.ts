@@ -27,7 +27,7 @@ export function prepareChubby(
       server.close();
       await names.close();
     },
-    figures: () => server.figures(),
+    stats: () => server.stats(),
     size: () => server.size,
     locks: () => server.locks(),
     routes: server.port.routes,

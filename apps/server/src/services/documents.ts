@@ -28,8 +28,8 @@ export function prepareDocuments(host: ServiceHost, settings: DocumentsSettings)
   return {
     listen: () => Promise.resolve({}),
     close: (graceMs) => server.close(graceMs),
-    figures: () => server.figures(),
-    size: () => ({ bytes: server.figures().bytes, maxBytes: quotaBytes }),
+    stats: () => server.stats(),
+    size: () => ({ bytes: server.stats().bytes, maxBytes: quotaBytes }),
     upgrades: server.upgrades,
     operations: documentOperations(server.administration),
   };

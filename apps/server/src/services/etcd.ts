@@ -83,7 +83,7 @@ export function prepareEtcd(
     alarms: () => [[group.name, server.alarms]],
     size: () => ({ bytes: store.sizes().total, maxBytes: quotaBytes }),
     locks: () => store.locks(),
-    figures: () => {
+    stats: () => {
       const { keys, leases, live } = store.sizes();
       const { watchers, pending } = server.load;
       return { revision: store.revision, keys, leases, liveBytes: live, watchers, pending };

@@ -45,7 +45,7 @@ function prepareDevelopment(
       return { ethereum: await chain.listen(listenAt("ethereum")) };
     },
     close: async () => chain?.close(),
-    figures: () => chain?.figures() ?? {},
+    stats: () => chain?.stats() ?? {},
     operations: ethereumOperations(() => chain?.inspection),
   };
 }
@@ -86,9 +86,9 @@ function prepareNetwork(
   return {
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
     close: () => chain.close(),
-    figures: () => chain.figures(),
+    stats: () => chain.stats(),
     stall: () => {
-      const { secondsSinceBlock: seconds = 0 } = chain.figures();
+      const { secondsSinceBlock: seconds = 0 } = chain.stats();
       return seconds > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
     },
     operations: ethereumOperations(() => chain.inspection),

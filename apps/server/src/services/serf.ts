@@ -33,15 +33,15 @@ export function prepareSerf(host: ServiceHost, settings: SerfSettings): Prepared
   return {
     listen: () => agent.start(),
     close: (graceMs) => agent.stop(graceMs),
-    figures: () => {
-      const figures = Object.entries(agent.service?.agent.figures() ?? {});
-      return Object.fromEntries(figures.filter(([name]) => MEMBER_COUNTS.has(name)));
+    stats: () => {
+      const stats = Object.entries(agent.service?.agent.stats() ?? {});
+      return Object.fromEntries(stats.filter(([name]) => MEMBER_COUNTS.has(name)));
     },
     membership: () => agent.membership(),
   };
 }
 
-/** The figures of an agent for the status of the node. `serf info` prints all of them. */
+/** The stats of an agent for the status of the node. `serf info` prints all of them. */
 const MEMBER_COUNTS: ReadonlySet<string> = new Set(["members", "failed", "left"]);
 
 class NodeAgent {

@@ -46,7 +46,7 @@ export function prepareTransactions(
       await server.close();
       await Promise.all(Array.from(spaces.values(), (space) => space.close(graceMs)));
     },
-    figures: () => server.figures(),
+    stats: () => server.stats(),
     alarms: () => [...spaces.values()].flatMap((space) => space.alarms()),
     routes: server.routes,
     operations: transactionOperations(server),

@@ -46,7 +46,7 @@ export function prepareZooKeeper(
     },
     close: (graceMs) => server.close(graceMs),
     locks: () => heldLocks(store.tree),
-    figures: () => {
+    stats: () => {
       const { tree, sessions } = store;
       const clients = server.view.clients.size;
       return { nodes: tree.size, bytes: tree.bytes, sessions: sessions.size, clients };

@@ -5,7 +5,7 @@ import { Buckets } from "@quorate/net/metrics";
 
 import { History, parseHistory } from "./history.ts";
 
-test("a node remembers fifteen minutes of figures and a hundred events", (t) => {
+test("a node remembers fifteen minutes of stats and a hundred events", (t) => {
   t.mock.timers.enable({ apis: ["setInterval", "Date"], now: 1_000_000 });
   const syncSeconds = new Buckets([]);
   const group = { appliedIndex: 100, latencies: { take: () => [4, 1, 3] } };

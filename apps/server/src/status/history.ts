@@ -1,4 +1,4 @@
-/** The memory of a node: its last events, and figures of the last fifteen minutes, for the status page. */
+/** The memory of a node: its last events, and stats of the last fifteen minutes, for the status page. */
 
 import type { Group, Node, NodeEvent } from "@quorate/host";
 import * as v from "valibot";

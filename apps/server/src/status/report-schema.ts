@@ -37,8 +37,8 @@ const groupSchema = v.object({
   engine: v.optional(text, ""),
   /** Increases by one with each switch to another protocol. */
   generation: v.optional(count, 1),
-  /** Figures of the service. */
-  figures: v.record(v.string(), count),
+  /** Stats of the service. */
+  stats: v.record(v.string(), count),
   /** Size of its state on this node, and the limit. */
   size: v.optional(v.object({ bytes: count, maxBytes: count })),
   /** The alarms because of which this node rejects writes. */
@@ -78,8 +78,8 @@ const reportSchema = v.object({
   groups: v.array(groupSchema),
   /** The members' states by gossip: name → state. */
   gossip: v.optional(v.record(v.string(), text), {}),
-  /** Figures of the services without a replicated log, by their names. */
-  figures: v.optional(v.record(v.string(), v.record(v.string(), count)), {}),
+  /** Stats of the services without a replicated log, by their names. */
+  stats: v.optional(v.record(v.string(), v.record(v.string(), count)), {}),
   counters: v.record(v.string(), count),
 });
 
@@ -96,7 +96,7 @@ export interface GroupReport {
   readonly promotable: readonly string[];
   readonly engine: string;
   readonly generation: number;
-  readonly figures: Readonly<Record<string, number>>;
+  readonly stats: Readonly<Record<string, number>>;
   readonly size?: StateSize | undefined;
   readonly alarms?: readonly string[] | undefined;
   readonly locks?: readonly HeldLock[] | undefined;
@@ -127,7 +127,7 @@ export interface NodeReport {
   readonly met: readonly string[];
   readonly groups: readonly GroupReport[];
   readonly gossip: Readonly<Record<string, string>>;
-  readonly figures: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  readonly stats: Readonly<Record<string, Readonly<Record<string, number>>>>;
   readonly counters: Readonly<Record<string, number>>;
 }
 

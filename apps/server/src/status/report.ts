@@ -95,7 +95,7 @@ export class Reporter {
       met: node.met,
       groups: this.groups(),
       gossip: this.gossip(),
-      figures: this.figures(),
+      stats: this.stats(),
       counters: await this.counters(),
     };
   }
@@ -116,22 +116,22 @@ export class Reporter {
     return this.node.groups.map((group) => {
       const status = group.status();
       const service = this.services.get(status.name);
-      const figures = service?.figures() ?? {};
+      const stats = service?.stats() ?? {};
       const size = service?.size?.();
       const locks = service?.locks?.().map(({ name, mode, holders, waiting }) => {
         return { name: name.slice(0, LOCK_NAME_LENGTH), mode, holders, waiting };
       });
       const { promotable } = group.log.configuration;
       const alarms = raised.get(status.name);
-      return { ...status, promotable, leader: status.leader ?? null, figures, size, alarms, locks };
+      return { ...status, promotable, leader: status.leader ?? null, stats, size, alarms, locks };
     });
   }
 
-  /** Figures of the services without a replicated log. */
-  private figures(): NodeReport["figures"] {
+  /** Stats of the services without a replicated log. */
+  private stats(): NodeReport["stats"] {
     const replicated = new Set(this.node.groups.map(({ name }) => name));
     const others = [...this.services].filter(([name]) => !replicated.has(name));
-    return Object.fromEntries(others.map(([name, service]) => [name, service.figures()]));
+    return Object.fromEntries(others.map(([name, service]) => [name, service.stats()]));
   }
 
   /** The members' states according to gossip. */

@@ -1,7 +1,7 @@
 /** Documents as connections see them: reading on this node, and edits that are stored on a majority. */
 
 import { checkCost, type Doc, DocumentError, includes } from "@quorate/crdt/document";
-import type { GroupCalls, Outcome, Quota } from "@quorate/gateway";
+import type { GroupCalls, Outcome, Quota } from "@quorate/service";
 import { encode } from "@quorate/kernel";
 
 import {
@@ -9,8 +9,8 @@ import {
   type DocumentResult,
   type Edit,
   type EditResult,
-} from "../store/commands.ts";
-import type { DocumentStore } from "../store/document-store.ts";
+} from "../state/commands.ts";
+import type { DocumentStore } from "../state/document-store.ts";
 import { NextRun } from "./next-run.ts";
 
 export type EditOutcome =

@@ -3,7 +3,7 @@
 import { type Doc, DocumentError } from "@quorate/crdt/document";
 import { bytes, MalformedInput, type Reader, uint } from "@quorate/kernel";
 
-import type { Granted } from "../access.ts";
+import type { Granted } from "../gateway/access.ts";
 import { CLOSE, type ClientSocket } from "../wire/client-socket.ts";
 import {
   awarenessMessage,

@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 
 import { Node } from "@quorate/host";
 
-import { EtcdStore } from "../store/store.ts";
+import { EtcdStore } from "../state/store.ts";
 import { AtomicKeyspace } from "./atomic-keyspace.ts";
 
 async function setUp(t: TestContext, isFull: (addedBytes: number) => boolean) {

@@ -3,15 +3,15 @@
  * for its replica. Each instance can end transactions that another one has prepared.
  */
 
-import { GroupCalls, type Outcome } from "@quorate/gateway";
+import { GroupCalls, type Outcome } from "@quorate/service";
 import { type Group } from "@quorate/host";
 
-import { prepareCommand, settleCommand } from "../store/commands.ts";
-import { type Failure } from "../store/errors.ts";
-import { footprintOf } from "../store/prepared.ts";
-import { type RangeResult } from "../store/range.ts";
-import { type EtcdResult } from "../store/results.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { prepareCommand, settleCommand } from "../state/commands.ts";
+import { type Failure } from "../state/errors.ts";
+import { footprintOf } from "../state/prepared.ts";
+import { type RangeResult } from "../state/range.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { type Binary, binaryOf, prefixEnd } from "../wire/binary.ts";
 import { readRange } from "../wire/kv-codecs.ts";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { FakeClock } from "@quorate/gateway/conformance";
+import { FakeClock } from "@quorate/service/conformance";
 
-import { put, run } from "../store/requests.fixture.ts";
-import { EtcdStore } from "../store/store.ts";
+import { put, run } from "../state/requests.fixture.ts";
+import { EtcdStore } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 
 const HOUR = 3_600_000;

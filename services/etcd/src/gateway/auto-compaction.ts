@@ -3,12 +3,12 @@
  * when, and the leader proposes the compactions, so a new leader goes on where the last one has stopped.
  */
 
-import { type Clock } from "@quorate/gateway";
+import { type Clock } from "@quorate/service";
 import { type Group } from "@quorate/host";
 
-import { autoCompactCommand } from "../store/commands.ts";
-import { type EtcdResult } from "../store/results.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { autoCompactCommand } from "../state/commands.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { type EtcdStore } from "../state/store.ts";
 
 export type Retention =
   /** Keeps the changes of the last milliseconds. */

@@ -1,13 +1,13 @@
 /** Commands and reads for calls, and the conversion of their outcomes to etcd's errors. */
 
-import { type GroupCalls, type Outcome, type Refusal } from "@quorate/gateway";
+import { type GroupCalls, type Outcome, type Refusal } from "@quorate/service";
 import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 
-import { type Caller } from "../store/auth/access.ts";
-import { commandOf } from "../store/auth/guard.ts";
-import { TAG } from "../store/commands.ts";
-import { type Failure, FAILURES } from "../store/errors.ts";
-import { type EtcdResult } from "../store/results.ts";
+import { type Caller } from "../state/auth/access.ts";
+import { commandOf } from "../state/auth/guard.ts";
+import { TAG } from "../state/commands.ts";
+import { type Failure, FAILURES } from "../state/errors.ts";
+import { type EtcdResult } from "../state/results.ts";
 import { ResponseTooLarge } from "../wire/kv-responses.ts";
 import { type Callers, type Need } from "./auth/callers.ts";
 

@@ -2,8 +2,8 @@
 
 import { getHeapStatistics } from "node:v8";
 
-import { ALARM } from "../store/alarms.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { ALARM } from "../state/alarms.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { type Calls } from "./calls.ts";
 
 /** The rest is for requests, lists and snapshots. NODE_OPTIONS=--max-old-space-size=MB changes the limit. */

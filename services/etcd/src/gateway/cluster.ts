@@ -19,7 +19,7 @@ import {
   memberRemoveRequest,
   memberUpdateRequest,
 } from "../wire/cluster-messages.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { needsRoot } from "./auth/callers.ts";
 import { type Calls } from "./calls.ts";
 import { type Headers } from "./headers.ts";

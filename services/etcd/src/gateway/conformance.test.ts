@@ -5,11 +5,11 @@ import {
   type GatewayClient,
   gatewayConformance,
   type Reported,
-} from "@quorate/gateway/conformance";
+} from "@quorate/service/conformance";
 import { type Address } from "@quorate/net";
 
-import { type EtcdResult } from "../store/results.ts";
-import { EtcdStore } from "../store/store.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { EtcdStore } from "../state/store.ts";
 import { bytesOf, rangeRequestMessage } from "../wire/index.ts";
 import { EtcdClient } from "./harness.fixture.ts";
 import { EtcdServer } from "./server.ts";

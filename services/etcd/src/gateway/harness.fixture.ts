@@ -16,8 +16,8 @@ import { type MessageCodec } from "@quorate/grpc";
 import { type Group, Node } from "@quorate/host";
 import { type Address } from "@quorate/net";
 
-import { type EtcdResult } from "../store/results.ts";
-import { EtcdStore } from "../store/store.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { EtcdStore } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import {
   compactionRequestMessage,

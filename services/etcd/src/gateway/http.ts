@@ -9,9 +9,9 @@ import { type Group, type Node } from "@quorate/host";
 import { type Address, HttpConnections, type Incoming, Port, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
-import { ALARM } from "../store/alarms.ts";
-import { type EtcdResult } from "../store/results.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { ALARM } from "../state/alarms.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { type EtcdStore } from "../state/store.ts";
 import type { Capacity } from "./capacity.ts";
 import { type HealthChecks, runChecks } from "./health-checks.ts";
 import type { JsonGateway } from "./json-gateway.ts";

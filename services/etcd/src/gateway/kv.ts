@@ -9,12 +9,12 @@ import {
   checkRange,
   checkTxn,
   isReadOnly,
-} from "../store/check.ts";
-import { requestCommand } from "../store/commands.ts";
-import { type Failure, FAILURES } from "../store/errors.ts";
-import { type RangeResult } from "../store/range.ts";
-import { type TxnResult } from "../store/results.ts";
-import { type EtcdStore } from "../store/store.ts";
+} from "../state/check.ts";
+import { requestCommand } from "../state/commands.ts";
+import { type Failure, FAILURES } from "../state/errors.ts";
+import { type RangeResult } from "../state/range.ts";
+import { type TxnResult } from "../state/results.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { type TxnRequest } from "../wire/kv.ts";
 import { readCompaction, readDeleteRange, readPut, readRange, readTxn } from "../wire/kv-codecs.ts";
 import {

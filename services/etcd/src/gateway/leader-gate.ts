@@ -4,7 +4,7 @@
  * one, so that clients try another member. Malformed requests are rejected here, too.
  */
 
-import { type Clock } from "@quorate/gateway";
+import { type Clock } from "@quorate/service";
 import {
   type CallHandler,
   type GrpcServer,

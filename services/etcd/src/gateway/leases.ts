@@ -2,13 +2,13 @@
 
 import { randomBytes } from "node:crypto";
 
-import { type Expiry } from "@quorate/gateway";
+import { type Expiry } from "@quorate/service";
 import { endUnread, type ServerCall, Status } from "@quorate/grpc";
 
-import { checkLeaseTtl } from "../store/check.ts";
-import { keepAliveCommand, requestCommand } from "../store/commands.ts";
-import { FAILURES } from "../store/errors.ts";
-import { type EtcdStore, type LeaseInfo } from "../store/store.ts";
+import { checkLeaseTtl } from "../state/check.ts";
+import { keepAliveCommand, requestCommand } from "../state/commands.ts";
+import { FAILURES } from "../state/errors.ts";
+import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import {
   leaseGrantRequest,

@@ -5,7 +5,7 @@
 
 import { type ServerCall, Status } from "@quorate/grpc";
 
-import { type EtcdStore } from "../store/store.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { type RangeRequest } from "../wire/kv.ts";
 import { ResponseTooLarge, ResponseWriter, writeRangeInSteps } from "../wire/kv-responses.ts";
 import { fail, TOO_LARGE } from "./calls.ts";

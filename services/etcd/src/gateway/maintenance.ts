@@ -7,10 +7,10 @@
 import { type ServerCall, Status } from "@quorate/grpc";
 import { type Group } from "@quorate/host";
 
-import { ALARM } from "../store/alarms.ts";
-import { alarmCommand } from "../store/commands.ts";
-import { type EtcdResult } from "../store/results.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { ALARM } from "../state/alarms.ts";
+import { alarmCommand } from "../state/commands.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { type EtcdStore } from "../state/store.ts";
 import {
   type AlarmMember,
   alarmRequest,

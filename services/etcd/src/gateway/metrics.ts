@@ -7,8 +7,8 @@ import { type Group, type Node } from "@quorate/host";
 import { type Report, SampledMetrics } from "@quorate/net/metrics";
 import { type Registry } from "prom-client";
 
-import { type EtcdResult } from "../store/results.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { type CallCounts, CODE_NAMES, type MethodCounts } from "./call-counts.ts";
 import { observeNode } from "./node-metrics.ts";
 

@@ -3,7 +3,7 @@
  * and pending calls, but no data.
  */
 
-import { type Clock, type ExpiringSet, Expiry, GroupCalls, systemClock } from "@quorate/gateway";
+import { type Clock, type ExpiringSet, Expiry, GroupCalls, systemClock } from "@quorate/service";
 import {
   type CallObserver,
   GrpcServer,
@@ -17,10 +17,10 @@ import { type NodeId } from "@quorate/kernel";
 import { type Address, type OperatorDenial, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
-import { type EtcdResult } from "../store/results.ts";
-import { MAX_TXN_OPS } from "../store/check.ts";
-import { expireCommand } from "../store/commands.ts";
-import { type EtcdStore, type LeaseInfo } from "../store/store.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { MAX_TXN_OPS } from "../state/check.ts";
+import { expireCommand } from "../state/commands.ts";
+import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 import { Callers } from "./auth/callers.ts";
 import { Passwords } from "./auth/passwords.ts";

@@ -1,11 +1,11 @@
 /** Registers etcd's gRPC services with the parts of a server that they share. */
 
-import { type Expiry } from "@quorate/gateway";
+import { type Expiry } from "@quorate/service";
 import { type ChangeMembers, type Group } from "@quorate/host";
 import type { OperatorDenial } from "@quorate/net";
 
-import { type EtcdResult } from "../store/results.ts";
-import { type EtcdStore, type LeaseInfo } from "../store/store.ts";
+import { type EtcdResult } from "../state/results.ts";
+import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { AuthService } from "./auth/auth-service.ts";
 import { type Callers } from "./auth/callers.ts";
 import { type Passwords } from "./auth/passwords.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { type Event } from "../store/changes.ts";
-import { requestCommand } from "../store/commands.ts";
-import { EtcdStore } from "../store/store.ts";
+import { type Event } from "../state/changes.ts";
+import { requestCommand } from "../state/commands.ts";
+import { EtcdStore } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import {
   compactionRequestMessage,

@@ -8,8 +8,8 @@
  * for them. A lagging watcher that cannot accept more is *stalled* until it is ready again.
  */
 
-import { type Changes, type Event } from "../store/changes.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { type Changes, type Event } from "../state/changes.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { type Binary, NO_END } from "../wire/binary.ts";
 
 export interface WatchTarget {

@@ -8,9 +8,9 @@
 import { type ServerCall, Status } from "@quorate/grpc";
 import { Writer } from "@quorate/kernel";
 
-import { type Event } from "../store/changes.ts";
-import { FAILURES } from "../store/errors.ts";
-import { type EtcdStore } from "../store/store.ts";
+import { type Event } from "../state/changes.ts";
+import { FAILURES } from "../state/errors.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { binaryOf, NO_END } from "../wire/binary.ts";
 import {
   type WatchCreateRequest,

@@ -2,8 +2,8 @@
 
 import { type ServerCall } from "@quorate/grpc";
 
-import { type EtcdStore } from "../store/store.ts";
-import { type Clock } from "@quorate/gateway";
+import { type EtcdStore } from "../state/store.ts";
+import { type Clock } from "@quorate/service";
 import { type Callers } from "./auth/callers.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";

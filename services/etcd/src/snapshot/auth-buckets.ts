@@ -3,8 +3,8 @@
 import { bytes, message, nested, repeated, string } from "@quorate/grpc";
 import { demand } from "@quorate/kernel";
 
-import type { KeyPermission } from "../store/auth/auth-changes.ts";
-import type { AuthState } from "../store/auth/auth-table.ts";
+import type { KeyPermission } from "../state/auth/auth-changes.ts";
+import type { AuthState } from "../state/auth/auth-table.ts";
 import { permission, userAddOptions } from "../wire/auth-messages.ts";
 import { binaryOf, bytesOf } from "../wire/binary.ts";
 import type { BoltReader } from "./bolt-reader.ts";

@@ -8,10 +8,10 @@
 import { id64, int64, message, ProtobufError } from "@quorate/grpc";
 import { demand, MalformedInput, Writer } from "@quorate/kernel";
 
-import { writeRevision, writeStoredPair } from "../store/backend-pairs.ts";
-import { isReadable } from "../store/compaction.ts";
-import { Keyspace } from "../store/keyspace.ts";
-import type { Lease } from "../store/leases.ts";
+import { writeRevision, writeStoredPair } from "../state/backend-pairs.ts";
+import { isReadable } from "../state/compaction.ts";
+import { Keyspace } from "../state/keyspace.ts";
+import type { Lease } from "../state/leases.ts";
 import { binaryOf } from "../wire/binary.ts";
 import { keyValueMessage } from "../wire/kv-messages.ts";
 import { authBuckets, readAuth } from "./auth-buckets.ts";

@@ -4,11 +4,11 @@ import { test } from "node:test";
 import { MalformedInput } from "@quorate/kernel";
 import fc from "fast-check";
 
-import type { AuthChange } from "../store/auth/auth-changes.ts";
-import { authCommand } from "../store/commands.ts";
-import type { Keyspace } from "../store/keyspace.ts";
-import { compact, grant, listed, op, put, remove, run, txn } from "../store/requests.fixture.ts";
-import { EtcdStore, type LeaseInfo } from "../store/store.ts";
+import type { AuthChange } from "../state/auth/auth-changes.ts";
+import { authCommand } from "../state/commands.ts";
+import type { Keyspace } from "../state/keyspace.ts";
+import { compact, grant, listed, op, put, remove, run, txn } from "../state/requests.fixture.ts";
+import { EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { keyValueMessage } from "../wire/kv-messages.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type Row } from "./bolt-writer.ts";

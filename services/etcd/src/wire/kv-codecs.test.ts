@@ -21,7 +21,7 @@ import {
   writeRangeResponse,
   writeTxnResponse,
 } from "./kv-responses.ts";
-import { op, rangeMessage, txnBytes, versionIs } from "../store/requests.fixture.ts";
+import { op, rangeMessage, txnBytes, versionIs } from "../state/requests.fixture.ts";
 
 const key = fc.uint8Array({ maxLength: 40 }).map((bytes) => String.fromCharCode(...bytes));
 const value = fc.uint8Array({ maxLength: 300 });

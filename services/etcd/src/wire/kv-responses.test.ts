@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Writer } from "@quorate/kernel";
 import fc from "fast-check";
 
-import { type OpResult, type TxnResult } from "../store/results.ts";
+import { type OpResult, type TxnResult } from "../state/results.ts";
 import { bytesOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
 import {

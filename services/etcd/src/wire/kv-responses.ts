@@ -4,13 +4,13 @@
  */
 
 import { Writer } from "@quorate/kernel";
-import { type RangeResult } from "../store/range.ts";
+import { type RangeResult } from "../state/range.ts";
 import {
   type DeleteRangeResult,
   type OpResult,
   type PutResult,
   type TxnResult,
-} from "../store/results.ts";
+} from "../state/results.ts";
 import { type KeyValue } from "./kv.ts";
 import { writeKeyValueField } from "./kv-codecs.ts";
 import { varintLength, writeBool, writeId, writeInt, writeVarint } from "./proto.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Writer } from "@quorate/kernel";
 import fc from "fast-check";
-import { type Event } from "../store/changes.ts";
+import { type Event } from "../state/changes.ts";
 import { binaryOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
 import { type KeyValueMessage } from "./kv-messages.ts";

@@ -4,7 +4,7 @@
  */
 
 import { type Writer } from "@quorate/kernel";
-import { type Event } from "../store/changes.ts";
+import { type Event } from "../state/changes.ts";
 import { keyValueLength, writeKeyValueField } from "./kv-codecs.ts";
 import { type EncodedHeader, writeHeader } from "./kv-responses.ts";
 import { varintLength, writeBool, writeInt, writeVarint } from "./proto.ts";

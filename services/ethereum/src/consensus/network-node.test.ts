@@ -37,7 +37,7 @@ test("clients of a node that restarts at once see none of its earlier blocks as 
   const validators = [addressOf(keyOf("n1"))];
   const network = await startNetwork(t, { kind: "proof-of-authority", validators });
   const first = network.running.get("n1")!;
-  const heightOf = ({ chain }: Running): number => chain.figures()["height"]!;
+  const heightOf = ({ chain }: Running): number => chain.stats()["height"]!;
   await until("the chain has some blocks", () => Promise.resolve(heightOf(first) >= 5));
   const { result } = await call(first.url, "eth_getBlockByNumber", "latest", false);
   const last = result as { readonly number: string; readonly timestamp: string };

@@ -20,8 +20,8 @@ import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import type { RpcNode } from "../rpc/method.ts";
-import { Endpoint } from "../server/endpoint.ts";
-import type { AllowedOrigins } from "../server/origins.ts";
+import { Endpoint } from "../gateway/endpoint.ts";
+import type { AllowedOrigins } from "../gateway/origins.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
@@ -231,7 +231,7 @@ export class NetworkNode {
   }
 
   /** For the status of a node. */
-  figures(): Readonly<Record<string, number>> {
+  stats(): Readonly<Record<string, number>> {
     if (this.open === undefined) return {};
     const { chain, pool } = this.open.client;
     const height = numberOf(chain.head);

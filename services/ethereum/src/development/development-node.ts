@@ -10,8 +10,8 @@ import type { HardforkName } from "../execution/rules.ts";
 import type { Hex } from "../execution/transactions.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import type { RpcNode } from "../rpc/method.ts";
-import { Endpoint } from "../server/endpoint.ts";
-import type { AllowedOrigins } from "../server/origins.ts";
+import { Endpoint } from "../gateway/endpoint.ts";
+import type { AllowedOrigins } from "../gateway/origins.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./accounts.ts";
 import { DevelopmentChain } from "./development-chain.ts";
@@ -96,7 +96,7 @@ export class DevelopmentNode {
   }
 
   /** For the status of a node. */
-  figures(): Readonly<Record<string, number>> {
+  stats(): Readonly<Record<string, number>> {
     const { chain, pool } = this.client;
     const height = numberOf(chain.head);
     return { height, transactionsWaiting: pool.size, subscribers: this.endpoint.connections };

@@ -178,8 +178,8 @@ export class Agent {
     return this.running?.process.coordinateOf(node);
   }
 
-  /** Figures for `serf info`. */
-  figures(): Readonly<Record<string, number>> {
+  /** Stats for `serf info`. */
+  stats(): Readonly<Record<string, number>> {
     if (this.running === undefined) return {};
     const { process } = this.running;
     const members = process.memberList();

@@ -11,7 +11,7 @@ export function agentStats(
 ): ReadonlyMap<string, ReadonlyMap<string, string>> {
   const { name, tags } = agent.self();
   const { config } = agent;
-  const serf = Object.entries(agent.figures()).map(([key, value]) => [key, String(value)] as const);
+  const serf = Object.entries(agent.stats()).map(([key, value]) => [key, String(value)] as const);
   return new Map<string, ReadonlyMap<string, string>>([
     ["agent", new Map([["name", name]])],
     [

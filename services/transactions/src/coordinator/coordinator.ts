@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 
 import type { TxId } from "@quorate/commit";
-import { GroupCalls, type Outcome as CallOutcome } from "@quorate/gateway";
+import { GroupCalls, type Outcome as CallOutcome } from "@quorate/service";
 import type { Group } from "@quorate/host";
 
 import type { AbortReason, LedgerCommand, LedgerResult } from "../ledger/commands.ts";

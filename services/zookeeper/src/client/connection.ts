@@ -13,8 +13,8 @@ import {
 
 import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { AUTH_XID, CLOSE, NOTIFICATION_XID, Read } from "../gateway/opcodes.ts";
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
 import type { Operation } from "./requests.ts";
 
 /** What a client needs to resume its session on another connection. */

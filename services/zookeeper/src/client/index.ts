@@ -1,8 +1,8 @@
 /** The client's side of ZooKeeper's protocol: connections and packets, without a policy for errors. */
 
-export { Code } from "../tree/errors.ts";
-export type { Stat } from "../tree/node-table.ts";
-export { childOf, isValidPath, parentOf, ROOT } from "../tree/paths.ts";
+export { Code } from "../state/errors.ts";
+export type { Stat } from "../state/node-table.ts";
+export { childOf, isValidPath, parentOf, ROOT } from "../state/paths.ts";
 export {
   ClientConnection,
   type ConnectionOptions,

@@ -1,7 +1,7 @@
 /** The bodies of replies, as clients read them. */
 
-import type { JuteReader } from "../jute/reader.ts";
-import type { Stat } from "../tree/node-table.ts";
+import type { JuteReader } from "../wire/reader.ts";
+import type { Stat } from "../state/node-table.ts";
 
 export interface NodeData {
   /** One character per byte; undefined for null. */

@@ -1,9 +1,9 @@
 /** Requests of clients: the type of an operation and its record. */
 
 import { Read } from "../gateway/opcodes.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import { type Acl, OPEN_ACL } from "../tree/acl.ts";
-import { Op } from "../tree/operations.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import { type Acl, OPEN_ACL } from "../state/acl.ts";
+import { Op } from "../state/operations.ts";
 
 /** For use alone, or in {@link multi}. */
 export interface Operation {

@@ -3,12 +3,12 @@ import type { Socket } from "node:net";
 import { test } from "node:test";
 
 import { writeAcl } from "../client/requests.ts";
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
 import { readAcl } from "../migration/snapshot-file.ts";
-import { type Acl, isAllowed, OPEN_ACL, Permission } from "../tree/acl.ts";
-import { Code } from "../tree/errors.ts";
-import { create, multi, type Operation, setAcl, TestClient } from "../tree/requests.fixture.ts";
+import { type Acl, isAllowed, OPEN_ACL, Permission } from "../state/acl.ts";
+import { Code } from "../state/errors.ts";
+import { create, multi, type Operation, setAcl, TestClient } from "../state/requests.fixture.ts";
 import { connectionIdentities } from "./credentials.ts";
 import { RawClient, serve } from "./server.fixture.ts";
 

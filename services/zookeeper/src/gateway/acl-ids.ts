@@ -4,11 +4,11 @@
  * replicas reject (-114) in the usual order of checks, also within a `multi`.
  */
 
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import { SUPER } from "../tree/acl.ts";
-import { inMatchingForm } from "../tree/ip-addresses.ts";
-import { contentOf, Op } from "../tree/operations.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import { SUPER } from "../state/acl.ts";
+import { inMatchingForm } from "../state/ip-addresses.ts";
+import { contentOf, Op } from "../state/operations.ts";
 
 /** @param record - The well-formed record of an operation `op`. It is returned itself if all its ids are correct. */
 export function withCorrectIds(op: number, record: Uint8Array): Uint8Array {

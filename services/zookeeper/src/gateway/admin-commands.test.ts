@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Code } from "../tree/errors.ts";
-import { create, TestClient } from "../tree/requests.fixture.ts";
+import { Code } from "../state/errors.ts";
+import { create, TestClient } from "../state/requests.fixture.ts";
 import { adminCommands } from "./admin-commands.ts";
 import { Read, RECONFIG } from "./opcodes.ts";
 import { RawClient, type Served, serve } from "./server.fixture.ts";

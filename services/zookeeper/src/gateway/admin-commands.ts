@@ -8,7 +8,7 @@ import { type Address, formatAddress } from "@quorate/net";
 import { type ConfiguredServer, serversIn } from "../configured-servers.ts";
 import type { Range } from "../distribution.ts";
 import type { Client } from "./client.ts";
-import { figures } from "./figures.ts";
+import { stats } from "./stats.ts";
 import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
 import { byPath, bySession, environment, lastOperation, NOT_SERVING } from "./words.ts";
 
@@ -71,7 +71,7 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
     },
   ],
   [["leader", "lead"], leader],
-  [["monitor", "mntr"], (view) => Object.fromEntries(figures(view))],
+  [["monitor", "mntr"], (view) => Object.fromEntries(stats(view))],
   [
     ["observer_connection_stat_reset", "orst"],
     ({ observers }) => {

@@ -10,7 +10,7 @@ import { type HttpResponse, json, type Route } from "@quorate/http";
 import { MalformedInput } from "@quorate/kernel";
 
 import { readSnapshotFile } from "../migration/snapshot-file.ts";
-import { SUPER } from "../tree/acl.ts";
+import { SUPER } from "../state/acl.ts";
 import { adminCommands } from "./admin-commands.ts";
 import { authenticate } from "./credentials.ts";
 import type { ZooKeeperServer } from "./server.ts";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 
-import type { JuteWriter } from "../jute/writer.ts";
-import { create } from "../tree/requests.fixture.ts";
+import type { JuteWriter } from "../wire/writer.ts";
+import { create } from "../state/requests.fixture.ts";
 import { Read } from "./opcodes.ts";
 import { RawClient, type Served, serve, writeHandshake } from "./server.fixture.ts";
 

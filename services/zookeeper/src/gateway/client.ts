@@ -5,19 +5,19 @@
 
 import { MalformedInput } from "@quorate/kernel";
 
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import type { Identity } from "../tree/acl.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import type { Identity } from "../state/acl.ts";
 import {
   encodeOrigin,
   encodeServerCommand,
   LOCAL_SESSION,
   requestCommand,
-} from "../tree/commands.ts";
-import type { EventType } from "../tree/data-tree.ts";
-import { Code } from "../tree/errors.ts";
-import { contentOf, Op } from "../tree/operations.ts";
-import { CLOSE_SESSION, CONFIG_NODE, type StoreResult } from "../tree/store.ts";
+} from "../state/commands.ts";
+import type { EventType } from "../state/data-tree.ts";
+import { Code } from "../state/errors.ts";
+import { contentOf, Op } from "../state/operations.ts";
+import { CLOSE_SESSION, CONFIG_NODE, type StoreResult } from "../state/store.ts";
 import { withCorrectIds } from "./acl-ids.ts";
 import {
   NO_PASSWORD,

@@ -4,11 +4,11 @@ import {
   type GatewayClient,
   gatewayConformance,
   type Reported,
-} from "@quorate/gateway/conformance";
+} from "@quorate/service/conformance";
 
-import { Code } from "../tree/errors.ts";
-import { create, setData } from "../tree/requests.fixture.ts";
-import { type StoreResult, ZooKeeperStore } from "../tree/store.ts";
+import { Code } from "../state/errors.ts";
+import { create, setData } from "../state/requests.fixture.ts";
+import { type StoreResult, ZooKeeperStore } from "../state/store.ts";
 import { Read } from "./opcodes.ts";
 import { ConnectionClosed, RawClient } from "./server.fixture.ts";
 import { ZooKeeperServer } from "./server.ts";

@@ -4,8 +4,8 @@ import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-import { type Identity, SUPER } from "../tree/acl.ts";
-import { inFull } from "../tree/ip-addresses.ts";
+import { type Identity, SUPER } from "../state/acl.ts";
+import { inFull } from "../state/ip-addresses.ts";
 
 /**
  * The identity for `user:password` in access control lists: the password becomes a digest. As in ZooKeeper, credentials

@@ -12,11 +12,11 @@ import { test, type TestContext } from "node:test";
 
 import { read, sync, watchTree } from "../client/requests.ts";
 import { lineOf, parseServer } from "../configured-servers.ts";
-import type { JuteWriter } from "../jute/writer.ts";
+import type { JuteWriter } from "../wire/writer.ts";
 import { serversAfter } from "../standalone/requested-servers.ts";
-import { Permission } from "../tree/acl.ts";
-import { EventType } from "../tree/data-tree.ts";
-import { Code } from "../tree/errors.ts";
+import { Permission } from "../state/acl.ts";
+import { EventType } from "../state/data-tree.ts";
+import { Code } from "../state/errors.ts";
 import {
   create,
   multi,
@@ -25,10 +25,10 @@ import {
   setAcl,
   setData,
   TestClient,
-} from "../tree/requests.fixture.ts";
-import { CONFIG_NODE } from "../tree/store.ts";
+} from "../state/requests.fixture.ts";
+import { CONFIG_NODE } from "../state/store.ts";
 import { adminRoutes } from "./admin-routes.ts";
-import { figures } from "./figures.ts";
+import { stats } from "./stats.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { Reaper } from "./reaper.ts";
 import { RawClient, type Reply, serve } from "./server.fixture.ts";
@@ -309,7 +309,7 @@ decision("`zk_watch_count` with one persistent watch", async (t) => {
   const { server, port } = await serve(t);
   const client = await RawClient.connect(t, port);
   await client.request(Read.addWatch, persistent("/a"));
-  assert.equal(figures(server.view).get("watch_count"), 2);
+  assert.equal(stats(server.view).get("watch_count"), 2);
 });
 
 decision("a node changes while a client with a persistent watch is disconnected", async (t) => {

@@ -5,9 +5,9 @@ import { test } from "node:test";
 
 import { MalformedInput, Random } from "@quorate/kernel";
 
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import { contentOf, Op } from "../tree/operations.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import { contentOf, Op } from "../state/operations.ts";
 import {
   check,
   create,
@@ -17,7 +17,7 @@ import {
   setAcl,
   setData,
   TestClient,
-} from "../tree/requests.fixture.ts";
+} from "../state/requests.fixture.ts";
 import { readHandshake } from "./handshake.ts";
 import { Read } from "./opcodes.ts";
 import { Reads } from "./reads.ts";

@@ -1,10 +1,10 @@
 /** The first packet of a connection: it opens a session or resumes one. */
 
-import { JuteReader } from "../jute/reader.ts";
-import { encodeServerCommand } from "../tree/commands.ts";
-import { Code } from "../tree/errors.ts";
-import type { Session } from "../tree/sessions.ts";
-import type { StoreResult } from "../tree/store.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import { Code } from "../state/errors.ts";
+import type { Session } from "../state/sessions.ts";
+import type { StoreResult } from "../state/store.ts";
 import type { ReplicatedTree } from "./replica.ts";
 
 export interface SessionSettings {

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { EPHEMERAL, SEQUENTIAL } from "../client/requests.ts";
-import { Permission } from "../tree/acl.ts";
-import { create, multi, remove, TestClient } from "../tree/requests.fixture.ts";
+import { Permission } from "../state/acl.ts";
+import { create, multi, remove, TestClient } from "../state/requests.fixture.ts";
 import { heldLocks } from "./held-locks.ts";
 import { hex } from "./view.ts";
 

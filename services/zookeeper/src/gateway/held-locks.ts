@@ -1,10 +1,10 @@
 /** The locks and elections of clients, for the status of the node. */
 
-import type { HeldLock } from "@quorate/gateway";
+import type { HeldLock } from "@quorate/service";
 
-import { isAllowed, Permission } from "../tree/acl.ts";
-import type { DataTree } from "../tree/data-tree.ts";
-import { childOf } from "../tree/paths.ts";
+import { isAllowed, Permission } from "../state/acl.ts";
+import type { DataTree } from "../state/data-tree.ts";
+import { childOf } from "../state/paths.ts";
 import { hex } from "./view.ts";
 
 /** Some of them, except those that not every client may read. */

@@ -5,8 +5,8 @@ import { test } from "node:test";
 
 import { Random } from "@quorate/kernel";
 
-import { Code } from "../tree/errors.ts";
-import { create, multi, setData } from "../tree/requests.fixture.ts";
+import { Code } from "../state/errors.ts";
+import { create, multi, setData } from "../state/requests.fixture.ts";
 import { Read } from "./opcodes.ts";
 import { RawClient, serve } from "./server.fixture.ts";
 

@@ -1,6 +1,6 @@
 /** The identities of one connection: those that it begins with, and those that its client authenticates. */
 
-import { type Identity, SUPER } from "../tree/acl.ts";
+import { type Identity, SUPER } from "../state/acl.ts";
 import { authenticate } from "./credentials.ts";
 import { DigestMd5Login } from "./digest-md5.ts";
 

@@ -3,7 +3,7 @@
  * short-lived clients. They own no ephemeral nodes, and cannot move to another server.
  */
 
-import type { Session } from "../tree/sessions.ts";
+import type { Session } from "../state/sessions.ts";
 
 /** The ids of local sessions are higher than all zxids, which are the ids of global sessions. */
 const FIRST_ID = 2 ** 52;

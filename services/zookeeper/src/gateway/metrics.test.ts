@@ -3,12 +3,12 @@ import { test } from "node:test";
 
 import { Registry } from "prom-client";
 
-import { create } from "../tree/requests.fixture.ts";
-import { figures } from "./figures.ts";
+import { create } from "../state/requests.fixture.ts";
+import { stats } from "./stats.ts";
 import { Read } from "./opcodes.ts";
 import { RawClient, serve } from "./server.fixture.ts";
 
-test("mntr and Prometheus report the same figures under ZooKeeper's names", async (t) => {
+test("mntr and Prometheus report the same stats under ZooKeeper's names", async (t) => {
   const log = { syncs: 4, syncMs: 10, checkpoints: 1, checkpointMs: 3 };
   const { server, port } = await serve(t, { log: () => log });
   const registry = new Registry();
@@ -21,7 +21,7 @@ test("mntr and Prometheus report the same figures under ZooKeeper's names", asyn
   });
   client.begin(op, record);
   for (let packets = 0; packets < 3; packets++) await client.reply();
-  const keys = figures(server.view);
+  const keys = stats(server.view);
   const text = await registry.metrics();
   for (const [name, value] of [
     ["znode_count", 6],
@@ -37,7 +37,7 @@ test("mntr and Prometheus report the same figures under ZooKeeper's names", asyn
   assert.deepEqual([keys.get("cnt_readlatency"), keys.get("cnt_updatelatency")], [1, 1]);
   assert.match(text, /^updatelatency\{quantile="0\.99"\} \d/m);
   assert.equal(keys.get("max_node_created_watch_count"), 1);
-  // Figures of a leader, which a standalone server is not.
+  // Stats of a leader, which a standalone server is not.
   assert.ok(!keys.has("quorum_size"));
   assert.doesNotMatch(text, /^quorum_size/m);
 });
@@ -51,7 +51,7 @@ test("a leader counts the followers that answer, and all voters", async (t) => {
     { ...peer, node: "n3", active: false },
     { ...peer, node: "observer", active: true },
   ];
-  const keys = figures(server.view);
+  const keys = stats(server.view);
   const names = ["synced_followers", "synced_observers", "learners", "quorum_size"];
   assert.deepEqual(
     names.map((name) => keys.get(name)),

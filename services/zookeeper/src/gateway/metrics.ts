@@ -1,16 +1,16 @@
-/** The figures of a server as Prometheus metrics, under the names of ZooKeeper's own provider. */
+/** The stats of a server as Prometheus metrics, under the names of ZooKeeper's own provider. */
 
 import type { Route } from "@quorate/http";
 import { SampledMetrics } from "@quorate/net/metrics";
 import type { Registry } from "prom-client";
 
-import { FIGURES } from "./figures.ts";
+import { STATS } from "./stats.ts";
 import type { ServerView } from "./view.ts";
 
 /** Returns a function that removes them from the registry. */
 export function registerMetrics(registry: Registry, view: () => ServerView): () => void {
   const metrics = new SampledMetrics(registry);
-  for (const figure of FIGURES) {
+  for (const figure of STATS) {
     if (figure.type === "text") continue;
     const { name, help } = figure;
     if (figure.type !== "summary") metrics[figure.type](name, help, () => figure.read(view()));

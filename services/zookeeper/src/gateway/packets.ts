@@ -3,7 +3,7 @@
 import { MalformedInput } from "@quorate/kernel";
 import type { FrameReader } from "@quorate/net";
 
-import { JuteReader } from "../jute/reader.ts";
+import { JuteReader } from "../wire/reader.ts";
 
 export type Packet =
   | { readonly type: "packet"; readonly bytes: Uint8Array }

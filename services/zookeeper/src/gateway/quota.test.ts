@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { Code } from "../tree/errors.ts";
-import { create, type Operation, setData } from "../tree/requests.fixture.ts";
+import { Code } from "../state/errors.ts";
+import { create, type Operation, setData } from "../state/requests.fixture.ts";
 import { RawClient, serve } from "./server.fixture.ts";
 
 const data = "x".repeat(1_000_000);

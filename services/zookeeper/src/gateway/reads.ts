@@ -3,15 +3,15 @@
  * body of the reply and returns a code. The caller removes the body if the code is an error.
  */
 
-import type { JuteReader } from "../jute/reader.ts";
-import type { JuteWriter } from "../jute/writer.ts";
-import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
-import { type DataTree, EventType } from "../tree/data-tree.ts";
-import { Code } from "../tree/errors.ts";
-import { Int, Long } from "../tree/node-table.ts";
-import { readMultiHeader } from "../tree/operations.ts";
-import { isValidPath, ROOT } from "../tree/paths.ts";
-import { CONFIG_NODE, type ZooKeeperStore } from "../tree/store.ts";
+import type { JuteReader } from "../wire/reader.ts";
+import type { JuteWriter } from "../wire/writer.ts";
+import { type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { type DataTree, EventType } from "../state/data-tree.ts";
+import { Code } from "../state/errors.ts";
+import { Int, Long } from "../state/node-table.ts";
+import { readMultiHeader } from "../state/operations.ts";
+import { isValidPath, ROOT } from "../state/paths.ts";
+import { CONFIG_NODE, type ZooKeeperStore } from "../state/store.ts";
 import { isListed } from "./identification.ts";
 import { Read } from "./opcodes.ts";
 import { endParts, writeError, writePartHeader, writeStat } from "./replies.ts";

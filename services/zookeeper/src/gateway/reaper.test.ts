@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { OPEN_ACL } from "../tree/acl.ts";
-import { DataTree } from "../tree/data-tree.ts";
+import { OPEN_ACL } from "../state/acl.ts";
+import { DataTree } from "../state/data-tree.ts";
 import { Reaper } from "./reaper.ts";
 
 test("a pass over many nodes takes several calls, and finds each node once", () => {

@@ -1,7 +1,7 @@
 /** Finds containers and nodes with a time to live that can be deleted. */
 
-import type { DataTree } from "../tree/data-tree.ts";
-import { Int, Long } from "../tree/node-table.ts";
+import type { DataTree } from "../state/data-tree.ts";
+import { Int, Long } from "../state/node-table.ts";
 
 /** Maximum number of nodes per call. With a call every second, more than the 10,000 per minute of ZooKeeper. */
 const BATCH = 2000;

@@ -3,11 +3,11 @@
  * to any request that could show the change.
  */
 
-import { type Clock, GroupCalls, Quota, systemClock } from "@quorate/gateway";
+import { type Clock, GroupCalls, Quota, systemClock } from "@quorate/service";
 import type { Group } from "@quorate/host";
 import type { PeerWarnings } from "@quorate/net";
 
-import type { StoreResult, ZooKeeperStore } from "../tree/store.ts";
+import type { StoreResult, ZooKeeperStore } from "../state/store.ts";
 import { LocalSessions } from "./local-sessions.ts";
 import { Trace, type TraceLog } from "./trace.ts";
 import { Watches } from "./watches.ts";

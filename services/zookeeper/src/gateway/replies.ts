@@ -1,9 +1,9 @@
 /** Bodies of replies to write requests. */
 
-import type { JuteWriter } from "../jute/writer.ts";
-import { Code } from "../tree/errors.ts";
-import type { Stat } from "../tree/node-table.ts";
-import { Op, type Outcome } from "../tree/operations.ts";
+import type { JuteWriter } from "../wire/writer.ts";
+import { Code } from "../state/errors.ts";
+import type { Stat } from "../state/node-table.ts";
+import { Op, type Outcome } from "../state/operations.ts";
 
 const ERROR = -1;
 

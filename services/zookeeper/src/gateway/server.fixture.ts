@@ -5,10 +5,10 @@ import type { TestContext } from "node:test";
 
 import type { ReplicaOutput } from "@quorate/consensus";
 
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import type { StoreResult } from "../tree/store.ts";
-import { ZooKeeperStore } from "../tree/store.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import type { StoreResult } from "../state/store.ts";
+import { ZooKeeperStore } from "../state/store.ts";
 import type { TreeGroup } from "./replica.ts";
 import { type ServerSettings, ZooKeeperServer } from "./server.ts";
 

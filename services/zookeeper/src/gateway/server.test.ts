@@ -7,12 +7,12 @@ import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import type { JuteWriter } from "../jute/writer.ts";
-import { READ_ACL } from "../tree/acl.ts";
-import { EventType } from "../tree/data-tree.ts";
-import { Code } from "../tree/errors.ts";
-import { Op, readMultiHeader } from "../tree/operations.ts";
-import { create, multi, remove, setData } from "../tree/requests.fixture.ts";
+import type { JuteWriter } from "../wire/writer.ts";
+import { READ_ACL } from "../state/acl.ts";
+import { EventType } from "../state/data-tree.ts";
+import { Code } from "../state/errors.ts";
+import { Op, readMultiHeader } from "../state/operations.ts";
+import { create, multi, remove, setData } from "../state/requests.fixture.ts";
 import { isListed } from "./identification.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { RawClient, type Reply, serve } from "./server.fixture.ts";

@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
 
-import { type ExpiringSet, Expiry, systemClock } from "@quorate/gateway";
+import { type ExpiringSet, Expiry, systemClock } from "@quorate/service";
 import { OneAtATime } from "@quorate/kernel";
 import {
   type Address,
@@ -21,11 +21,11 @@ import {
 import type { Registry } from "prom-client";
 
 import { exportTree, importTree } from "../migration/transfer.ts";
-import { encodeServerCommand } from "../tree/commands.ts";
-import type { FullRecord } from "../tree/data-tree.ts";
-import { Code } from "../tree/errors.ts";
-import type { Session } from "../tree/sessions.ts";
-import type { ZooKeeperStore } from "../tree/store.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import type { FullRecord } from "../state/data-tree.ts";
+import { Code } from "../state/errors.ts";
+import type { Session } from "../state/sessions.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
 import { Client, type ClientSettings } from "./client.ts";
 import { connectionIdentities } from "./credentials.ts";
 import { diskUse } from "./disk-use.ts";
@@ -202,7 +202,7 @@ export class ZooKeeperServer {
     return this.settings.superDigest;
   }
 
-  /** Reports this server's figures to Prometheus until it is closed. */
+  /** Reports this server's stats to Prometheus until it is closed. */
   observe(registry: Registry): void {
     this.metrics.push(registerMetrics(registry, () => this.view));
   }

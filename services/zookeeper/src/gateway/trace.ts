@@ -3,7 +3,7 @@
  * has the level `trace`. As in ZooKeeper, a mask that operators change at runtime selects their kinds.
  */
 
-import { JuteReader } from "../jute/reader.ts";
+import { JuteReader } from "../wire/reader.ts";
 import { Read } from "./opcodes.ts";
 
 /** The bits of the mask, with ZooKeeper's numbers. */

@@ -15,7 +15,7 @@ export class Traffic {
   }
 }
 
-/** The traffic of all connections together. Of its additional figures, only the sizes of replies are reset. */
+/** The traffic of all connections together. Of its additional stats, only the sizes of replies are reset. */
 export class ServerTraffic extends Traffic {
   receivedBytes = 0;
   sentBytes = 0;

@@ -2,7 +2,7 @@
 
 import type { Address } from "@quorate/net";
 
-import type { ZooKeeperStore } from "../tree/store.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
 import type { Client } from "./client.ts";
 import type { Elections } from "./elections.ts";
 import type { ObserverTraffic } from "./observer-traffic.ts";

@@ -5,9 +5,9 @@
  */
 
 import { Distribution } from "../distribution.ts";
-import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
-import { EventType, type TreeEvent } from "../tree/data-tree.ts";
-import { parentOf } from "../tree/paths.ts";
+import { type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { EventType, type TreeEvent } from "../state/data-tree.ts";
+import { parentOf } from "../state/paths.ts";
 
 export type WatchKind = "data" | "children" | "persistent" | "recursive";
 

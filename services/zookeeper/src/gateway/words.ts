@@ -5,10 +5,10 @@
 
 import os from "node:os";
 
-import { Op } from "../tree/operations.ts";
-import type { ZooKeeperStore } from "../tree/store.ts";
+import { Op } from "../state/operations.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
 import type { Client } from "./client.ts";
-import { figures } from "./figures.ts";
+import { stats } from "./stats.ts";
 import { Read, RECONFIG } from "./opcodes.ts";
 import type { Packet } from "./packets.ts";
 import { hex, nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
@@ -42,7 +42,7 @@ const WORDS: Readonly<Record<string, Word>> = {
   hash: ({ store }) =>
     lines(store.digests.all.map(({ zxid, digest }) => `${zxid.toString(16)}: ${digest}`)),
   isro: ({ role }) => (role.mode === "read-only" ? "ro" : "rw"),
-  mntr: (view) => lines([...figures(view)].map(([key, value]) => `zk_${key}\t${value}`)),
+  mntr: (view) => lines([...stats(view)].map(([key, value]) => `zk_${key}\t${value}`)),
   ruok: () => "imok",
   srst: ({ traffic }) => {
     traffic.reset();

@@ -4,10 +4,10 @@
  * effect.
  */
 
-import type { Acl } from "../tree/acl.ts";
-import type { FullRecord, Lifetime } from "../tree/data-tree.ts";
-import { nameOf, parentOf, ROOT } from "../tree/paths.ts";
-import { COUNTS, formatUsage, limitedBy, QUOTA_ROOT, type Usage } from "../tree/quotas.ts";
+import type { Acl } from "../state/acl.ts";
+import type { FullRecord, Lifetime } from "../state/data-tree.ts";
+import { nameOf, parentOf, ROOT } from "../state/paths.ts";
+import { COUNTS, formatUsage, limitedBy, QUOTA_ROOT, type Usage } from "../state/quotas.ts";
 
 export interface ImportedNode {
   data: string | undefined;

@@ -9,12 +9,12 @@ import { gzipSync } from "node:zlib";
 import { MalformedInput } from "@quorate/kernel";
 
 import { RawClient, serve } from "../gateway/server.fixture.ts";
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import { OPEN_ACL } from "../tree/acl.ts";
-import { Code } from "../tree/errors.ts";
-import { create, setData, TestClient } from "../tree/requests.fixture.ts";
-import { CONFIG_NODE } from "../tree/store.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import { OPEN_ACL } from "../state/acl.ts";
+import { Code } from "../state/errors.ts";
+import { create, setData, TestClient } from "../state/requests.fixture.ts";
+import { CONFIG_NODE } from "../state/store.ts";
 import { adler32 } from "./adler32.ts";
 import { readDataDirectory } from "./data-directory.ts";
 import { ImportedTree } from "./imported-tree.ts";

@@ -10,12 +10,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { MalformedInput } from "@quorate/kernel";
 
-import { JuteReader } from "../jute/reader.ts";
-import { JuteWriter } from "../jute/writer.ts";
-import { type Acl, OPEN_ACL, Permission } from "../tree/acl.ts";
-import type { FullRecord, Lifetime } from "../tree/data-tree.ts";
-import { inMatchingForm } from "../tree/ip-addresses.ts";
-import { ROOT } from "../tree/paths.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import { type Acl, OPEN_ACL, Permission } from "../state/acl.ts";
+import type { FullRecord, Lifetime } from "../state/data-tree.ts";
+import { inMatchingForm } from "../state/ip-addresses.ts";
+import { ROOT } from "../state/paths.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
 import { ImportedTree } from "./imported-tree.ts";
 

@@ -2,9 +2,9 @@
 
 import { MalformedInput } from "@quorate/kernel";
 
-import { JuteReader } from "../jute/reader.ts";
-import type { Lifetime } from "../tree/data-tree.ts";
-import { Op } from "../tree/operations.ts";
+import { JuteReader } from "../wire/reader.ts";
+import type { Lifetime } from "../state/data-tree.ts";
+import { Op } from "../state/operations.ts";
 import { adler32 } from "./adler32.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { readAcl } from "./snapshot-file.ts";

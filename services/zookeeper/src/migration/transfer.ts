@@ -5,14 +5,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { encode } from "@quorate/kernel";
 
 import type { ReplicatedTree } from "../gateway/replica.ts";
-import { OPEN_ACL } from "../tree/acl.ts";
-import { encodeServerCommand } from "../tree/commands.ts";
-import type { FullRecord } from "../tree/data-tree.ts";
-import { Code } from "../tree/errors.ts";
-import { ROOT } from "../tree/paths.ts";
-import { recordCodec } from "../tree/records.ts";
-import type { ZooKeeperStore } from "../tree/store.ts";
-import { TreeCut } from "../tree/tree-cut.ts";
+import { OPEN_ACL } from "../state/acl.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import type { FullRecord } from "../state/data-tree.ts";
+import { Code } from "../state/errors.ts";
+import { ROOT } from "../state/paths.ts";
+import { recordCodec } from "../state/records.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
+import { TreeCut } from "../state/tree-cut.ts";
 import { writeSnapshotFile } from "./snapshot-file.ts";
 
 /** Rows read in one turn of the event loop. */

@@ -15,10 +15,10 @@ import type { Reconfiguration } from "../gateway/client.ts";
 import { metricsRoutes } from "../gateway/metrics.ts";
 import { ZooKeeperServer } from "../gateway/server.ts";
 import { LOG_SETTINGS } from "../log-settings.ts";
-import type { Identity } from "../tree/acl.ts";
-import { encodeServerCommand } from "../tree/commands.ts";
-import type { Code } from "../tree/errors.ts";
-import { type StoreResult, ZooKeeperStore } from "../tree/store.ts";
+import type { Identity } from "../state/acl.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import type { Code } from "../state/errors.ts";
+import { type StoreResult, ZooKeeperStore } from "../state/store.ts";
 import { ZooConfigError } from "./config-error.ts";
 import { writeDynamicConfig } from "./dynamic-config.ts";
 import {

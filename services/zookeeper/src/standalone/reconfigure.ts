@@ -8,10 +8,10 @@ import type { Address } from "@quorate/net";
 
 import { type ConfiguredServer, hasWildcards, lineOf, serversIn } from "../configured-servers.ts";
 import type { Reconfiguration } from "../gateway/client.ts";
-import { type Identity, isAllowed, Permission } from "../tree/acl.ts";
-import { encodeServerCommand } from "../tree/commands.ts";
-import { Code } from "../tree/errors.ts";
-import { CONFIG_NODE, type StoreResult, type ZooKeeperStore } from "../tree/store.ts";
+import { type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import { Code } from "../state/errors.ts";
+import { CONFIG_NODE, type StoreResult, type ZooKeeperStore } from "../state/store.ts";
 import { addressesToLog, missingChanges } from "./member-changes.ts";
 import { memberName } from "./member-names.ts";
 import { isRunning } from "./membership.ts";

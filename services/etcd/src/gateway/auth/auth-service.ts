@@ -4,10 +4,10 @@ import { randomBytes } from "node:crypto";
 
 import { type ServerCall, Status, type UnaryHandler } from "@quorate/grpc";
 
-import { type AuthChange, type KeyPermission } from "../../store/auth/auth-changes.ts";
-import { authCommand } from "../../store/commands.ts";
-import { FAILURES } from "../../store/errors.ts";
-import { type EtcdStore } from "../../store/store.ts";
+import { type AuthChange, type KeyPermission } from "../../state/auth/auth-changes.ts";
+import { authCommand } from "../../state/commands.ts";
+import { FAILURES } from "../../state/errors.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import {
   authenticateRequest,
   authenticateResponse,

@@ -3,8 +3,8 @@ import { Socket } from "node:net";
 import { test } from "node:test";
 import { TLSSocket } from "node:tls";
 
-import { ANONYMOUS } from "../../store/auth/access.ts";
-import type { EtcdStore } from "../../store/store.ts";
+import { ANONYMOUS } from "../../state/auth/access.ts";
+import type { EtcdStore } from "../../state/store.ts";
 import { Callers } from "./callers.ts";
 import type { Tokens } from "./tokens.ts";
 

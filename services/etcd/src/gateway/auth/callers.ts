@@ -8,9 +8,9 @@ import { TLSSocket } from "node:tls";
 
 import type { ServerCall } from "@quorate/grpc";
 
-import { type Access, ANONYMOUS, type Caller } from "../../store/auth/access.ts";
-import { type Failure, FAILURES } from "../../store/errors.ts";
-import { type EtcdStore } from "../../store/store.ts";
+import { type Access, ANONYMOUS, type Caller } from "../../state/auth/access.ts";
+import { type Failure, FAILURES } from "../../state/errors.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import { type Tokens } from "./tokens.ts";
 
 /** A permission that a call needs. Returns why it is rejected. */

@@ -15,9 +15,9 @@ import {
 
 import { BoundedMap } from "@quorate/kernel";
 
-import { type Caller } from "../../store/auth/access.ts";
-import { type Accounts, type User } from "../../store/auth/auth-table.ts";
-import { type Failure } from "../../store/errors.ts";
+import { type Caller } from "../../state/auth/access.ts";
+import { type Accounts, type User } from "../../state/auth/auth-table.ts";
+import { type Failure } from "../../state/errors.ts";
 import { type Tokens } from "./tokens.ts";
 
 /** The names of RFC 7518, §3.1, and RFC 8037. */

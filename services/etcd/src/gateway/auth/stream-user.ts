@@ -5,9 +5,9 @@
 
 import type { ServerCall } from "@quorate/grpc";
 
-import { type User } from "../../store/auth/auth-table.ts";
-import { type Failure, FAILURES } from "../../store/errors.ts";
-import { type EtcdStore } from "../../store/store.ts";
+import { type User } from "../../state/auth/auth-table.ts";
+import { type Failure, FAILURES } from "../../state/errors.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import { type Callers, type Need } from "./callers.ts";
 
 export class StreamUser {

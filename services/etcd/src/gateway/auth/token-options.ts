@@ -3,7 +3,7 @@
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 
-import { type EtcdStore } from "../../store/store.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import {
   JsonWebTokens,
   type JwtOptions,

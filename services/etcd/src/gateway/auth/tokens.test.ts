@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
-import { authCommand } from "../../store/commands.ts";
-import { run } from "../../store/requests.fixture.ts";
-import { EtcdStore } from "../../store/store.ts";
+import { authCommand } from "../../state/commands.ts";
+import { run } from "../../state/requests.fixture.ts";
+import { EtcdStore } from "../../state/store.ts";
 import { readTokenOptions, tokensFor } from "./token-options.ts";
 
 function storeWithRoot(): EtcdStore {

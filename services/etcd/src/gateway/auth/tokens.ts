@@ -5,9 +5,9 @@
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 
-import { type Caller } from "../../store/auth/access.ts";
-import { type Accounts, type User } from "../../store/auth/auth-table.ts";
-import { type Failure } from "../../store/errors.ts";
+import { type Caller } from "../../state/auth/access.ts";
+import { type Accounts, type User } from "../../state/auth/auth-table.ts";
+import { type Failure } from "../../state/errors.ts";
 
 export interface Tokens {
   issue(user: User): string | Failure;

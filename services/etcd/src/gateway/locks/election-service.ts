@@ -2,9 +2,9 @@
 
 import { type ServerCall, Status } from "@quorate/grpc";
 
-import { requestCommand } from "../../store/commands.ts";
-import { FAILURES } from "../../store/errors.ts";
-import { type EtcdStore } from "../../store/store.ts";
+import { requestCommand } from "../../state/commands.ts";
+import { FAILURES } from "../../state/errors.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import { type Binary, binaryOf, bytesOf, prefixEnd } from "../../wire/binary.ts";
 import { type KeyValue } from "../../wire/kv.ts";
 import { putRequestMessage, type RequestOpMessage } from "../../wire/kv-messages.ts";

@@ -1,6 +1,6 @@
 /** Reports changes of a key or a range, from the next one on, without their content. */
 
-import { type EtcdStore } from "../../store/store.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import { type Watcher, type WatchHub, type WatchTarget } from "../watch-hub.ts";
 
 export class KeyListener implements Watcher {

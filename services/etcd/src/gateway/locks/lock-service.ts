@@ -2,8 +2,8 @@
 
 import { type ServerCall } from "@quorate/grpc";
 
-import { requestCommand } from "../../store/commands.ts";
-import { type EtcdStore } from "../../store/store.ts";
+import { requestCommand } from "../../state/commands.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import { bytesOf } from "../../wire/binary.ts";
 import { deleteRangeRequestMessage } from "../../wire/kv-messages.ts";
 import {

@@ -6,11 +6,11 @@
 
 import { type ServerCall, Status } from "@quorate/grpc";
 
-import { requestCommand } from "../../store/commands.ts";
-import { FAILURES } from "../../store/errors.ts";
-import { type RangeResult } from "../../store/range.ts";
-import { type EtcdResult, type PutResult, type TxnResult } from "../../store/results.ts";
-import { type EtcdStore } from "../../store/store.ts";
+import { requestCommand } from "../../state/commands.ts";
+import { FAILURES } from "../../state/errors.ts";
+import { type RangeResult } from "../../state/range.ts";
+import { type EtcdResult, type PutResult, type TxnResult } from "../../state/results.ts";
+import { type EtcdStore } from "../../state/store.ts";
 import { type Binary, binaryOf, bytesOf, prefixEnd } from "../../wire/binary.ts";
 import { COMPARE_TARGET, type KeyValue, SORT_ORDER, SORT_TARGET } from "../../wire/kv.ts";
 import { readRange } from "../../wire/kv-codecs.ts";

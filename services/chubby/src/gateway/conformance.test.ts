@@ -6,11 +6,11 @@ import {
   type GatewayClient,
   gatewayConformance,
   type Reported,
-} from "@quorate/gateway/conformance";
+} from "@quorate/service/conformance";
 import { Cell, type CellResult } from "@quorate/locks";
 import type { Address } from "@quorate/net";
 
-import { serve, SETTINGS } from "./cell.fixture.ts";
+import { serve, SETTINGS } from "../cell.fixture.ts";
 
 const LARGE = 200_000;
 

@@ -4,10 +4,10 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { formatAddress } from "@quorate/net";
 
-import { SETTINGS, startCell } from "./cell.fixture.ts";
-import { Chubby } from "./client/chubby.ts";
-import { ChubbyError } from "./client/errors.ts";
-import type { MasterClient } from "./client/master-client.ts";
+import { SETTINGS, startCell } from "../cell.fixture.ts";
+import { Chubby } from "../client/chubby.ts";
+import { ChubbyError } from "../client/errors.ts";
+import type { MasterClient } from "../client/master-client.ts";
 import { ChubbyProxy } from "./proxy.ts";
 
 test("clients of a proxy keep their sessions with few requests, and their caches are never outdated", async (t) => {

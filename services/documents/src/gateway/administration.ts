@@ -1,6 +1,6 @@
 /** What operators can ask of the documents. */
 
-import type { GroupCalls, Outcome } from "@quorate/gateway";
+import type { GroupCalls, Outcome } from "@quorate/service";
 import { encode } from "@quorate/kernel";
 
 import {
@@ -8,9 +8,9 @@ import {
   type DocumentCommand,
   type DocumentResult,
   type Version,
-} from "./store/commands.ts";
-import type { DocumentStore } from "./store/document-store.ts";
-import { restoring } from "./store/restoring.ts";
+} from "../state/commands.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { restoring } from "../state/restoring.ts";
 
 export interface DocumentSummary {
   readonly name: string;

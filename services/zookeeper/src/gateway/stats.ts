@@ -1,12 +1,12 @@
 /**
- * The figures of a server under ZooKeeper's names. `mntr` prints them with the prefix `zk_`, the AdminServer
+ * The stats of a server under ZooKeeper's names. `mntr` prints them with the prefix `zk_`, the AdminServer
  * and Prometheus report the same values.
  */
 
 import { readdirSync } from "node:fs";
 
 import type { Distribution, Range } from "../distribution.ts";
-import { EventType } from "../tree/data-tree.ts";
+import { EventType } from "../state/data-tree.ts";
 import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
 
 type Read<T> = (view: ServerView) => T | undefined;
@@ -213,12 +213,12 @@ const ENSEMBLE: readonly Figure[] = [
   ),
 ];
 
-export const FIGURES: readonly Figure[] = [...SERVER, ...CLIENTS, ...TREE, ...ENSEMBLE];
+export const STATS: readonly Figure[] = [...SERVER, ...CLIENTS, ...TREE, ...ENSEMBLE];
 
-/** All figures as `mntr` lists them; a summary takes several keys. */
-export function figures(view: ServerView): ReadonlyMap<string, string | number> {
+/** All stats as `mntr` lists them; a summary takes several keys. */
+export function stats(view: ServerView): ReadonlyMap<string, string | number> {
   const found = new Map<string, string | number>();
-  for (const figure of FIGURES) {
+  for (const figure of STATS) {
     const { name } = figure;
     if (figure.type !== "summary") {
       const value = figure.read(view);

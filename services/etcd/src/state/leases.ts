@@ -8,7 +8,7 @@
  * got a response to a keep-alive.
  */
 
-import { LockQueues } from "@quorate/gateway";
+import { LockQueues } from "@quorate/service";
 
 import { type Binary } from "../wire/binary.ts";
 import { hashText, mix } from "./checksum.ts";

@@ -12,9 +12,9 @@ import type { Address } from "@quorate/net";
 
 import { type Caller, CallPort, relayed } from "./call-port.ts";
 import { CALL_NAMES, type CallName, readCall, responseTo } from "./calls.ts";
-import { ChubbyError } from "./client/errors.ts";
-import { ANSWER_MS } from "./client/live-session.ts";
-import { MasterClient, type MasterOptions } from "./client/master-client.ts";
+import { ChubbyError } from "../client/errors.ts";
+import { ANSWER_MS } from "../client/live-session.ts";
+import { MasterClient, type MasterOptions } from "../client/master-client.ts";
 
 interface Waiting {
   readonly call: object;

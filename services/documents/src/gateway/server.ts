@@ -6,7 +6,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 
-import { GroupCalls, Quota, systemClock } from "@quorate/gateway";
+import { GroupCalls, Quota, systemClock } from "@quorate/service";
 import type { Driver, Group, Node } from "@quorate/host";
 import type { AcceptUpgrade } from "@quorate/http";
 import type { Codec } from "@quorate/kernel";
@@ -16,14 +16,14 @@ import { WebSocketServer } from "ws";
 import { type Access, openAccess } from "./access.ts";
 import { Administration } from "./administration.ts";
 import { Connection, nameFault, Unavailable } from "./connection.ts";
-import { type DocumentFigures, DocumentMetrics } from "./metrics.ts";
+import { type DocumentStats, DocumentMetrics } from "./metrics.ts";
 import { type AllowedOrigins, allowsPage } from "./origins.ts";
-import { EDIT_BYTES, Editing } from "./rooms/editing.ts";
-import { presenceCodec, PresenceLink, type PresenceVocabulary } from "./rooms/presence-link.ts";
-import { Rooms } from "./rooms/rooms.ts";
-import type { DocumentResult } from "./store/commands.ts";
-import type { DocumentStore } from "./store/document-store.ts";
-import { type Buffers, CLOSE, ClientSocket } from "./wire/client-socket.ts";
+import { EDIT_BYTES, Editing } from "../rooms/editing.ts";
+import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
+import { Rooms } from "../rooms/rooms.ts";
+import type { DocumentResult } from "../state/commands.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { type Buffers, CLOSE, ClientSocket } from "../wire/client-socket.ts";
 
 export interface DocumentServerOptions {
   readonly node: Node;
@@ -151,11 +151,11 @@ export class DocumentServer {
       this.rooms.resend((name) => this.editing.read(name).encode()).catch(onError);
     });
     this.stops = [stopListening, systemClock.every(TICK_MS, () => this.tick())];
-    this.metrics = new DocumentMetrics(node.metrics.registry, () => this.figures());
+    this.metrics = new DocumentMetrics(node.metrics.registry, () => this.stats());
   }
 
   /** For the status of the node. */
-  figures(): DocumentFigures {
+  stats(): DocumentStats {
     const { rooms, bytes, connections, options } = this;
     const documents = options.documents.size;
     return { documents, bytes, open: rooms.size, connections: connections.size };

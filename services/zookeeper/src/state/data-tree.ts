@@ -6,7 +6,7 @@
  * copied for them before its first change.
  */
 
-import { LockQueues } from "@quorate/gateway";
+import { LockQueues } from "@quorate/service";
 
 import { type Acl, OPEN_ACL } from "./acl.ts";
 import { AclTable } from "./acl-table.ts";

@@ -10,7 +10,7 @@ import { WebSocket } from "ws";
 import type * as Y from "yjs";
 
 import { tokenAccess } from "./access.ts";
-import { openWithYWebsocket, startService, until } from "./service.fixture.ts";
+import { openWithYWebsocket, startService, until } from "../service.fixture.ts";
 
 const limits = { timeout: 20_000 };
 const KEY = Buffer.from("a key that only tests have, 32 bytes");

@@ -6,12 +6,12 @@
 import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
 
 import type { Access, Granted } from "./access.ts";
-import type { Editing } from "./rooms/editing.ts";
-import type { Rooms } from "./rooms/rooms.ts";
-import { isInvalid, Session } from "./rooms/session.ts";
-import { CLOSE, type ClientSocket } from "./wire/client-socket.ts";
-import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "./wire/messages.ts";
-import { Pace } from "./wire/pace.ts";
+import type { Editing } from "../rooms/editing.ts";
+import type { Rooms } from "../rooms/rooms.ts";
+import { isInvalid, Session } from "../rooms/session.ts";
+import { CLOSE, type ClientSocket } from "../wire/client-socket.ts";
+import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
+import { Pace } from "../wire/pace.ts";
 
 export interface ConnectionOptions {
   readonly socket: ClientSocket;

@@ -6,7 +6,7 @@
 
 import { MalformedInput } from "@quorate/kernel";
 
-import type { JuteReader } from "../jute/reader.ts";
+import type { JuteReader } from "../wire/reader.ts";
 import { type Acl, type Identity, isAllowed, Permission, resolveAcl } from "./acl.ts";
 import type { DataTree, Lifetime, Moment } from "./data-tree.ts";
 import { Code } from "./errors.ts";

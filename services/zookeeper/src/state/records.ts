@@ -2,7 +2,7 @@
 
 import { type Codec, int, list, option, struct, text, uint, union } from "@quorate/kernel";
 
-import { binaryAt, writeBinary } from "../jute/strings.ts";
+import { binaryAt, writeBinary } from "../wire/strings.ts";
 import type { AclEntry } from "./acl.ts";
 import type { FullRecord, Lifetime } from "./data-tree.ts";
 

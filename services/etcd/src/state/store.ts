@@ -15,7 +15,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from "@quorate/consensus";
-import type { HeldLock } from "@quorate/gateway";
+import type { HeldLock } from "@quorate/service";
 import type { BoltSource } from "../snapshot/bolt-reader.ts";
 import { DatabaseWriter, readDatabase } from "../snapshot/etcd-buckets.ts";
 import { type Binary, bytesOf } from "../wire/binary.ts";

@@ -6,7 +6,7 @@ import { HttpPort, json } from "@quorate/http";
 import { type ClientOptions, WebSocket } from "ws";
 
 import { type CallHandler, CallPort } from "./call-port.ts";
-import { startCell } from "./cell.fixture.ts";
+import { startCell } from "../cell.fixture.ts";
 
 async function connect(t: TestContext, options: ClientOptions = {}): Promise<WebSocket> {
   const socket = new WebSocket(`ws://${await startCell(t)}/chubby`, options);

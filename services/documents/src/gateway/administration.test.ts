@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { load, SharedText } from "@quorate/crdt/document";
-import type { GroupCalls } from "@quorate/gateway";
+import type { GroupCalls } from "@quorate/service";
 import { encode } from "@quorate/kernel";
 import * as Y from "yjs";
 
 import { Administration } from "./administration.ts";
-import { commandCodec, type DocumentResult } from "./store/commands.ts";
-import { DocumentStore } from "./store/document-store.ts";
+import { commandCodec, type DocumentResult } from "../state/commands.ts";
+import { DocumentStore } from "../state/document-store.ts";
 
 /** The document `a` with the text "bad old", and a version with "old". Letters in `meanwhile` follow the next command. */
 async function withVersion(stepMs: number = 1) {

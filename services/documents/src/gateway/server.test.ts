@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { WebSocket } from "ws";
 
-import { startService } from "./service.fixture.ts";
+import { startService } from "../service.fixture.ts";
 
 test("an invalid frame after a refusal ends only its connection", async (t) => {
   const { url } = await startService(t);

@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 
 import { WebSocket } from "ws";
 
-import { SETTINGS, startCell } from "./cell.fixture.ts";
+import { SETTINGS, startCell } from "../cell.fixture.ts";
 
 const quotaBytes = 1 << 20;
 /** No session expires during a test. */

@@ -17,7 +17,7 @@ import {
 import { type Codec, MalformedInput, unreachable } from "@quorate/kernel";
 
 import { Range } from "../distribution.ts";
-import { JuteReader } from "../jute/reader.ts";
+import { JuteReader } from "../wire/reader.ts";
 import { OPEN_ACL, READ_ACL } from "./acl.ts";
 import {
   decodeServerCommand,

@@ -13,7 +13,7 @@ import {
   type Outcome,
   Quota,
   systemClock,
-} from "@quorate/gateway";
+} from "@quorate/service";
 import type { Group } from "@quorate/host";
 import { type HttpResponse, json } from "@quorate/http";
 import {
@@ -106,8 +106,8 @@ export class ChubbyServer {
     return this.server.master !== undefined;
   }
 
-  /** Figures for the status of the node. */
-  figures(): Readonly<Record<string, number>> {
+  /** Stats for the status of the node. */
+  stats(): Readonly<Record<string, number>> {
     const { files, sessions } = this.cell;
     const isMaster = Number(this.isMaster);
     return { files: files.size, bytes: files.bytes, sessions: sessions.size, isMaster };

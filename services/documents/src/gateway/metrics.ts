@@ -10,18 +10,18 @@ const HELP = {
   connections: "Open WebSocket connections.",
 } as const;
 
-export type DocumentFigures = { readonly [figure in keyof typeof HELP]: number };
+export type DocumentStats = { readonly [figure in keyof typeof HELP]: number };
 
 export class DocumentMetrics {
   private readonly sampled: SampledMetrics;
   /** Numbers of edits that this node was asked to store, by outcome. */
   private readonly edits = new Map<string, number>();
 
-  constructor(registry: Registry, figures: () => DocumentFigures) {
+  constructor(registry: Registry, stats: () => DocumentStats) {
     this.sampled = new SampledMetrics(registry);
     for (const [figure, help] of Object.entries(HELP)) {
-      // The keys of HELP are those of the figures.
-      const read = (): number => figures()[figure as keyof DocumentFigures];
+      // The keys of HELP are those of the stats.
+      const read = (): number => stats()[figure as keyof DocumentStats];
       this.sampled.gauge(`quorate_documents_${figure}`, help, read);
     }
     this.sampled.counter(

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { systemClock } from "@quorate/gateway";
+import { systemClock } from "@quorate/service";
 
-import { openWithYWebsocket, startService, temporaryDirectory, until } from "./service.fixture.ts";
-import { CLOSE } from "./wire/client-socket.ts";
+import { openWithYWebsocket, startService, temporaryDirectory, until } from "../service.fixture.ts";
+import { CLOSE } from "../wire/client-socket.ts";
 
 const limits = { timeout: 20_000 };
 
