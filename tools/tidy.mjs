@@ -177,7 +177,8 @@ const LAYERS = {
     "services/etcd",
     "services/transactions",
   ],
-  tests: ["lab", "specs", "services/chubby", "services/transactions", "apps/cli"],
+  testkit: ["services/transactions"],
+  tests: ["testkit", "lab", "specs", "services/chubby", "services/transactions", "apps/cli"],
 };
 
 const PURE = ["kernel", "protocols/", "lab", "specs"];

@@ -8,9 +8,14 @@ import { parseArgs } from "node:util";
 
 const directory = path.dirname(fileURLToPath(import.meta.url));
 const SUFFIX = ".bench.js";
-const available = readdirSync(directory)
-  .filter((file) => file.endsWith(SUFFIX))
-  .map((file) => file.slice(0, -SUFFIX.length));
+/** The compiled file of each benchmark, by its name. */
+const files = new Map(
+  readdirSync(path.join(directory, "../src"), { recursive: true, encoding: "utf8" })
+    .map((file) => file.replace(/\.ts$/, ".js"))
+    .filter((file) => file.endsWith(SUFFIX))
+    .map((file) => [path.basename(file, SUFFIX), path.join(directory, file)]),
+);
+const available = [...files.keys()].toSorted();
 
 function read() {
   try {
@@ -44,7 +49,7 @@ function descriptionOf(name: string): string {
 }
 
 function fileOf(name: string): string {
-  return path.join(directory, `${name}${SUFFIX}`);
+  return files.get(name)!;
 }
 
 const { values, positionals } = read();

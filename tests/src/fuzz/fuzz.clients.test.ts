@@ -12,8 +12,8 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { Random } from "../../../kernel/dist/index.js";
 import { Keyring } from "../../../services/serf/dist/wire/keyring.js";
-import { connect, connectSecurely } from "../client.ts";
-import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "../cluster.ts";
+import { connect, connectSecurely } from "../etcd/client.ts";
+import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { Fuzzer, oneOf, type Target } from "./fuzzer.ts";
 import { HostileMember } from "./hostile-member.ts";
 import { Probe } from "./probe.ts";

@@ -28,8 +28,8 @@ import {
 } from "../../../protocols/consensus/dist/index.js";
 import { Node } from "../../../runtime/host/dist/index.js";
 import { helloCodec, MAGIC } from "../../../runtime/host/dist/transport/handshake.js";
-import type { Cluster, NodeName } from "../cluster.ts";
-import { NAMES } from "../cluster.ts";
+import type { Cluster, NodeName } from "@quorate/testkit/cluster";
+import { NAMES } from "@quorate/testkit/cluster";
 import { damagedChunk, type Session } from "./bytes.ts";
 
 const ETCD_GROUP = 1;

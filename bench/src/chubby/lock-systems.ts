@@ -1,0 +1,120 @@
+/** Locks of Quorate, etcd and ZooKeeper, as their clients use them, for benchmarks. */
+
+import type { Cluster } from "../clusters.ts";
+import { lockRequest, unlockRequest } from "../etcd/etcd-requests.ts";
+import { runLoad } from "../etcd/h2-load.ts";
+import { beginSession, LockClient } from "./lock-client.ts";
+import type { ZooKeeperServers } from "../zookeeper/zookeeper-servers.ts";
+import { create, createTicket, getChildren, remove, ZooKeeperSession } from "../zookeeper/zookeeper-session.ts";
+
+/** Acquires a lock and releases it. */
+type Pair = () => Promise<void>;
+
+/** The ports of the lock service. */
+export function lockPorts({ ports }: Cluster): readonly number[] {
+  return ports.map((port) => port - 2);
+}
+
+/** Clients of one process share a connection, as those of etcd do here. */
+const CLIENTS_PER_CONNECTION = 32;
+
+/**
+ * Resolves to pairs of calls per second.
+ *
+ * @param usesOnce - Each use of a lock opens its file and closes it, as `cell.lock` does, and not only the first one.
+ */
+export async function quoratePairs(
+  cluster: Cluster,
+  clients: number,
+  ms: number,
+  usesOnce: boolean = false,
+): Promise<number> {
+  const ports = lockPorts(cluster);
+  const { client: first, session, master } = await beginSession(ports);
+  const connections = Array.from({ length: Math.ceil(clients / CLIENTS_PER_CONNECTION) }, () => {
+    return LockClient.open(ports[master]!);
+  });
+  const pairs = Array.from({ length: clients }, async (_, index): Promise<Pair> => {
+    const client = await connections[index % connections.length]!;
+    const call = async (name: string, handle: number, more: string, expected: string): Promise<void> => {
+      const answer = await client.send(name, `{"session":"${session}","handle":${handle}${more}}`);
+      if (!answer.includes(expected)) throw new Error(answer.toString());
+    };
+    let handle = index + 1;
+    const open = () => call("open", handle, `,"path":"/locks/${index}","create":"may"`, '"opened"');
+    if (usesOnce) {
+      return async () => {
+        handle += clients;
+        await open();
+        await call("acquire", handle, ',"sequence":1', '"held"');
+        await call("close", handle, "", '"done"');
+      };
+    }
+    await open();
+    let sequence = 0;
+    return async () => {
+      await call("acquire", handle, `,"sequence":${++sequence}`, '"held"');
+      await call("release", handle, `,"sequence":${++sequence}`, '"done"');
+    };
+  });
+  const rate = await repeated(await Promise.all(pairs), ms);
+  await first.ask("end", { session });
+  for (const connection of [first, ...(await Promise.all(connections))]) connection.close();
+  return rate;
+}
+
+/** The calls of etcd's lock service. They share a few connections. */
+export async function etcdPairs(cluster: Cluster, clients: number, ms: number): Promise<number> {
+  const port = cluster.ports[await cluster.leader()]!;
+  const lease = await grantLease(port);
+  const callsOf = (client: number) => {
+    const name = `lock-${client}`;
+    return [
+      { path: "/v3lockpb.Lock/Lock", request: lockRequest(name, lease) },
+      { path: "/v3lockpb.Lock/Unlock", request: unlockRequest(`${name}/${lease.toString(16)}`) },
+    ];
+  };
+  const load = { host: "127.0.0.1", port, clients, durationMs: ms, callsOf };
+  const { calls, errors, seconds } = await runLoad(load);
+  if (errors > 0) throw new Error(`${errors} calls failed`);
+  return calls / seconds / 2;
+}
+
+/** A lease for locks, as other clients get it from the JSON gateway. */
+export async function grantLease(port: number): Promise<bigint> {
+  const body = JSON.stringify({ TTL: 600 });
+  const response = await fetch(`http://127.0.0.1:${port}/v3/lease/grant`, { method: "POST", body });
+  const { ID } = (await response.json()) as { readonly ID: string };
+  return BigInt(ID);
+}
+
+/** ZooKeeper's lock recipe: an ephemeral node with a number, and a look at the others. */
+export async function zooKeeperPairs(
+  { host, ports }: ZooKeeperServers,
+  clients: number,
+  ms: number,
+): Promise<number> {
+  const run = Math.round(performance.now());
+  const pairs = Array.from({ length: clients }, async (_, index): Promise<Pair> => {
+    const session = await ZooKeeperSession.open(host, ports[index % ports.length]!);
+    const lock = `/lock-${run}-${index}`;
+    await session.call(create(lock, 0));
+    return async () => {
+      const ticket = await session.created(createTicket(`${lock}/ticket-`));
+      await session.call(getChildren(lock));
+      await session.call(remove(ticket));
+    };
+  });
+  return repeated(await Promise.all(pairs), ms);
+}
+
+/** Repeats each of them, and returns how many ended per second. */
+async function repeated(pairs: readonly Pair[], ms: number): Promise<number> {
+  const began = performance.now();
+  let count = 0;
+  const repeat = async (pair: Pair): Promise<void> => {
+    for (; performance.now() - began < ms; count++) await pair();
+  };
+  await Promise.all(pairs.map(repeat));
+  return (count / (performance.now() - began)) * 1000;
+}

@@ -1,0 +1,73 @@
+/**
+ * Memory of each member under steady work, beside a real etcd. 24 clients rewrite 32,000 keys of 500 bytes and take locks
+ * and leases; the history is compacted every minute. Each member should be flat after ten minutes, and below the peak of
+ * etcd.
+ *
+ *     npm run bench -w bench -- etcd-soak
+ *
+ * `QUORATE_BENCH_MINUTES` is the duration for each server (default 20). `QUORATE_BENCH_RATE` is the number of requests for
+ * keys per second (default 1,500). It is the same for both, since the history between two compactions grows with it.
+ */
+
+import { setTimeout as pause } from "node:timers/promises";
+
+import { type Cluster, hasEtcd, residentMegabytes, startEtcd, startQuorate } from "../clusters.ts";
+import { connect } from "./etcd-fill.ts";
+import { SoakLoad } from "./etcd-soak-load.ts";
+import { report, type Row } from "../report.ts";
+
+const MINUTES = Number(process.env["QUORATE_BENCH_MINUTES"] ?? 20);
+const PER_SECOND = Number(process.env["QUORATE_BENCH_RATE"] ?? 1500);
+
+/** The highest resident memory of each member in the next minute, sampled every second. */
+async function peaksOfMinute(cluster: Cluster): Promise<readonly number[]> {
+  const endMs = performance.now() + 60_000;
+  let peaks = residentMegabytes(cluster);
+  while (performance.now() < endMs) {
+    await pause(1000);
+    const before = peaks;
+    peaks = residentMegabytes(cluster).map((megabytes, i) => Math.max(megabytes, before[i]!));
+  }
+  return peaks;
+}
+
+/** Returns the columns of one server for each minute. */
+async function soak(cluster: Cluster): Promise<readonly Row[]> {
+  const { name, ports } = cluster;
+  const load = new SoakLoad(await Promise.all(ports.map((_, node) => connect(cluster, node))));
+  const rows: Row[] = [];
+  load.start(PER_SECOND);
+  try {
+    for (let minute = 1; minute <= MINUTES; minute++) {
+      const { requests, events, errors } = load;
+      const beganMs = performance.now();
+      const peaks = (await peaksOfMinute(cluster)).join(" ");
+      await load.compact().catch(() => load.errors++);
+      const seconds = (performance.now() - beganMs) / 1000;
+      rows.push({
+        [`${name} MB`]: peaks,
+        [`${name} requests/s`]: Math.round((load.requests - requests) / seconds),
+        [`${name} events/s`]: Math.round((load.events - events) / seconds),
+        [`${name} errors`]: load.errors - errors,
+      });
+      console.error(`${name}, minute ${minute} of ${MINUTES}: ${peaks} MB`);
+    }
+  } finally {
+    await load.stop();
+  }
+  return rows;
+}
+
+const rows: Row[] = [];
+for (const start of [() => startQuorate(undefined, ["--services", "etcd"]), startEtcd]) {
+  if (start === startEtcd && !hasEtcd()) continue;
+  const cluster = await start();
+  try {
+    await cluster.ready;
+    await cluster.leader();
+    for (const [i, columns] of (await soak(cluster)).entries()) rows[i] = { minute: i + 1, ...rows[i], ...columns };
+  } finally {
+    await cluster.stop();
+  }
+}
+report("Highest resident memory of each member in each minute of steady work", rows);

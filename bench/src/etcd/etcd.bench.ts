@@ -1,0 +1,79 @@
+/**
+ * Puts and linearizable gets through gRPC on three processes with synced writes, for 1, 64 and 512
+ * clients, compared with a real etcd on the same machine in the same run. Rounds alternate, so that
+ * a busy machine affects both; the median of each counts. Both are warmed up first.
+ *
+ *     npm run bench -w bench -- etcd [--beside DIR]
+ *
+ * With `--beside`, the peer is Quorate in another built checkout of this repository instead of etcd.
+ * `QUORATE_BENCH_ROUNDS` is the number of rounds (default 5), `QUORATE_BENCH_MS` the length of one (2,000).
+ */
+
+import { OTHER_CHECKOUT } from "../beside.ts";
+import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
+import { measure, type Measured, type Operation, typical } from "./etcd-load.ts";
+import { report, type Row } from "../report.ts";
+
+const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
+const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
+/** On two busy cores, three processes take about this long to compile their hot paths. */
+const WARM_UP_MS = { put: 30_000, get: 5000 };
+const CLIENTS = [1, 64, 512];
+
+async function compare(clusters: readonly Cluster[]): Promise<readonly Row[]> {
+  const rows: Row[] = [];
+  for (const cluster of clusters) {
+    for (const operation of ["put", "get"] as const) {
+      await measure(cluster, operation, 64, WARM_UP_MS[operation]);
+    }
+  }
+  for (const operation of ["put", "get"] as const) {
+    for (const clients of CLIENTS) {
+      const rounds = clusters.map((): Measured[] => []);
+      for (let round = 0; round < ROUNDS; round++) {
+        for (const [i, cluster] of clusters.entries()) {
+          rounds[i]!.push(await measure(cluster, operation, clients, ROUND_MS));
+        }
+      }
+      const results = rounds.map(typical);
+      for (const [i, cluster] of clusters.entries()) {
+        rows.push(row(cluster, operation, clients, results[i]!, results.at(-1)!));
+      }
+    }
+  }
+  return rows;
+}
+
+function row(
+  cluster: Cluster,
+  operation: Operation,
+  clients: number,
+  measured: Measured,
+  peer: Measured,
+): Row {
+  return {
+    operation,
+    clients,
+    server: cluster.name,
+    "per s": Math.round(measured.perSecond),
+    ratio: (measured.perSecond / peer.perSecond).toFixed(2),
+    "per CPU s": Math.round(measured.perCpuSecond),
+    "CPU ratio": (measured.perCpuSecond / peer.perCpuSecond).toFixed(2),
+    "p50 ms": measured.p50.toFixed(2),
+    "p99 ms": measured.p99.toFixed(2),
+    "p99 ratio": (measured.p99 / peer.p99).toFixed(2),
+    errors: measured.errors,
+  };
+}
+
+const clusters = [await startQuorate()];
+try {
+  await clusters[0]!.ready;
+  if (OTHER_CHECKOUT !== undefined) clusters.push(await startQuorate(undefined, [], OTHER_CHECKOUT));
+  else if (hasEtcd()) clusters.push(await startEtcd());
+  else console.error("etcd is not installed, so there is no comparison with it");
+  await clusters.at(-1)!.ready;
+  report("etcd API: three processes, synced writes, 256-byte values, asked on the leader", await compare(clusters));
+} finally {
+  await Promise.all(clusters.map((cluster) => cluster.stop()));
+}

@@ -1,0 +1,203 @@
+/**
+ * What atomicity costs. Rounds alternate between the two that are compared; the better round of each counts.
+ *
+ * - PostgreSQL and MariaDB, one row in each: transactions that the ledger or PostgreSQL decides, beside the same prepares
+ *   and commits without a decision, and with one in a relay (relay.ts).
+ * - Two key spaces, one key in each: transactions of the client for Node, which share requests, and transactions with a
+ *   connection and a request each, beside two etcd clusters that take the two writes separately.
+ *
+ *     npm run bench -w bench -- transactions
+ */
+
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+
+import { openParticipant } from "@quorate/transactions";
+import { type Transaction, Transactions } from "@quorate/transactions/client";
+import { MariaDbServer, PostgresServer } from "@quorate/transactions/testing";
+
+import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
+import { putRequest } from "../etcd/etcd-requests.ts";
+import { runLoad } from "../etcd/h2-load.ts";
+import { loadHttp } from "./http-load.ts";
+import { startRelay } from "../zookeeper/relay.ts";
+import { RelayedDecisions } from "./relayed-decisions.ts";
+import { report, type Row } from "../report.ts";
+
+const ROUNDS = 3;
+const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
+const WARM_UP_MS = 1500;
+const LIMITS = { lockMs: 5000, idleMs: 10_000 };
+const FLAGS = ["--services", "etcd,transactions", "--keyspaces", "left,right"];
+
+/** Runs the loads in turns and returns the best rate of each. */
+async function compare(loads: Readonly<Record<string, (ms: number) => Promise<number>>>) {
+  const best = new Map<string, number>();
+  for (const load of Object.values(loads)) await load(WARM_UP_MS);
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const [name, load] of Object.entries(loads)) {
+      best.set(name, Math.max(best.get(name) ?? 0, await load(ROUND_MS)));
+    }
+  }
+  return best;
+}
+
+function rows(clients: number, best: ReadonlyMap<string, number>): readonly Row[] {
+  const floor = [...best.values()].at(-1)!;
+  return Array.from(best, ([what, rate]) => {
+    return { what, clients, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2) };
+  });
+}
+
+/** Repeats `work` on behalf of some clients. Resolves to its rate per second. */
+async function repeat(clients: number, ms: number, work: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  let done = 0;
+  const client = async (): Promise<void> => {
+    while (performance.now() - startedAt < ms) {
+      await work();
+      done++;
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+  return (done / (performance.now() - startedAt)) * 1000;
+}
+
+async function post(endpoint: string, path: string, body: object): Promise<unknown> {
+  const headers = { "Content-Type": "application/json" };
+  const url = `http://${endpoint}${path}`;
+  const response = await fetch(url, { method: "POST", headers, body: JSON.stringify(body) });
+  if (!response.ok) throw new Error(await response.text());
+  return response.json();
+}
+
+/** The HTTP ports of the nodes. */
+function endpointsOf({ ports }: Cluster): readonly string[] {
+  return ports.map((port) => `127.0.0.1:${port - 2}`);
+}
+
+async function databases(cluster: Cluster, clients: number): Promise<readonly Row[]> {
+  const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
+  const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
+  const endpoints = endpointsOf(cluster);
+  const transactions = new Transactions({ endpoints });
+  const relay = await startRelay();
+  const decisions = await RelayedDecisions.open(relay);
+  try {
+    await Promise.all([postgres.start(), mariadb.start()]);
+    const file = path.join(directory, "password");
+    writeFileSync(file, postgres.password);
+    const secret = `file:${file}`;
+    const registrations = [
+      { name: "orders", type: "postgres", url: postgres.url, secret },
+      { name: "stock", type: "mariadb", url: mariadb.url, secret },
+    ] as const;
+    for (const each of registrations) await post(endpoints[0]!, "/transactions/register", each);
+    const open = await Promise.all(registrations.map((each) => openParticipant(each, 20)));
+    const [orders, stock] = open;
+    if (orders?.type !== "postgres" || stock?.type !== "mariadb") throw new Error("wrong types");
+    // Each branch writes its marker row, which is enough.
+    const query = "SELECT 1";
+    const work = async (tx: Transaction): Promise<void> => {
+      await Promise.all([tx.postgres("orders").query(query), tx.mariadb("stock").query(query)]);
+    };
+    const byHand = async (decideAfter: (prepared: Promise<unknown>) => Promise<unknown>) => {
+      const tx = `q.bench.${Date.now().toString(36)}.${randomBytes(9).toString("hex")}`;
+      const branches = await Promise.all([orders.begin(tx, LIMITS), stock.begin(tx, LIMITS)]);
+      await Promise.all([branches[0].query(query), branches[1].query(query)]);
+      await decideAfter(Promise.all(branches.map((branch) => branch.prepare())));
+      await Promise.all(branches.map((branch) => branch.settle("committed")));
+    };
+    const best = await compare({
+      "transactions": (ms) => repeat(clients, ms, () => transactions.run(work)),
+      "transactions that PostgreSQL decides": (ms) =>
+        repeat(clients, ms, () => transactions.run(work, { decidedBy: "orders" })),
+      "the same with the decision in a relay": (ms) =>
+        repeat(clients, ms, () => byHand((prepared) => decisions.decideAfter(prepared))),
+      "the same without a decision": (ms) => repeat(clients, ms, () => byHand((prepared) => prepared)),
+    });
+    await Promise.all(open.map((each) => each.close()));
+    return rows(clients, best);
+  } finally {
+    await transactions.close();
+    decisions.close();
+    await Promise.all([postgres.remove(), mariadb.remove(), relay.stop()]);
+    rmSync(directory, { recursive: true });
+  }
+}
+
+/** The leader of the ledger, to which clients send their requests. A new cluster has one after a moment. */
+async function leaderOf(
+  cluster: Cluster,
+): Promise<{ readonly port: number; readonly ledger: string }> {
+  for (;;) {
+    for (const port of cluster.ports.map((each) => each - 2)) {
+      const response = await fetch(`http://127.0.0.1:${port}/transactions`);
+      const view = (await response.json()) as { readonly ledger: string; readonly isLeader: boolean };
+      if (response.ok && view.isLeader) return { port, ledger: view.ledger };
+    }
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+}
+
+async function keyspaces(
+  cluster: Cluster,
+  peers: readonly Cluster[],
+  clients: number,
+): Promise<readonly Row[]> {
+  const { port, ledger } = await leaderOf(cluster);
+  const bytes = Buffer.alloc(256, "x");
+  const value = bytes.toString("base64");
+  const transactions = new Transactions({ endpoints: endpointsOf(cluster) });
+  let written = 0;
+  const putBoth = async (tx: Transaction): Promise<void> => {
+    const key = `key-${written++ % 1000}`;
+    await tx.keyspace("left").put(key, bytes);
+    await tx.keyspace("right").put(key, bytes);
+  };
+  const loads: Record<string, (ms: number) => Promise<number>> = {
+    "transactions over two key spaces": (ms) => repeat(clients, ms, () => transactions.run(putBoth)),
+    "the same with a request for each": (durationMs) => {
+      const deadline = (Date.now() + 60_000).toString(36);
+      const run = randomBytes(6).toString("hex");
+      const body = (index: number): string => {
+        const work = { reads: [], writes: [{ key: `key-${index % 1000}`, value }] };
+        const tx = `q.${ledger}.${deadline}.${run}${index.toString(36)}`;
+        return JSON.stringify({ tx, participants: [], keyspaces: { left: work, right: work } });
+      };
+      const path = "/transactions/commit";
+      const success = '"committed"';
+      return loadHttp({ host: "127.0.0.1", port, path, clients, durationMs, body, success });
+    },
+  };
+  if (peers.length > 0) {
+    loads["separate writes to two etcd clusters"] = async (durationMs) => {
+      const load = { path: "/etcdserverpb.KV/Put", request: putRequest("bench-key-000001", 256) };
+      const rates = peers.map(async (peer) => {
+        const host = "127.0.0.1";
+        const at = peer.ports[await peer.leader()]!;
+        const { calls, seconds } = await runLoad({ ...load, host, port: at, clients, durationMs });
+        return calls / seconds;
+      });
+      return Math.min(...(await Promise.all(rates)));
+    };
+  }
+  const best = await compare(loads);
+  await transactions.close();
+  return rows(clients, best);
+}
+
+const cluster = await startQuorate(undefined, FLAGS);
+const peers = hasEtcd() ? [await startEtcd(), await startEtcd()] : [];
+try {
+  await Promise.all([cluster, ...peers].map(({ ready }) => ready));
+  report("two key spaces, three nodes, synced writes", await keyspaces(cluster, peers, 64));
+  await Promise.all(peers.map((peer) => peer.stop()));
+  if (PostgresServer.isInstalled && MariaDbServer.isInstalled) {
+    report("PostgreSQL and MariaDB, one row in each", await databases(cluster, 8));
+  } else console.error("PostgreSQL or MariaDB is not installed");
+} finally {
+  await Promise.all([cluster, ...peers].map((each) => each.stop()));
+}

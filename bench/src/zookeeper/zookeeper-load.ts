@@ -1,0 +1,117 @@
+/** Loads ZooKeeper servers: each connection keeps one request in flight, or several. */
+
+import type net from "node:net";
+
+import { cpuSeconds } from "../clusters.ts";
+import { percentile } from "../report.ts";
+import { codeAt, create, getData, PacketReader, setData, ZooKeeperSession } from "./zookeeper-session.ts";
+
+/** The most replies that are read at once. */
+const BUFFER_BYTES = 64 << 10;
+
+export interface LoadOptions {
+  readonly host: string;
+  readonly operation: "set" | "get";
+  readonly connections: number;
+  /** Requests in flight on each connection. */
+  readonly pipeline: number;
+  readonly valueBytes: number;
+  readonly durationMs: number;
+}
+
+export interface ZooKeeperMeasured {
+  readonly perSecond: number;
+  /** Per second of processor time that the servers used. */
+  readonly perCpuSecond: number;
+  readonly p50: number;
+  readonly p99: number;
+  readonly errors: number;
+}
+
+/** Repeats one request on a node of its own. */
+class LoadConnection {
+  /** Milliseconds of each request. */
+  readonly latencies: number[] = [];
+  errors = 0;
+  private readonly socket: net.Socket;
+  /** As many requests as are ever sent in one write. */
+  private readonly requests: Buffer;
+  private readonly requestBytes: number;
+  /** When the requests in flight were sent, in a ring. */
+  private readonly sent: Float64Array;
+  private answered = 0;
+  private readonly packets = new PacketReader();
+  private replies = 0;
+  private now = 0;
+
+  constructor(session: ZooKeeperSession, request: Buffer, pipeline: number) {
+    this.socket = session.socket;
+    session.onChunk = (chunk) => this.onData(chunk);
+    this.requestBytes = request.length;
+    this.requests = Buffer.concat(Array.from({ length: pipeline }, () => request));
+    this.sent = new Float64Array(pipeline);
+    this.socket.on("error", () => this.errors++);
+  }
+
+  start(): void {
+    this.sent.fill(performance.now());
+    this.socket.write(this.requests);
+  }
+
+  stop(): void {
+    this.socket.destroy();
+  }
+
+  /** All requests that a chunk of replies leads to leave in one write. */
+  private onData(chunk: Buffer): void {
+    this.now = performance.now();
+    this.replies = 0;
+    this.packets.push(chunk, this.onReply);
+    const { replies, requests, requestBytes } = this;
+    if (replies === 0) return;
+    const bytes = replies * requestBytes;
+    this.socket.write(bytes === requests.length ? requests : requests.subarray(0, bytes));
+  }
+
+  private readonly onReply = (data: Buffer, at: number): void => {
+    if (codeAt(data, at) !== 0) this.errors++;
+    const slot = this.answered++ % this.sent.length;
+    this.latencies.push(this.now - this.sent[slot]!);
+    this.sent[slot] = this.now;
+    this.replies++;
+  };
+}
+
+/** @param pids - The servers' processes, to measure their CPU time. */
+export async function loadZooKeeper(
+  ports: readonly number[],
+  pids: readonly number[],
+  options: LoadOptions,
+): Promise<ZooKeeperMeasured> {
+  const { host, connections, pipeline, operation, valueBytes, durationMs } = options;
+  const run = `${performance.now()}`;
+  const clients = await Promise.all(
+    Array.from({ length: connections }, async (_, index) => {
+      const path = `/load-${run}-${index}`;
+      const session = await ZooKeeperSession.open(host, ports[index % ports.length]!, BUFFER_BYTES);
+      await session.call(create(path, valueBytes));
+      const request = operation === "get" ? getData(path, false) : setData(path, valueBytes);
+      return new LoadConnection(session, request, pipeline);
+    }),
+  );
+  const cpuBefore = cpuSeconds(pids);
+  const began = performance.now();
+  for (const client of clients) client.start();
+  await new Promise((resolve) => setTimeout(resolve, durationMs));
+  const seconds = (performance.now() - began) / 1000;
+  const cpu = cpuSeconds(pids) - cpuBefore;
+  for (const client of clients) client.stop();
+  const latencies = Float64Array.from(clients.flatMap((client) => client.latencies));
+  return {
+    perSecond: latencies.length / seconds,
+    perCpuSecond: latencies.length / cpu,
+    p50: percentile(latencies, 0.5),
+    p99: percentile(latencies, 0.99),
+    errors: clients.reduce((sum, { errors }) => sum + errors, 0),
+  };
+}

@@ -1,0 +1,177 @@
+/** Clients of etcd keep running while their cluster is replaced by one with older data (docs/operating/backup.md). */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { Etcd3 } from "etcd3";
+
+import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { quorate } from "@quorate/testkit/node-process";
+import { type Conversation, installed } from "@quorate/testkit/programs";
+import { withRealEtcd } from "@quorate/testkit/peers/etcd";
+import { until, within } from "@quorate/testkit/wait";
+
+const skip = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
+
+/** More than 32 bits. */
+const AMOUNT = 5_000_000_000;
+const BUMP = ["--bump-revision", String(AMOUNT)];
+/** Offset of the port of the first key space. */
+const KEY_SPACE = 12;
+const COMPACTED = /required revision has been compacted/;
+
+/** Runs a command that must succeed, and returns what it printed. */
+async function operate(...args: readonly string[]): Promise<string> {
+  const { status, stdout, stderr } = await quorate(...args);
+  assert.equal(status, 0, stderr);
+  return stdout;
+}
+
+function restore(cluster: Cluster, name: NodeName, file: string, more: readonly string[]) {
+  const members = NAMES.map((each) => `${each}=${cluster.peer(each)}`).join(",");
+  fs.rmSync(cluster.dataDir(name), { recursive: true });
+  const place = ["--data-dir", cluster.dataDir(name), "--name", name, "--cluster", members];
+  return operate("restore", file, ...place, ...more);
+}
+
+/**
+ * Starts a watch of `key`, waits until it has received a write that the next cluster lacks, and pauses it. etcdctl requires
+ * a leader, so it would exit if it reconnected before the election.
+ */
+async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Conversation> {
+  const watch = etcdctl.talk("watch", "key", "--rev=1");
+  t.after(() => watch.kill());
+  await etcdctl.do(["put", "key", "lost"]);
+  await watch.prints(/lost/);
+  watch.pause();
+  return watch;
+}
+
+async function assertCompacted(watch: Conversation): Promise<void> {
+  watch.resume();
+  await watch.ended();
+  assert.match(watch.stderr, COMPACTED);
+}
+
+async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
+  const { header, kvs } = await etcdctl.json("get", "key");
+  const found = kvs?.map((kv) => [atob(kv.value ?? ""), kv.mod_revision]);
+  assert.deepEqual([header.revision, found], [revision, [["kept", 2]]]);
+}
+
+test("after a restore with --bump-revision, resumed watches get an error", { skip }, (t) =>
+  withCluster(
+    { services: "etcd,transactions", flags: ["--keyspaces", "stock"] },
+    async (cluster) => {
+      const spacesAt = (name: NodeName): readonly Etcdctl[] =>
+        [cluster.etcd(name), `${cluster.host}:${cluster.base(name) + KEY_SPACE}`].map(
+          (endpoint) => new Etcdctl(endpoint),
+        );
+      const spaces = spacesAt("n1");
+      for (const space of spaces) await space.do(["put", "key", "kept"]);
+      const file = path.join(cluster.directory, "backup");
+      await operate("backup", file, ...cluster.endpointsFor("backup"));
+      const client = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
+      try {
+        const failed = once(await client.watch().key("key").create(), "error");
+        const watches = await Promise.all(spaces.map((space) => watchLostWrite(t, space)));
+
+        await cluster.stop();
+        for (const name of NAMES) {
+          const printed = await restore(cluster, name, file, BUMP);
+          assert.match(printed, /revision of etcd, keyspace-stock is raised by 5000000000/);
+        }
+        await cluster.start(...NAMES);
+        for (const watch of watches) await assertCompacted(watch);
+        assert.match(
+          String(await within("npm etcd3 reports an error", failed)),
+          /Watcher canceled/,
+        );
+      } finally {
+        client.close();
+      }
+      for (const space of NAMES.flatMap(spacesAt)) await assertKept(space, 2 + AMOUNT);
+
+      await spaces[0]!.do(["put", "key", "new"]);
+      const hashes = new Set<string>();
+      for (const name of NAMES) {
+        const etcdctl = new Etcdctl(cluster.etcd(name));
+        assert.equal((await etcdctl.json("get", "key")).kvs?.[0]?.mod_revision, 3 + AMOUNT);
+        hashes.add((await etcdctl.do(["endpoint", "hashkv"])).split(", ")[1]!);
+      }
+      assert.equal(hashes.size, 1);
+    },
+  ),
+);
+
+test("after a recovery with --bump-revision, a resumed watch gets an error", { skip }, (t) =>
+  withCluster({ services: "etcd" }, async (cluster) => {
+    const etcdctl = new Etcdctl(...cluster.endpoints());
+    await etcdctl.do(["put", "key", "kept"]);
+    await assertKept(new Etcdctl(cluster.etcd("n1")), 2);
+    await cluster.process("n1").terminate();
+    await cluster.leader();
+    const watch = await watchLostWrite(t, etcdctl);
+    await cluster.stop();
+
+    const recover = ["recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1"];
+    assert.match(await operate(...recover, "--dry-run"), /miss changes .* --bump-revision/);
+    await operate(...recover, ...BUMP);
+    await cluster.start("n1");
+    await assertCompacted(watch);
+    const survivor = new Etcdctl(cluster.etcd("n1"));
+    await assertKept(survivor, 2 + AMOUNT);
+
+    // No key has the new revision, and etcd still continues from it.
+    const file = path.join(cluster.directory, "to-etcd");
+    await survivor.do(["snapshot", "save", file]);
+    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), [], file);
+  }),
+);
+
+test(
+  "a member that was restored without the --bump-revision of the others is refused",
+  { skip },
+  () =>
+    withCluster({ services: "etcd" }, async (cluster) => {
+      const file = path.join(cluster.directory, "backup");
+      await operate("backup", file, ...cluster.endpointsFor("backup"));
+      await cluster.stop();
+      const token = ["--cluster-token", "second"];
+      for (const name of ["n1", "n2"] as const)
+        await restore(cluster, name, file, [...token, ...BUMP]);
+      assert.match(await restore(cluster, "n3", file, token), /miss changes .* --bump-revision/);
+      await cluster.start("n1", "n2");
+      cluster.launch("n3");
+      await until("n3 reports the refusal", () => {
+        return /n3 does not belong to the cluster of/.test(
+          fs.readFileSync(path.join(cluster.directory, "n3.log"), "utf8"),
+        );
+      });
+    }),
+);
+
+test("--bump-revision is rejected with a bad value, and for data without etcd", () =>
+  withCluster({ names: ["n1"], services: "chubby" }, async (cluster) => {
+    const file = path.join(cluster.directory, "backup");
+    await operate("backup", file, ...cluster.endpointsFor("backup"));
+    await cluster.stop();
+    const fresh = path.join(cluster.directory, "fresh");
+    for (const command of [
+      ["restore", file, "--data-dir", fresh],
+      ["recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1"],
+    ]) {
+      for (const value of ["0", "-1", "1.5", "1e9", "1000000000001", "1000"]) {
+        const { status, stderr } = await quorate(...command, `--bump-revision=${value}`);
+        assert.equal(status, value === "1000" ? 1 : 2, stderr);
+        const range = /--bump-revision .* from 1 to 1000000000000/;
+        assert.match(stderr, value === "1000" ? /the data contains no etcd/ : range);
+      }
+    }
+    assert.ok(!fs.existsSync(fresh));
+    assert.ok(!fs.readdirSync(cluster.dataDir("n1")).some((name) => name.includes("recover")));
+  }));

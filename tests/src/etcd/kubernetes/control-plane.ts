@@ -1,0 +1,87 @@
+/** Kubernetes' API server and controllers on members of etcd. There is no kubelet, so pods are created and never run. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { Conversation, run } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import type { StackedMember } from "./stacked-member.ts";
+
+/** For the start of the API server, and for controllers that retry with growing pauses. */
+export const LONG_MS = 90_000;
+
+export class ControlPlane {
+  private readonly host: string = ownAddress();
+  private readonly directory: string;
+  private readonly kubeconfig: string;
+  private readonly processes: Conversation[] = [];
+
+  constructor(directory: string) {
+    this.directory = directory;
+    this.kubeconfig = path.join(directory, "kubeconfig");
+    const cluster = { server: `https://${this.host}:6443`, "insecure-skip-tls-verify": true };
+    const config = {
+      clusters: [{ name: "test", cluster }],
+      users: [{ name: "test", user: { token: "secret" } }],
+      contexts: [{ name: "test", context: { cluster: "test", user: "test" } }],
+      "current-context": "test",
+    };
+    fs.writeFileSync(this.kubeconfig, JSON.stringify(config));
+    fs.writeFileSync(path.join(directory, "tokens"), "secret,admin,1,system:masters\n");
+  }
+
+  /** Resolves when the API server is ready. */
+  async start(members: readonly StackedMember[]): Promise<void> {
+    const certificate = (name: string): string => members[0]!.certificate(name);
+    const server = new Conversation("kube-apiserver", [
+      `--etcd-servers=${members.map(({ clientUrl }) => clientUrl).join()}`,
+      `--etcd-cafile=${certificate("etcd/ca.crt")}`,
+      `--etcd-certfile=${certificate("apiserver-etcd-client.crt")}`,
+      `--etcd-keyfile=${certificate("apiserver-etcd-client.key")}`,
+      // Longer than a reconnection after the last progress notification, so that no watch falls behind the compaction.
+      "--etcd-compaction-interval=20s",
+      `--bind-address=${this.host}`,
+      `--advertise-address=${this.host}`,
+      "--endpoint-reconciler-type=none",
+      `--cert-dir=${path.join(this.directory, "api-server")}`,
+      `--token-auth-file=${path.join(this.directory, "tokens")}`,
+      `--service-account-key-file=${certificate("sa.pub")}`,
+      `--service-account-signing-key-file=${certificate("sa.key")}`,
+      "--service-account-issuer=https://kubernetes.test",
+      "--service-cluster-ip-range=10.96.0.0/24",
+    ]);
+    this.processes.push(server);
+    const isReady = (): Promise<string> => {
+      assert.ok(!server.isEnded, server.stderr);
+      return this.kubectl(["get", "--raw", "/readyz"]);
+    };
+    await until("the API server is ready", isReady, LONG_MS);
+    const flags = [`--kubeconfig=${this.kubeconfig}`, "--secure-port=0", "--leader-elect=false"];
+    this.processes.push(new Conversation("kube-controller-manager", flags));
+  }
+
+  /** Runs a command that must succeed, and returns its output. */
+  async kubectl(args: readonly string[], stdin?: string): Promise<string> {
+    const { status, stdout, stderr } = await run("kubectl", [...this.flags, ...args], stdin);
+    assert.equal(status, 0, `kubectl ${args.join(" ")}: ${stderr}`);
+    return stdout;
+  }
+
+  /** Starts a command that keeps running. */
+  talk(args: readonly string[]): Conversation {
+    const kubectl = new Conversation("kubectl", [...this.flags, ...args]);
+    this.processes.push(kubectl);
+    return kubectl;
+  }
+
+  async stop(): Promise<void> {
+    for (const each of this.processes) each.kill();
+    await Promise.all(this.processes.map((each) => each.ended()));
+  }
+
+  private get flags(): readonly string[] {
+    return [`--kubeconfig=${this.kubeconfig}`, `--cache-dir=${path.join(this.directory, "cache")}`];
+  }
+}

@@ -1,0 +1,288 @@
+/** Members of `quorate etcd` leave, return and restart as the scripts of kubeadm, Helm charts and Ansible roles make them. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { Authority } from "@quorate/testkit/authority";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { Conversation, installed } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+const skip = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
+
+/** A member with TLS and one certificate for its name and host. */
+class Machine {
+  readonly name: string;
+  readonly host: string = ownAddress();
+  readonly etcdctl: Etcdctl;
+  peerPort = 2380;
+  process: Conversation | undefined;
+  private readonly directory: string;
+
+  constructor(t: TestContext, name: string, authority: Authority) {
+    this.name = name;
+    this.directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-etcd-"));
+    const { cert, key } = authority.issue({ names: [name, this.host] });
+    for (const [file, text] of Object.entries({ cacert: authority.pem, cert, key })) {
+      fs.writeFileSync(this.file(file), text, { mode: 0o600 });
+    }
+    const tls = ["cacert", "cert", "key"].map((file) => `--${file}=${this.file(file)}`);
+    this.etcdctl = new Etcdctl(`https://${this.host}:2379`).with(tls);
+    t.after(async () => {
+      await this.kill();
+      fs.rmSync(this.directory, { recursive: true });
+    });
+  }
+
+  get peerUrl(): string {
+    return `https://${this.host}:${this.peerPort}`;
+  }
+
+  start(...flags: readonly string[]): void {
+    const tls = ["", "peer-"].flatMap((prefix) => [
+      `--${prefix}cert-file=${this.file("cert")}`,
+      `--${prefix}key-file=${this.file("key")}`,
+      `--${prefix}trusted-ca-file=${this.file("cacert")}`,
+    ]);
+    const own = [
+      `--name=${this.name}`,
+      `--data-dir=${this.file("data")}`,
+      `--listen-client-urls=https://${this.host}:2379`,
+      `--listen-peer-urls=${this.peerUrl}`,
+    ];
+    this.process = new Conversation(process.execPath, [COMMAND, "etcd", ...own, ...tls, ...flags]);
+  }
+
+  async hasData(): Promise<void> {
+    await this.process!.prints(/ serves /);
+    const read = () => this.etcdctl.do(["get", "key"]);
+    assert.equal(await until(`${this.name} reads`, read), "key\nvalue\n");
+  }
+
+  /** Its id, which scripts find by the name. */
+  async id(): Promise<string> {
+    const list = await this.etcdctl.do(["member", "list"]);
+    const [, id] = new RegExp(`^(\\w+), started, ${this.name}, `, "m").exec(list) ?? [];
+    assert.ok(id !== undefined, list);
+    return id;
+  }
+
+  /** The names in its list of members. */
+  async names(): Promise<readonly string[]> {
+    const lines = (await this.etcdctl.do(["member", "list"])).trim().split("\n");
+    return lines.map((line) => line.split(", ")[2]!).toSorted();
+  }
+
+  async kill(): Promise<void> {
+    this.process?.kill();
+    await this.process?.ended();
+  }
+
+  wipe(): void {
+    fs.rmSync(this.file("data/member"), { recursive: true });
+  }
+
+  /** Deletes the addresses of the founders, which `quorate serve` does not store. */
+  deleteAddresses(): void {
+    fs.rmSync(this.file("data/member/cluster.json"));
+  }
+
+  /** Moves the data to where `quorate serve` and earlier builds have it. */
+  moveDataUp(): void {
+    fs.renameSync(this.file("data/member"), this.file("moved"));
+    fs.rmdirSync(this.file("data"));
+    fs.renameSync(this.file("moved"), this.file("data"));
+  }
+
+  private file(name: string): string {
+    return path.join(this.directory, name);
+  }
+}
+
+function listOf(...machines: readonly Machine[]): string {
+  return `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()}`;
+}
+
+async function found(t: TestContext): Promise<readonly [Machine, Machine]> {
+  const authority = new Authority("etcd-ca");
+  const [a, b] = [new Machine(t, "a", authority), new Machine(t, "b", authority)];
+  for (const machine of [a, b]) machine.start(listOf(a, b));
+  await until("a write succeeds", () => a.etcdctl.do(["put", "key", "value"]));
+  await b.hasData();
+  return [a, b];
+}
+
+async function foundThree(t: TestContext): Promise<readonly [Machine, Machine, Machine]> {
+  const authority = new Authority("etcd-ca");
+  const machine = (name: string): Machine => new Machine(t, name, authority);
+  const all = [machine("a"), machine("b"), machine("c")] as const;
+  for (const each of all) each.start(listOf(...all));
+  await until("a write succeeds", () => all[0].etcdctl.do(["put", "key", "value"]));
+  for (const each of all) await each.hasData();
+  return all;
+}
+
+test("a removed member is added again with its name and certificate", { skip }, async (t) => {
+  const [a, b] = await found(t);
+  for (const [leaves, stays] of [
+    [b, a],
+    [b, a],
+    [a, b],
+  ] as const) {
+    const id = await leaves.id();
+    // The member that stays may not be a voter yet.
+    await until("it is removed", () => stays.etcdctl.do(["member", "remove", id]));
+    await leaves.kill();
+    leaves.wipe();
+    await stays.etcdctl.do(["member", "add", leaves.name, `--peer-urls=${leaves.peerUrl}`]);
+    leaves.start(listOf(a, b), "--initial-cluster-state=existing");
+    await leaves.hasData();
+    assert.notEqual(await leaves.id(), id);
+  }
+  for (const machine of [a, b]) await machine.kill();
+  for (const machine of [a, b]) machine.start(listOf(a, b));
+  for (const machine of [a, b]) await machine.hasData();
+});
+
+test("a founder keeps its id with a new URL and any --initial-cluster", { skip }, async (t) => {
+  const [a, b] = await found(t);
+  const [id, obsolete] = [await b.id(), listOf(a, b)];
+  b.peerPort = 2480;
+  await a.etcdctl.do(["member", "update", id, `--peer-urls=${b.peerUrl}`]);
+  for (const flags of [[listOf(a, b)], [obsolete], [listOf(a)], []]) {
+    await b.kill();
+    b.start(...flags);
+    await b.hasData();
+    assert.equal(await b.id(), id);
+  }
+});
+
+test("a member that removes itself responds, and exits with status 0", { skip }, async (t) => {
+  const [a, b] = await found(t);
+  await b.etcdctl.do(["member", "remove", await b.id()]);
+  assert.equal(await b.process!.ended(), 0);
+  assert.match(b.process!.stderr, /b was removed from the cluster; .* etcdctl member add/);
+  await a.hasData();
+});
+
+test("a member keeps data that is not below `member`, and warns", { skip }, async (t) => {
+  const [a, b] = await found(t);
+  await b.kill();
+  b.moveDataUp();
+  b.start(listOf(a, b));
+  await b.hasData();
+  assert.match(b.process!.stderr, /scripts that test or delete \S+member miss the data/);
+});
+
+const FORCE = "--force-new-cluster";
+
+test("the last of three members forces a new cluster, which grows again", { skip }, async (t) => {
+  const [a, b, c] = await foundThree(t);
+  for (const machine of [b, c, a]) await machine.kill();
+  a.start(listOf(a, b, c), FORCE);
+  await a.hasData();
+  assert.match(a.process!.stderr, /May be missing: .* only b and c stored/);
+  assert.deepEqual(await a.names(), ["a"]);
+  // The flag is in settings that all machines share.
+  const flags = [listOf(a, b, c), "--initial-cluster-state=existing", FORCE];
+  for (const machine of [b, c]) {
+    machine.wipe();
+    await a.etcdctl.do(["member", "add", machine.name, `--peer-urls=${machine.peerUrl}`]);
+    machine.start(...flags);
+    await machine.hasData();
+  }
+  // Only a voter can become the leader.
+  const id = await c.id();
+  await until("c leads", () => a.etcdctl.do(["move-leader", id]));
+  await a.kill();
+  await until("b and c write", () => b.etcdctl.do(["put", "later", "value"]));
+
+  for (const machine of [b, c]) await machine.kill();
+  for (const machine of [a, b]) machine.start(...flags);
+  for (const machine of [a, b]) {
+    await machine.hasData();
+    assert.match(machine.process!.stderr, /no effect, since the previous start had it/);
+    assert.deepEqual(await machine.names(), ["a", "b", "c"]);
+  }
+  assert.equal(await a.etcdctl.do(["get", "later"]), "later\nvalue\n");
+
+  await a.kill();
+  a.start(listOf(a, b, c));
+  await a.hasData();
+  for (const machine of [b, a]) await machine.kill();
+  a.start(...flags);
+  await a.hasData();
+  assert.deepEqual(await a.names(), ["a"], "after a start without the flag, it has its effect");
+});
+
+test("a forced cluster does not run beside the old one", { skip }, async (t) => {
+  const [a, b, c] = await foundThree(t);
+  await a.kill();
+  await b.hasData();
+  a.start(listOf(a, b, c), FORCE);
+  assert.equal(await a.process!.ended(), 75);
+  assert.match(a.process!.stderr, /is refused, since a cluster with a leader runs on b/);
+
+  for (const machine of [b, c]) await machine.kill();
+  a.start(listOf(a, b, c), FORCE);
+  await a.hasData();
+  for (const machine of [b, c]) machine.start(listOf(a, b, c));
+  for (const machine of [b, c]) {
+    assert.equal(await machine.process!.ended(), 1);
+    assert.match(machine.process!.stderr, /cluster of a, which has replaced the old one/);
+  }
+
+  await a.kill();
+  for (const machine of [b, c]) machine.start(listOf(a, b, c));
+  await b.hasData();
+});
+
+test(
+  "a forced member without entries or addresses does not stop the others",
+  { skip },
+  async (t) => {
+    const [a, b, c] = await foundThree(t);
+    await a.kill();
+    await b.hasData();
+    a.deleteAddresses();
+    a.start(listOf(a, b, c), FORCE);
+    assert.equal(await a.process!.ended(), 75);
+    assert.match(a.process!.stderr, /is refused, since a cluster with a leader runs on b/);
+
+    // The others reject the wiped founder, which leaves a directory without entries.
+    a.wipe();
+    a.start(listOf(a, b, c));
+    assert.equal(await a.process!.ended(), 1);
+    for (const machine of [b, c]) await machine.kill();
+    a.start(listOf(a, b, c), FORCE);
+    await a.process!.prints(/ serves /);
+    assert.match(a.process!.stderr, /has no effect, since \S+ has no data/);
+    for (const machine of [b, c]) machine.start(listOf(a, b, c));
+    for (const machine of [b, c]) await machine.hasData();
+  },
+);
+
+test("members of the first cluster exit after a second loss, too", { skip }, async (t) => {
+  const [a, b, c] = await foundThree(t);
+  for (const machine of [b, c, a]) await machine.kill();
+  a.start(listOf(a, b, c), FORCE);
+  await a.hasData();
+  await a.kill();
+  a.start(listOf(a));
+  await a.hasData();
+  await a.etcdctl.do(["member", "add", "d", `--peer-urls=https://${a.host}:2480`]);
+  await a.kill();
+  a.start(listOf(a), FORCE);
+  await a.hasData();
+  assert.match(a.process!.stderr, /has made a the only member/);
+  for (const machine of [b, c]) machine.start(listOf(a, b, c));
+  for (const machine of [b, c]) {
+    assert.equal(await machine.process!.ended(), 1);
+    assert.match(machine.process!.stderr, /cluster of a, which has replaced the old one/);
+  }
+});

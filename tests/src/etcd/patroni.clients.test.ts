@@ -1,0 +1,190 @@
+/** Patroni, which keeps PostgreSQL servers replicated, with a cluster as its store. It uses the JSON gateway. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { DatabaseProcess } from "@quorate/transactions/testing";
+
+import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { installed, run } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+const SERVERS = "/usr/lib/postgresql";
+const missing =
+  installed("patronictl", "version") && fs.existsSync(SERVERS) ? false : "Patroni is not installed";
+/** For the first start and for a fail-over, which waits until the lease of the old primary expires. */
+const LONG_MS = 90_000;
+
+interface Member {
+  readonly Member: string;
+  readonly Role: string;
+  readonly State: string;
+}
+
+/** A PostgreSQL server under Patroni's control. */
+class Replica {
+  readonly name: string;
+  readonly config: string;
+  private readonly process = new DatabaseProcess("postgres");
+
+  constructor(cluster: Cluster, number: number) {
+    this.name = `pg${number}`;
+    const { directory } = this.process;
+    this.config = path.join(directory, "patroni.json");
+    const [api, sql] = [8000 + number, 5400 + number].map((port) => `${cluster.host}:${port}`);
+    const version = fs.readdirSync(SERVERS).toSorted((a, b) => Number(b) - Number(a))[0]!;
+    const config = {
+      scope: "demo",
+      name: this.name,
+      restapi: { listen: api, connect_address: api },
+      etcd3: { hosts: cluster.endpoints().join(",") },
+      bootstrap: {
+        dcs: { ttl: 20, loop_wait: 1, retry_timeout: 5 },
+        initdb: [{ encoding: "UTF8" }, { locale: "C" }],
+        pg_hba: ["host all all 127.0.0.0/8 trust", "host replication all 127.0.0.0/8 trust"],
+      },
+      postgresql: {
+        listen: sql,
+        connect_address: sql,
+        data_dir: path.join(directory, "data"),
+        bin_dir: path.join(SERVERS, version, "bin"),
+        pgpass: path.join(directory, "pgpass"),
+        parameters: { unix_socket_directories: directory },
+        authentication: {
+          superuser: { username: "postgres", password: "secret" },
+          replication: { username: "replicator", password: "secret" },
+        },
+      },
+    };
+    fs.writeFileSync(this.config, JSON.stringify(config));
+    this.process.start("patroni", [this.config]);
+  }
+
+  /** Empty once the server has been removed. */
+  get log(): string {
+    return fs.existsSync(this.process.directory) ? this.process.log : "";
+  }
+
+  /** Kills Patroni and the server. */
+  async remove(): Promise<void> {
+    await this.process.end("SIGKILL");
+    const file = path.join(this.process.directory, "data", "postmaster.pid");
+    if (fs.existsSync(file)) {
+      const pid = Number(fs.readFileSync(file, "utf8").split("\n")[0]);
+      process.kill(pid, "SIGKILL");
+    }
+    await this.process.remove();
+  }
+}
+
+/** Resolves to the members when `holds` is true. */
+function members(
+  { config }: Replica,
+  what: string,
+  holds: (members: readonly Member[]) => boolean,
+): Promise<readonly Member[]> {
+  const attempt = async (): Promise<readonly Member[] | undefined> => {
+    const { stdout } = await run("patronictl", ["-c", config, "list", "-f", "json"]);
+    const list = JSON.parse(stdout) as readonly Member[];
+    return holds(list) ? list : undefined;
+  };
+  return until(what, attempt, LONG_MS);
+}
+
+function primaryOf(list: readonly Member[]): string | undefined {
+  return list.find(({ Role, State }) => Role === "Leader" && State === "running")?.Member;
+}
+
+/** Later releases of Patroni list a connected replica as "streaming". */
+function bothRun(list: readonly Member[]): boolean {
+  const running = list.filter(({ State }) => ["running", "streaming"].includes(State));
+  return primaryOf(list) !== undefined && running.length === 2;
+}
+
+/** The node to which Patroni sends its requests. It chooses one at random, and another after a failure. */
+function nodeOf(cluster: Cluster, { log }: Replica): NodeName {
+  const last = [...log.matchAll(/Selected new etcd server http:\/\/(\S+)/g)].at(-1)?.[1];
+  return cluster.names.find((name) => cluster.etcd(name) === last) ?? assert.fail(log);
+}
+
+/** Makes Patroni's node the leader, so that a fault of this node forces an election, too. */
+function leadingNodeOf(cluster: Cluster, replica: Replica): Promise<NodeName> {
+  return until(`the node of ${replica.name} leads`, async () => {
+    const leader = await cluster.leader();
+    const node = nodeOf(cluster, replica);
+    if (node === leader) return node;
+    const etcdctl = new Etcdctl(cluster.etcd(leader));
+    const list = await etcdctl.do(["member", "list"]);
+    const [, id = ""] = new RegExp(`^(\\w+), started, ${node},`, "m").exec(list) ?? [];
+    await etcdctl.do(["move-leader", id]);
+    return undefined;
+  });
+}
+
+/** Waits until the primary has left a node, and has renewed its lease through another one. */
+function renewsWithout(cluster: Cluster, primary: Replica, node: NodeName): Promise<boolean> {
+  return until(`${primary.name} renews its lease without ${node}`, () => {
+    if (nodeOf(cluster, primary) === node) return false;
+    const since = primary.log.split("Selected new etcd server").at(-1)!;
+    return since.includes("the leader with the lock");
+  });
+}
+
+/** The revision at which the primary took the leader key. It changes if the lease has expired. */
+async function electedAt(cluster: Cluster): Promise<number> {
+  const etcdctl = new Etcdctl(cluster.etcd(await cluster.leader()));
+  const { kvs } = await etcdctl.json("get", "/service/demo/leader");
+  return kvs?.[0]?.create_revision ?? assert.fail("the leader key is missing");
+}
+
+async function survivesFaults(cluster: Cluster, primary: Replica): Promise<void> {
+  const elected = await electedAt(cluster);
+  const killed = await leadingNodeOf(cluster, primary);
+  await cluster.process(killed).killed();
+  await renewsWithout(cluster, primary, killed);
+  await cluster.start(killed);
+
+  const paused = await leadingNodeOf(cluster, primary);
+  cluster.process(paused).pause();
+  await renewsWithout(cluster, primary, paused);
+  cluster.process(paused).resume();
+
+  const isolated = await leadingNodeOf(cluster, primary);
+  cluster.wires.isolate(isolated);
+  await renewsWithout(cluster, primary, isolated);
+  cluster.wires.repair("late");
+
+  assert.equal(primaryOf(await members(primary, "both still run", bothRun)), primary.name);
+  assert.equal(await electedAt(cluster), elected);
+}
+
+test(
+  "the primary stays while its node is killed, paused and cut off, and a replica takes over while its own node is cut off",
+  { skip: missing },
+  () =>
+    withCluster({ wires: true }, async (cluster) => {
+      const replicas = [new Replica(cluster, 1), new Replica(cluster, 2)];
+      try {
+        const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
+        const primary = replicas.find(({ name }) => name === first)!;
+        const other = replicas.find(({ name }) => name !== first)!;
+        await survivesFaults(cluster, primary);
+
+        await primary.remove();
+        // The watch of the replica stays open, but this node never reports that the leader key has expired.
+        cluster.wires.isolate(await leadingNodeOf(cluster, other));
+        const hasFailedOver = (list: readonly Member[]): boolean => primaryOf(list) === other.name;
+        await members(other, `${other.name} is the primary`, hasFailedOver);
+      } catch (error) {
+        for (const { name, log } of replicas) {
+          fs.writeFileSync(path.join(cluster.directory, `${name}.log`), log);
+        }
+        throw error;
+      } finally {
+        await Promise.all(replicas.map((replica) => replica.remove()));
+      }
+    }),
+);

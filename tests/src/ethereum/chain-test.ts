@@ -1,0 +1,48 @@
+/** viem, ethers and Hardhat on a chain with four validators, of which each is killed once. */
+
+import { test } from "node:test";
+
+import { HDNodeWallet } from "ethers";
+import type { Hex } from "viem";
+
+import { withCluster } from "@quorate/testkit/cluster";
+import { ethersSession, pay, viemSession } from "./client-sessions.ts";
+import { HardhatProject } from "./hardhat-project.ts";
+import { ObservedChain } from "./observed-chain.ts";
+
+/** Proof of stake needs more than two thirds of the validators, so that one of four may fail. */
+const NAMES = ["n1", "n2", "n3", "n4"] as const;
+/** Of the accounts that every chain without settings of its own funds. */
+const PHRASE = "test test test test test test test test test test test junk";
+
+function keyOf(account: number): Hex {
+  return HDNodeWallet.fromPhrase(PHRASE, "", `m/44'/60'/0'/0/${account}`).privateKey as Hex;
+}
+
+/** @param confirmations - After so many blocks, the engine seldom replaces a transaction. */
+export function testChain(kind: string, confirmations: number): void {
+  void test(`clients use a chain by ${kind} while each validator is killed`, async (t) => {
+    const project = new HardhatProject(t);
+    const token = await project.compileToken();
+    const options = { names: NAMES, services: "etcd,ethereum", flags: ["--chain", kind] };
+    await withCluster(options, async (cluster) => {
+      const chain = new ObservedChain(cluster);
+      const url = chain.url("n1");
+      const place = { urls: [url], confirmations };
+      await Promise.all([
+        viemSession({ ...place, key: keyOf(0) }, token),
+        ethersSession({ ...place, key: keyOf(1) }, token),
+        project.test(
+          url,
+          `QUORATE_KEYS=${keyOf(2)},${keyOf(3)}`,
+          `QUORATE_CONFIRMATIONS=${confirmations}`,
+        ),
+        chain.killEach("n2", "n3", "n4"),
+      ]);
+      // The client continues with another node.
+      const urls = [url, chain.url("n2")];
+      await chain.kill("n1", () => pay({ urls, key: keyOf(0), confirmations }));
+      await chain.agrees();
+    });
+  });
+}

@@ -1,0 +1,78 @@
+/**
+ * The controllers of MetaMask (`tests/metamask`) in a page of another origin, on a chain of four validators of which one is killed.
+ */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { DEVELOPMENT_KEYS } from "@quorate/ethereum";
+import { chromium, type Page } from "playwright-core";
+import { parseEther, toHex } from "viem";
+
+import { RECIPIENT } from "./client-sessions.ts";
+import { ObservedChain } from "./observed-chain.ts";
+import { withCluster } from "@quorate/testkit/cluster";
+import { CHROMIUM, servePage } from "../web/served-page.ts";
+import { DEADLINE_MS, until } from "@quorate/testkit/wait";
+
+const missing = fs.existsSync(CHROMIUM) ? false : `${CHROMIUM} is not installed here`;
+/** Installed apart from the workspaces. */
+const PROJECT = fileURLToPath(new URL("../../metamask", import.meta.url));
+const INSTALL = "npm install --prefix tests/metamask --no-package-lock";
+/** Modules of Node for which a dependency has a use only in Node. */
+const EXTERNAL = ["http", "https", "url", "zlib"];
+
+/** A transfer as the wallet lists it. If the estimate of the gas failed, the wallet would take much more. */
+const CONFIRMED = { status: "confirmed", type: "0x2", gas: "0x5208" };
+/** The wallet asks for a new block each 20 s. */
+const PATIENCE_MS = 4 * DEADLINE_MS;
+
+async function openWallet(t: TestContext): Promise<Page> {
+  const packages = path.join(PROJECT, "node_modules");
+  assert.ok(fs.existsSync(packages), `MetaMask's packages are missing: ${INSTALL}`);
+  const html = '<!doctype html><script src="/page.js"></script>';
+  const options = { globalName: "wallet", external: EXTERNAL };
+  const url = await servePage(t, path.join(PROJECT, "wallet.js"), html, options);
+  // The controllers also ask servers of their maker, and go on without an answer.
+  const args = ["--no-sandbox", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"];
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args });
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(url);
+  return page;
+}
+
+test(
+  "MetaMask's controllers add the network, and send transfers while a validator is down",
+  { skip: missing, timeout: 10 * DEADLINE_MS },
+  async (t) => {
+    const page = await openWallet(t);
+    const call = (name: string, ...args: readonly string[]): Promise<unknown> =>
+      page.evaluate(`wallet.${name}(...${JSON.stringify(args)})`);
+    const names = ["n1", "n2", "n3", "n4"] as const;
+    const flags = ["--chain", "proof-of-stake"];
+    await withCluster({ names, services: "etcd,ethereum", flags }, async (cluster) => {
+      const chain = new ObservedChain(cluster);
+      const network = await call("addNetwork", chain.url("n1"));
+      assert.deepEqual(network, { chainId: "0x7a69", status: "available", EIPS: { 1559: true } });
+      const account = (await call("importAccount", DEVELOPMENT_KEYS[0]!)) as string;
+      assert.equal(await call("balanceOf", account), toHex(parseEther("10000")));
+      await chain.kill("n2", async () => {
+        await call("send", account, RECIPIENT, toHex(parseEther("1")));
+        await call("send", account, RECIPIENT, toHex(parseEther("2")));
+        const both = [
+          { ...CONFIRMED, nonce: "0x0" },
+          { ...CONFIRMED, nonce: "0x1" },
+        ];
+        const isShown = async (): Promise<boolean> => {
+          assert.deepEqual(await call("activity"), both);
+          return (await call("balanceOf", RECIPIENT)) === toHex(parseEther("3"));
+        };
+        await until("the wallet shows the transfers and the balance", isShown, PATIENCE_MS);
+      });
+    });
+  },
+);

@@ -1,0 +1,94 @@
+/**
+ * A chain with validators, which are killed and observed: no node may ever replace a block that any node has called final, nor one
+ * with many others after it.
+ */
+
+import assert from "node:assert/strict";
+
+import { createPublicClient, type Hex, http, type PublicClient } from "viem";
+
+import type { Cluster, NodeName } from "@quorate/testkit/cluster";
+import { until } from "@quorate/testkit/wait";
+import { RECIPIENT } from "./client-sessions.ts";
+
+/** Proof of work finds a block in some seconds, but sometimes needs much longer. */
+const DEADLINE_MS = 120_000;
+/** A block with so many others after it stays, although proof of work calls it final much later. */
+const SETTLED = 20n;
+/** Blocks that the others create while a node is down. */
+const MISSED = 3n;
+
+export class ObservedChain {
+  private readonly cluster: Cluster;
+  /** Heights of the blocks that must stay, by hash. */
+  private readonly settled = new Map<Hex, bigint>();
+
+  constructor(cluster: Cluster) {
+    this.cluster = cluster;
+  }
+
+  url(name: NodeName): string {
+    return `http://${this.cluster.host}:${this.cluster.base(name) + 7}`;
+  }
+
+  /** Kills these nodes one after the other. */
+  async killEach(...names: readonly NodeName[]): Promise<void> {
+    for (const name of names) await this.kill(name);
+  }
+
+  /** Kills a node, and starts it again after some blocks and `work`. Resolves once it has all blocks. */
+  async kill(name: NodeName, work?: () => Promise<void>): Promise<void> {
+    const [other] = this.cluster.others(name) as [NodeName];
+    await this.cluster.process(name).killed();
+    await work?.();
+    const height = (await this.heightOf(other)) + MISSED;
+    await this.reaches(other, height);
+    await this.cluster.start(name);
+    await this.reaches(name, height);
+  }
+
+  /** Waits until each node has a block that must stay, and compares the nodes. */
+  async agrees(): Promise<void> {
+    const { names } = this.cluster;
+    for (const name of names) {
+      await until(`${name} has ${SETTLED} blocks`, () => this.observe(name), DEADLINE_MS);
+    }
+    const balances = new Set<bigint>();
+    for (const name of names) {
+      const client = this.client(name);
+      for (const [hash, blockNumber] of this.settled) {
+        const block = await client.getBlock({ blockNumber });
+        assert.equal(block.hash, hash, `block ${blockNumber} of ${name}`);
+      }
+      balances.add(await client.getBalance({ address: RECIPIENT }));
+    }
+    assert.equal(balances.size, 1);
+  }
+
+  private client(name: NodeName): PublicClient {
+    return createPublicClient({ transport: http(this.url(name)) });
+  }
+
+  private heightOf(name: NodeName): Promise<bigint> {
+    return this.client(name).getBlockNumber();
+  }
+
+  private async reaches(name: NodeName, height: bigint): Promise<void> {
+    const attempt = async (): Promise<boolean> => {
+      await this.observe(name);
+      return (await this.heightOf(name)) >= height;
+    };
+    await until(`${name} has block ${height}`, attempt, DEADLINE_MS);
+  }
+
+  /** Records blocks of a node that must stay. Resolves to whether there are any after the first. */
+  private async observe(name: NodeName): Promise<boolean> {
+    const client = this.client(name);
+    const height = (await client.getBlockNumber()) - SETTLED;
+    const blocks = [await client.getBlock({ blockTag: "finalized" })];
+    if (height > 0n) blocks.push(await client.getBlock({ blockNumber: height }));
+    // `agrees` compares them with the blocks of all nodes.
+    for (const { number, hash } of blocks) this.settled.set(hash, number);
+    return height > 0n;
+  }
+}

@@ -1,0 +1,36 @@
+/** What the tests with a partitioned network share. */
+
+import {
+  type Cluster,
+  type EngineName,
+  NAMES,
+  type NodeName,
+  withCluster,
+} from "@quorate/testkit/cluster";
+import { Load } from "../etcd/load.ts";
+import { until } from "@quorate/testkit/wait";
+
+/** Runs a load while `body` changes the network. The history must be linearizable. */
+export function underLoad(
+  engine: EngineName,
+  body: (cluster: Cluster, load: Load) => Promise<void>,
+): Promise<string> {
+  return withCluster({ engine, wires: true }, async (cluster) => {
+    const load = new Load(cluster);
+    load.start();
+    await load.moves(100);
+    await body(cluster, load);
+    cluster.wires.repair("late");
+    await load.moves(100);
+    await cluster.caughtUp(...NAMES);
+    await load.stop();
+    return load.check();
+  });
+}
+
+/** Waits until another node leads. */
+export function replaced(cluster: Cluster, leader: NodeName): Promise<boolean> {
+  return until(`another node than ${leader} leads`, async () => {
+    return (await cluster.leader()) !== leader;
+  });
+}

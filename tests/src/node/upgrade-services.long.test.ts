@@ -1,0 +1,96 @@
+/** The services other than etcd continue with the data of an earlier release, which `tests/data/make-services.sh` has written. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Chubby } from "@quorate/chubby/client";
+import { Transactions } from "@quorate/transactions/client";
+import zookeeper from "node-zookeeper-client";
+import { createPublicClient, http } from "viem";
+
+import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { unpack } from "./earlier-data.ts";
+import { quorate } from "@quorate/testkit/node-process";
+import { until } from "@quorate/testkit/wait";
+
+/** The script writes the first before the checkpoints, and the second after them. */
+const WRITTEN = ["checkpoint", "log"] as const;
+
+async function checkZooKeeper(cluster: Cluster, name: NodeName): Promise<void> {
+  const client = zookeeper.createClient(`${cluster.host}:${cluster.base(name) + 3}`);
+  client.connect();
+  try {
+    for (const each of WRITTEN) {
+      const data = await new Promise((resolve) => {
+        client.getData(`/config/${each}`, (error, bytes) => resolve(error ?? bytes));
+      });
+      assert.equal(String(data), each);
+    }
+  } finally {
+    client.close();
+  }
+}
+
+async function checkLockService(endpoints: readonly string[]): Promise<void> {
+  const cell = new Chubby({ endpoints });
+  try {
+    for (const each of WRITTEN) {
+      const file = await cell.read(`/config/${each}`);
+      assert.equal(new TextDecoder().decode(file?.contents), each);
+      // The session of the earlier holder expires, with its ephemeral file.
+      await cell.lock(`/locks/${each}`);
+      await until("the ephemeral file is deleted", async () => {
+        return (await cell.read(`/nodes/${each}`)) === undefined;
+      });
+    }
+  } finally {
+    await cell.close();
+  }
+}
+
+async function checkKeySpaces(endpoints: readonly string[]): Promise<void> {
+  const transactions = new Transactions({ endpoints });
+  try {
+    const { outcome } = await transactions.run(async (tx) => {
+      for (const keys of [tx.keyspace("left"), tx.keyspace("right")]) {
+        for (const each of WRITTEN) assert.equal(String(await keys.get(each)), each);
+        await keys.put("upgraded", "yes");
+      }
+    });
+    assert.equal(outcome, "committed");
+  } finally {
+    await transactions.close();
+  }
+}
+
+async function checkDocument(cluster: Cluster, name: NodeName): Promise<void> {
+  const flags = ["--text", "text", "--endpoints", cluster.http(name)];
+  const { stdout, stderr } = await quorate("documents", "export", "notes", ...flags);
+  assert.equal(stdout, "checkpoint\nlog\n", stderr);
+}
+
+async function checkChain(cluster: Cluster, name: NodeName): Promise<void> {
+  const transport = http(`http://${cluster.host}:${cluster.base(name) + 7}`);
+  const client = createPublicClient({ transport, cacheTime: 0 });
+  const height = await client.getBlockNumber();
+  await until("the chain grows", async () => (await client.getBlockNumber()) > height);
+  assert.equal(await client.getBalance({ address: `0x${"11".repeat(20)}` }), 2n);
+}
+
+test("the services start with the checkpoints and logs of an earlier release, and keep their data", () => {
+  const options = {
+    services: "etcd,zookeeper,chubby,transactions,documents,ethereum",
+    flags: ["--keyspaces", "left,right"],
+    prepare: unpack("earlier-services"),
+  };
+  return withCluster(options, async (cluster) => {
+    const endpoints = NAMES.map((name) => cluster.http(name));
+    await checkKeySpaces(endpoints);
+    for (const name of NAMES) {
+      await checkZooKeeper(cluster, name);
+      await checkDocument(cluster, name);
+      await checkChain(cluster, name);
+    }
+    await checkLockService(endpoints);
+  });
+});

@@ -1,0 +1,61 @@
+/** The package that `npm run pack` makes, installed in an empty folder. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { Conversation, type Ran, run } from "@quorate/testkit/programs";
+
+export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
+/** Each command begins a program or several, on a machine that may be busy. */
+export const COMMAND_MS = 120_000;
+
+export class InstalledPackage {
+  readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-package-"));
+
+  /** Makes the package from the current build and installs it without the network. */
+  async install(): Promise<void> {
+    const packer = path.join(ROOT, "tools/pack.mjs");
+    const packed = await run("node", [packer, this.directory], "", COMMAND_MS);
+    assert.equal(packed.status, 0, packed.stderr);
+    this.write("package.json", "{}");
+    await this.npm("install", "--offline", `./${packed.stdout.trim()}`);
+  }
+
+  async npm(...args: readonly string[]): Promise<void> {
+    const command = ["npm", "--no-audit", "--no-fund", ...args].join(" ");
+    const { status, stderr } = await this.shell(command);
+    assert.equal(status, 0, stderr);
+  }
+
+  write(file: string, text: string): string {
+    const target = path.join(this.directory, file);
+    fs.writeFileSync(target, text);
+    return target;
+  }
+
+  /** Runs a shell command in the folder. */
+  shell(command: string): Promise<Ran> {
+    return run("sh", ["-c", `cd "$0" && ${command}`, this.directory], "", COMMAND_MS);
+  }
+
+  /** Starts a command of the README that runs until it is stopped: without `npx`, which does not pass signals on. */
+  start(command: string): Conversation {
+    const program = `cd "$0" && PATH="$PWD/node_modules/.bin:$PATH" && exec ${command.replace(/^npx /, "")}`;
+    return new Conversation("sh", ["-c", program, this.directory]);
+  }
+
+  remove(): void {
+    fs.rmSync(this.directory, { recursive: true });
+  }
+}
+
+/** The first code block after a heading of a README. */
+export function exampleOf(heading: string, file: string = "README.md"): string {
+  const readme = fs.readFileSync(path.join(ROOT, file), "utf8");
+  const section = readme.split(/^#+ /m).find((each) => each.startsWith(`${heading}\n`));
+  const [, code] = /```\w+\n(.*?)```/s.exec(section ?? "") ?? [];
+  return code ?? assert.fail(`${file} has no example "${heading}"`);
+}

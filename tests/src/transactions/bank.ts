@@ -1,0 +1,165 @@
+/** A bank with accounts in PostgreSQL, MariaDB and a key space, and its invariants. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { Transactions } from "@quorate/transactions/client";
+import { MariaDbServer, PostgresServer } from "@quorate/transactions/testing";
+import mysql from "mysql2/promise";
+import pg from "pg";
+
+import { ACCOUNTS, type ReportedTransfer } from "./bank-client.ts";
+import { type Cluster, NAMES } from "@quorate/testkit/cluster";
+import { quorate } from "@quorate/testkit/node-process";
+import { Conversation } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+const BALANCE = 1000;
+const CLIENT = fileURLToPath(new URL("bank-client.js", import.meta.url));
+const ACCOUNT_ROWS = Array.from({ length: ACCOUNTS }, (_, id) => `(${id}, ${BALANCE})`).join();
+const TABLE = "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)";
+
+export class Bank {
+  readonly postgres: PostgresServer;
+  readonly mariadb: MariaDbServer;
+  private readonly cluster: Cluster;
+  private readonly clients: Conversation[] = [];
+
+  constructor(cluster: Cluster) {
+    this.cluster = cluster;
+    this.postgres = new PostgresServer(cluster.host);
+    this.mariadb = new MariaDbServer(cluster.host);
+  }
+
+  /** Starts the databases, opens the accounts and registers the participants. */
+  async open(): Promise<void> {
+    const { cluster, postgres, mariadb } = this;
+    await Promise.all([postgres.start(), mariadb.start()]);
+    await this.inPostgres(`${TABLE}; INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`);
+    await this.inMariaDb(TABLE);
+    await this.inMariaDb(`INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`);
+    for (let account = 0; account < ACCOUNTS; account++) {
+      await this.run("kv", "put", `account/${account}`, String(BALANCE));
+    }
+    const password = path.join(cluster.directory, "password");
+    fs.writeFileSync(password, postgres.password);
+    await this.run("tx", "add", "orders", postgres.url, "--password-file", password);
+    await this.run("tx", "add", "stock", mariadb.url, "--password-file", password);
+  }
+
+  /** Starts a process that moves money. */
+  startClient(): Conversation {
+    const endpoints = NAMES.map((name) => this.cluster.http(name));
+    const client = new Conversation(process.execPath, [CLIENT, "run", ...endpoints]);
+    this.clients.push(client);
+    return client;
+  }
+
+  /** The transfers that clients have reported so far. The last line of a killed client may be incomplete. */
+  get reported(): readonly ReportedTransfer[] {
+    return this.clients.flatMap(({ stdout }) => {
+      const lines = stdout.split("\n").slice(0, -1);
+      return lines.map((line) => JSON.parse(line) as ReportedTransfer);
+    });
+  }
+
+  /** Waits until no transaction is in doubt, and checks the balances, the locks and the reported outcomes. */
+  async audit(): Promise<void> {
+    await until(
+      "nothing is in doubt",
+      async () => {
+        const { status, stdout } = await quorate("tx", "list", ...this.cluster.endpointsFor("tx"));
+        if (status !== 0) throw new Error(stdout);
+        return true;
+      },
+      90_000,
+    );
+    const orders = await this.inPostgres("SELECT balance FROM accounts");
+    const stock = await this.inMariaDb("SELECT balance FROM accounts");
+    const keys = JSON.parse(await this.run("kv", "get", "account/", "--prefix", "--json")) as {
+      readonly kvs: readonly { readonly value: string }[];
+    };
+    const balances = [
+      ...[...orders, ...stock].map((row) => Number(row["balance"])),
+      ...keys.kvs.map(({ value }) => Number(value)),
+    ];
+    assert.equal(balances.length, 3 * ACCOUNTS);
+    const sum = balances.reduce((total, balance) => total + balance, 0);
+    assert.equal(sum, 3 * ACCOUNTS * BALANCE, "the sum of all balances has changed");
+    await this.checkMarkers();
+    await this.checkLocks();
+  }
+
+  async close(): Promise<void> {
+    for (const client of this.clients) client.kill();
+    await Promise.all([this.postgres.remove(), this.mariadb.remove()]);
+  }
+
+  /** Checks that each transfer that was reported as committed has committed at all its participants. */
+  private async checkMarkers(): Promise<void> {
+    const query = "SELECT branch FROM quorate_branches";
+    const rows = [...(await this.inPostgres(query)), ...(await this.inMariaDb(query))];
+    const branches = new Set(rows.map((row) => String(row["branch"])));
+    for (const { tx, outcome, places } of this.reported) {
+      if (outcome !== "committed") continue;
+      for (const place of places) {
+        if (place === "etcd") continue;
+        // A database that decides gives the transaction its name.
+        const isThere = branches.has(`${tx}.${place}`) || (tx.endsWith(place) && branches.has(tx));
+        assert.ok(isThere, `${tx} at ${place}`);
+      }
+    }
+  }
+
+  /** Writes each account once more, which fails if one of them has an orphaned lock. */
+  private async checkLocks(): Promise<void> {
+    const update = "UPDATE accounts SET balance = balance";
+    await this.inPostgres(`SET lock_timeout = 1000; ${update}`);
+    await this.inMariaDb("SET SESSION innodb_lock_wait_timeout = 1", update);
+    const endpoints = NAMES.map((name) => this.cluster.http(name));
+    const transactions = new Transactions({ endpoints });
+    try {
+      const { outcome } = await transactions.run(async (tx) => {
+        const keys = tx.keyspace("etcd");
+        for (const [key, balance] of await keys.list("account/")) await keys.put(key, balance);
+      });
+      assert.equal(outcome, "committed");
+    } finally {
+      await transactions.close();
+    }
+  }
+
+  private async run(...args: readonly string[]): Promise<string> {
+    const ran = await quorate(...args, ...this.cluster.endpointsFor(args[0]!));
+    assert.equal(ran.status, 0, ran.stderr);
+    return ran.stdout;
+  }
+
+  private async inPostgres(text: string): Promise<readonly Record<string, unknown>[]> {
+    const { url, password } = this.postgres;
+    const client = new pg.Client({ connectionString: url.replace("@", `:${password}@`) });
+    await client.connect();
+    try {
+      return (await client.query<Record<string, unknown>>(text)).rows;
+    } finally {
+      await client.end();
+    }
+  }
+
+  /** Runs statements in one session, and resolves to the rows of the last one. */
+  private async inMariaDb(
+    ...texts: readonly string[]
+  ): Promise<readonly Record<string, unknown>[]> {
+    const { url, password } = this.mariadb;
+    const connection = await mysql.createConnection(url.replace("@", `:${password}@`));
+    try {
+      let rows: unknown;
+      for (const text of texts) [rows] = await connection.query(text);
+      return Array.isArray(rows) ? (rows as Record<string, unknown>[]) : [];
+    } finally {
+      await connection.end();
+    }
+  }
+}

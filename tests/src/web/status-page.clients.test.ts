@@ -1,0 +1,182 @@
+/** The status page in a browser, with real clicks, while nodes change their roles and one is killed. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Chubby } from "@quorate/chubby/client";
+import zookeeper from "node-zookeeper-client";
+import { chromium } from "playwright-core";
+
+import { NAMES, withCluster } from "@quorate/testkit/cluster";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+
+/** Debian's package `chromium-headless-shell`. */
+const CHROMIUM = "/usr/bin/chromium-headless-shell";
+
+test("the status page transfers the leadership, refuses a dangerous removal, and remembers what happened", () =>
+  withCluster({}, async (cluster) => {
+    const leader = await cluster.leader();
+    const [other, third] = cluster.others(leader);
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    try {
+      const page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      const problems: string[] = [];
+      page.on("pageerror", ({ message }) => problems.push(message));
+      // The clock of the browser is two days ahead.
+      await page.addInitScript(() => {
+        const now = Date.now.bind(Date);
+        Date.now = () => now() + 172_800_000;
+      });
+      await page.goto(`http://${cluster.http(other!)}/`);
+      await page.getByRole("heading", { name: "1 more node can be lost" }).waitFor();
+      await page
+        .getByText(new RegExp(`${leader} elected leader in term`))
+        .first()
+        .waitFor();
+
+      // Elements stay while other values change, so that an address can be selected.
+      const address = await page.locator("#members .addresses").first().elementHandle();
+      const uptime = page.locator("#members [data-label=Uptime]").first();
+      const before = await uptime.innerText();
+      await uptime.filter({ hasNotText: before }).waitFor();
+      assert.ok(await address.evaluate((element) => element.isConnected));
+
+      await page.getByLabel("Member", { exact: true }).selectOption(leader);
+      await page.getByRole("button", { name: "Transfer leadership" }).click();
+      const result = page.locator("#result:not(:empty)");
+      assert.equal(await result.textContent(), `Done: transfer leadership, ${leader}`);
+      await page.getByText(`${leader} stepped down as leader`).first().waitFor();
+      assert.notEqual(await cluster.leader(), leader);
+      const command = `npx quorate members remove ${leader} --endpoints ${cluster.http(other!)}`;
+      await page.getByText(command, { exact: true }).waitFor();
+
+      // A double click is no confirmation.
+      await page.getByRole("button", { name: "Remove" }).dblclick();
+      await page.getByRole("button", { name: `Remove ${leader} for good?` }).waitFor();
+
+      await cluster.process(third!).killed();
+      await page.getByRole("heading", { name: "no node can be lost" }).waitFor();
+      await page.getByText(`without ${leader} only 1 of the 2 voters`).waitFor();
+      assert.ok(await page.getByRole("button", { name: "Remove" }).isDisabled());
+      assert.deepEqual(problems, []);
+    } finally {
+      await browser.close();
+    }
+  }));
+
+test("the status page does not guess about nodes that do not answer", () =>
+  withCluster({}, async (cluster) => {
+    const leader = await cluster.leader();
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    try {
+      const page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      let hasLog = true;
+      await page.route("**/cluster", async (route) => {
+        const view = (await (await route.fetch()).json()) as {
+          readonly members: { name: string; report?: { groups: readonly object[] } }[];
+        };
+        for (const member of view.members) {
+          if (member.name === leader) delete member.report;
+          else if (!hasLog && member.report !== undefined) member.report.groups = [];
+        }
+        await route.fulfill({ json: view });
+      });
+      await page.goto(`http://${cluster.http(cluster.others(leader)[0]!)}/`);
+      await page.getByRole("heading", { name: "Working, but no node can be lost" }).waitFor();
+      hasLog = false;
+      await page.getByRole("heading", { name: "2 of 3 nodes work" }).waitFor();
+    } finally {
+      await browser.close();
+    }
+  }));
+
+test("the status page names all alarms, their service and the remedies, and fits narrow windows", () =>
+  withCluster({ names: ["n1"], services: "etcd,chubby" }, async (cluster) => {
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    try {
+      for (const alarm of ["NOSPACE", "CORRUPT"]) {
+        const body = JSON.stringify({ action: "ACTIVATE", memberID: "7", alarm });
+        await fetch(`http://${cluster.etcd("n1")}/v3/maintenance/alarm`, { method: "POST", body });
+      }
+      const page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      await page.goto(`http://${cluster.http("n1")}/`);
+      const verdict = await page.getByRole("heading", { name: "ALARM" }).innerText();
+      assert.equal(verdict, "Writes to etcd are rejected: ALARM NOSPACE, CORRUPT");
+      assert.match(await page.locator("#explanation").innerText(), /kv compact.*alarm disarm/);
+      assert.match(await page.locator("[data-label=Health]").innerText(), /NOSPACE, CORRUPT/);
+      for (const width of [360, 900, 1000]) {
+        await page.setViewportSize({ width, height: 800 });
+        const table = await page.locator("table").boundingBox();
+        const main = await page.locator("main").boundingBox();
+        assert.ok(table!.width <= main!.width, `the table fits into ${width} pixels`);
+      }
+      await new Etcdctl(cluster.etcd("n1")).do(["alarm", "disarm"]);
+      await page.getByRole("heading", { name: "Working, on one node" }).waitFor();
+      assert.doesNotMatch(await page.locator("#explanation").innerText(), /alarm/);
+    } finally {
+      await browser.close();
+    }
+  }));
+
+test("the status page shows the holder of a lock, those that wait, and memory beside its limit", () =>
+  withCluster({ services: "etcd,chubby" }, async (cluster) => {
+    const endpoints = NAMES.map((name) => cluster.http(name));
+    const cells = [new Chubby({ endpoints }), new Chubby({ endpoints })] as const;
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    try {
+      await cells[0].lock("/services/reports/leader");
+      const second = cells[1].lock("/services/reports/leader");
+      const page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      await page.goto(`http://${cluster.http("n1")}/`);
+      const lock = page.locator(".locks li", { hasText: "/services/reports/leader" });
+      await lock.getByText(/exclusive, held by session \d+; 1 waiting/).waitFor();
+      await page.getByText(/ of 2,147 MB/).waitFor();
+      await page
+        .getByText(/ memory/)
+        .first()
+        .waitFor();
+      await cells[0].close();
+      await second;
+      await lock.getByText(/held by session \d+$/).waitFor();
+    } finally {
+      await browser.close();
+      for (const cell of cells) await cell.close();
+    }
+  }));
+
+test("the status page shows the locks of etcd's and ZooKeeper's clients, and the blocks of a chain", () =>
+  withCluster({ services: "etcd,zookeeper,ethereum" }, async (cluster) => {
+    const etcdctl = new Etcdctl(cluster.etcd("n1"));
+    const holder = etcdctl.talk("lock", "nightly");
+    const lease = (await holder.prints(/nightly\/(\w+)/))[1]!;
+    const waiter = etcdctl.talk("lock", "nightly");
+    const client = zookeeper.createClient(`${cluster.host}:${cluster.base("n2") + 3}`);
+    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    try {
+      client.connect();
+      const { PERSISTENT, EPHEMERAL_SEQUENTIAL } = zookeeper.CreateMode;
+      const create = (path: string, mode: number) =>
+        new Promise((resolve) => client.create(path, mode, resolve));
+      await create("/reports", PERSISTENT);
+      await create("/reports/lock-", EPHEMERAL_SEQUENTIAL);
+      const page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      await page.goto(`http://${cluster.http("n1")}/`);
+      const job = page.locator(".locks li", { hasText: "nightly" });
+      await job.getByText(`exclusive, held by lease ${lease}; 1 waiting`).waitFor();
+      const reports = page.locator(".locks li", { hasText: "/reports" });
+      await reports.getByText(/held by session 0x[0-9a-f]+$/).waitFor();
+      const chain = page.locator(".service", { hasText: "ethereum" });
+      await chain.locator("div", { hasText: /height\s*[1-9]/ }).waitFor();
+      await holder.interrupt();
+      await job.getByText(/held by lease \w+$/).waitFor();
+    } finally {
+      await browser.close();
+      client.close();
+      await waiter.interrupt();
+    }
+  }));

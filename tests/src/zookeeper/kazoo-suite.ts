@@ -1,0 +1,79 @@
+/** The test suite of kazoo, ZooKeeper's client for Python, which starts and kills servers itself. */
+
+import assert from "node:assert/strict";
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import type { TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { Authority } from "@quorate/testkit/authority";
+import { installed, run } from "@quorate/testkit/programs";
+import { QUORATE } from "@quorate/testkit/zookeeper-ensemble";
+
+export const PYTHON = "/usr/bin/python3";
+export const KAZOO_TESTS = "/usr/lib/python3/dist-packages/kazoo/tests";
+/** Tests that run apart from the others, since each part has to end within the limit of a test. */
+export const KAZOO_HANDLERS: readonly string[] = ["eventlet", "gevent"].map(
+  (handler) => `${KAZOO_TESTS}/test_${handler}_handler.py`,
+);
+const PLUGINS = fileURLToPath(new URL("../../python", import.meta.url));
+const DEADLINE_MS = 290_000;
+
+/** The reason why the suite cannot run here, or false. That of kazoo 2.11 fails without python3-openssl and python3-pyjks. */
+export const missingKazoo: string | false = installed(
+  PYTHON,
+  "-c",
+  "import kazoo, pytest, mock, objgraph",
+)
+  ? false
+  : "python3-kazoo, python3-pytest, python3-mock or python3-objgraph is not installed here";
+
+/** @param selection - Arguments of pytest that name the tests. */
+export async function runKazooTests(
+  t: TestContext,
+  ...selection: readonly string[]
+): Promise<void> {
+  const directory = mkdtempSync(path.join(tmpdir(), "quorate-kazoo-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  // The suite starts servers with `java -cp PATH -Dkey=value ... CLASS zoo.cfg`.
+  const java = path.join(directory, "java");
+  const script = `#!/bin/bash
+args=()
+for each in "\${@:3}"; do [[ $each == org.apache.* ]] || args+=("$each"); done
+exec "${process.execPath}" "${QUORATE}" zookeeper "\${args[@]}"
+`;
+  writeFileSync(java, script);
+  chmodSync(java, 0o755);
+  writeCertificates(directory);
+  const environment = {
+    PYTHONPATH: PLUGINS,
+    PYTHONDONTWRITEBYTECODE: "1",
+    PATH: `${directory}:${process.env["PATH"]}`,
+    ZOOKEEPER_VERSION: "3.8.0",
+    ZOOKEEPER_CLASSPATH: "none",
+    ZOOKEEPER_LOCAL_SESSION_RO: "false",
+    ZOOKEEPER_PORT_OFFSET: "21000",
+  };
+  const settings = Object.entries(environment).map((pair) => pair.join("="));
+  const plugins = ["-p", "no:cacheprovider", "-p", "kazoo_certificates"];
+  const pytest = [PYTHON, "-m", "pytest", "-q", ...plugins, ...selection];
+  const { status, stdout } = await run(
+    "env",
+    ["-C", directory, ...settings, ...pytest],
+    "",
+    DEADLINE_MS,
+  );
+  t.diagnostic(stdout.trimEnd().split("\n").at(-1)!);
+  assert.equal(status, 0, stdout.slice(-4000));
+}
+
+/** The files that `kazoo_certificates.py` reads. */
+function writeCertificates(directory: string): void {
+  const authority = new Authority("authority");
+  writeFileSync(path.join(directory, "authority.pem"), authority.pem);
+  for (const name of ["server", "client"]) {
+    const { key, cert } = authority.issue({ names: ["localhost", "127.0.0.1"] });
+    writeFileSync(path.join(directory, `${name}.pem`), `${key}\n${cert}\n`);
+  }
+}

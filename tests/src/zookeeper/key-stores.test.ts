@@ -1,0 +1,109 @@
+/** Key stores in PKCS #12, as `openssl` writes them, at ZooKeeper's ports for clients and for other servers. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { test, type TestContext } from "node:test";
+import tls from "node:tls";
+
+import { mutualTls } from "../../../runtime/host/dist/index.js";
+import { Port } from "../../../runtime/net/dist/index.js";
+import {
+  readZooConfig,
+  type ZooConfig,
+} from "../../../services/zookeeper/dist/standalone/zoo-config.js";
+import { Authority } from "@quorate/testkit/authority";
+import { installed, run } from "@quorate/testkit/programs";
+
+const HOST = "127.0.0.1";
+const skip = installed("openssl", "version") ? false : "openssl is not installed here";
+/** The authority in the key store, and the one in the trust store. */
+const [own, trusted] = [new Authority("own"), new Authority("trusted")];
+const stranger = { ...own.issue({ names: [HOST] }), ca: own.pem };
+const member = { ...trusted.issue({ names: [HOST] }), ca: own.pem };
+
+/** @param flags - For `openssl pkcs12 -export`. */
+async function configure(
+  t: TestContext,
+  flags: readonly string[] = [],
+  password = "sécret",
+): Promise<ZooConfig> {
+  const directory = mkdtempSync(path.join(tmpdir(), "quorate-key-stores-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const { key, cert } = own.issue({ names: [HOST] });
+  writeFileSync(path.join(directory, "keys.pem"), key + cert + own.pem);
+  writeFileSync(path.join(directory, "trust.pem"), trusted.pem);
+  writeFileSync(path.join(directory, "password"), password);
+  const files = [
+    "-in",
+    `${directory}/keys.pem`,
+    "-out",
+    `${directory}/keys.p12`,
+    "-passout",
+    "pass:sécret",
+  ];
+  const { status, stderr } = await run("openssl", ["pkcs12", "-export", ...files, ...flags]);
+  assert.equal(status, 0, stderr);
+  const stores = ["ssl", "ssl.quorum"].flatMap((prefix) => [
+    `${prefix}.keyStore.location=${directory}/keys.p12`,
+    `${prefix}.keyStore.passwordPath=${directory}/password`,
+    `${prefix}.trustStore.location=${directory}/trust.pem`,
+  ]);
+  const lines = [`dataDir=${directory}`, "secureClientPort=2281", "sslQuorum=true", ...stores];
+  writeFileSync(path.join(directory, "zoo.cfg"), lines.join("\n"));
+  return readZooConfig(path.join(directory, "zoo.cfg"));
+}
+
+async function listen(t: TestContext, options: tls.TlsOptions): Promise<number> {
+  const port = new Port({ tls: options, onConnection: ({ socket }) => socket.end("accepted") });
+  t.after(() => port.close());
+  return (await port.listen({ host: HOST, port: 0 })).port;
+}
+
+async function connects(port: number, options: tls.ConnectionOptions): Promise<boolean> {
+  return (await text(tls.connect({ ...options, host: HOST, port })).catch(() => "")) === "accepted";
+}
+
+test("the port for clients does not trust the authority in its key store", { skip }, async (t) => {
+  const port = await listen(t, (await configure(t)).secure!.tls);
+  assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
+});
+
+test("a port for servers does not trust the authority in its key store", { skip }, async (t) => {
+  const port = await listen(t, mutualTls((await configure(t)).quorumTls!));
+  assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
+});
+
+test(
+  "a server that connects does not trust the authority in its key store",
+  { skip },
+  async (t) => {
+    const quorum = (await configure(t)).quorumTls!;
+    assert.equal(await connects(await listen(t, member), quorum), true);
+    assert.equal(await connects(await listen(t, stranger), quorum), false);
+  },
+);
+
+test(
+  "the chain is read with each length of AES keys, and without encryption",
+  { skip },
+  async (t) => {
+    for (const cipher of ["AES-128-CBC", "AES-192-CBC", "AES-256-CBC", "NONE"]) {
+      const { cert } = (await configure(t, ["-certpbe", cipher, "-keypbe", cipher])).secure!.tls;
+      assert.ok(typeof cert === "string" && cert !== own.pem && cert.endsWith(own.pem), cipher);
+    }
+  },
+);
+
+test("a wrong password and an old cipher are rejected with the remedy", { skip }, async (t) => {
+  await assert.rejects(configure(t, [], "wrong"), {
+    name: "ZooConfigError",
+    message: /the right ssl\.quorum\.keyStore\.password/,
+  });
+  await assert.rejects(configure(t, ["-certpbe", "PBE-SHA1-3DES"]), {
+    name: "ZooConfigError",
+    message: /openssl pkcs12 -legacy -in/,
+  });
+});

@@ -1,0 +1,159 @@
+/** A tree that moves from Apache ZooKeeper to this service and back. */
+
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import net from "node:net";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { test, type TestContext } from "node:test";
+
+import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
+import {
+  create,
+  multi,
+  type Operation,
+  remove,
+  setAcl,
+  setData,
+} from "../../../services/zookeeper/dist/state/requests.fixture.js";
+import { Conversation, installed, run } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { Ensemble, QUORATE } from "@quorate/testkit/zookeeper-ensemble";
+
+const JARS = "/usr/share/java/*";
+const MAIN = "org.apache.zookeeper.server.ZooKeeperServerMain";
+const Op = { getData: 4, getAcl: 6, auth: 100 } as const;
+/** Time for the answer to a four-letter word. */
+const ANSWER_MS = 1000;
+const NODE_EXISTS = -110;
+/** A Stat has 68 bytes. */
+const STAT_INTS = 17;
+/** The user `super` with the password `test`. */
+const SUPER = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
+const ADMIN = ["admin.enableServer=true", "admin.serverPort=8080", SUPER];
+const READABLE = [{ permissions: 1, scheme: "digest", id: "bob:x" }];
+
+const missing =
+  installed("java", "-version") && existsSync("/usr/share/java/zookeeper.jar")
+    ? false
+    : "zookeeper is not installed here";
+
+/** Runs a server of Apache ZooKeeper until it is stopped. */
+async function startOriginal(host: string, directory: string): Promise<Conversation> {
+  const file = `${directory}.cfg`;
+  const lines = [`dataDir=${directory}`, "clientPort=2190", `clientPortAddress=${host}`, ""];
+  writeFileSync(file, ["tickTime=1000", ...lines].join("\n"));
+  const properties = ["admin.enableServer=false", SUPER].map((each) => `-Dzookeeper.${each}`);
+  const options = [...properties, "-cp", JARS, MAIN, file];
+  const server = new Conversation("java", options);
+  await until("Apache ZooKeeper serves", async () => {
+    const socket = net.connect(2190, host);
+    // While it starts, it leaves some connections open after its answer.
+    socket.setTimeout(ANSWER_MS, () => socket.destroy());
+    socket.write("srvr");
+    return (await text(socket)).includes("Mode: standalone");
+  });
+  return server;
+}
+
+/** A server that answers `srvr` may still close connections of clients for a moment. */
+function connect(t: TestContext, port: number, host: string): Promise<RawClient> {
+  return until("the server accepts a client", () => RawClient.connect(t, port, { host }));
+}
+
+async function ask(client: RawClient, { op, record }: Operation): Promise<number> {
+  return (await client.request(op, record)).code;
+}
+
+/** Data, access control list and all fields of the Stat of some nodes. */
+function describe(t: TestContext, port: number, host: string): Promise<readonly unknown[]> {
+  return until("the server returns all nodes", () => describeOnce(t, port, host));
+}
+
+async function describeOnce(
+  t: TestContext,
+  port: number,
+  host: string,
+): Promise<readonly unknown[]> {
+  const client = await connect(t, port, host);
+  await client.request(Op.auth, (out) => {
+    out.int(0);
+    out.text("digest");
+    out.binary("super:test");
+  });
+  const found: unknown[] = [];
+  for (const node of ["/app", "/app/s-0000000001", "/app/acl", "/zookeeper/quota"]) {
+    const { body } = await client.request(Op.getData, (out) => {
+      out.text(node);
+      out.boolean(false);
+    });
+    const data = body.binary();
+    const stat = Array.from({ length: STAT_INTS }, () => body.int());
+    const list = await client.request(Op.getAcl, (out) => out.text(node));
+    const acl = list.body.vector((item) => [item.int(), item.text(), item.text()]);
+    found.push({ node, data, stat, acl });
+  }
+  client.end();
+  return found;
+}
+
+test(
+  "a tree moves from Apache ZooKeeper to this service and back",
+  { skip: missing },
+  async (t) => {
+    const ensemble = new Ensemble();
+    t.after(() => ensemble.stop());
+    const { host } = ensemble;
+    const directory = mkdtempSync(path.join(tmpdir(), "quorate-migration-"));
+    t.after(() => rmSync(directory, { recursive: true, force: true }));
+    const [from, exported] = [path.join(directory, "from"), path.join(directory, "to")];
+    mkdirSync(from);
+
+    const original = await startOriginal(host, from);
+    t.after(() => original.kill());
+    const writer = await connect(t, 2190, host);
+    for (const operation of [
+      create("/app", { data: "first" }),
+      create("/app/s-", { flags: 2 }),
+      create("/app/s-", { flags: 2 }),
+      remove("/app/s-0000000000"),
+      create("/app/acl"),
+      setAcl("/app/acl", READABLE),
+      setData("/app", "second"),
+      create("/ephemeral", { flags: 1 }),
+    ]) {
+      assert.equal(await ask(writer, operation), 0);
+    }
+    const before = await describe(t, 2190, host);
+    original.signal("SIGTERM");
+    await original.ended();
+
+    await ensemble.start(...ADMIN);
+    const access = ["--admin", `http://${host}:8080`, "--auth", "super:test"];
+    const quorate = (command: string, files: string) =>
+      run(process.execPath, [QUORATE, "zookeeper", command, files, ...access]);
+    const imported = await quorate("import", from);
+    assert.equal(imported.status, 0, imported.stderr);
+    assert.deepEqual(await describe(t, ensemble.port(1), host), before);
+    const both = multi(create("/ephemeral"), create("/app/s-", { data: "third", flags: 2 }));
+    // A server closes connections while it has no leader, as happens on a busy machine.
+    await until("the servers continue with the imported tree", async () => {
+      const client = await connect(t, ensemble.port(2), host);
+      const code = await ask(client, both);
+      return code === 0 || code === NODE_EXISTS;
+    });
+    const changed = await describe(t, ensemble.port(2), host);
+    const saved = await quorate("export", exported);
+    assert.equal(saved.status, 0, saved.stderr);
+
+    const restored = await startOriginal(host, exported);
+    t.after(() => restored.kill());
+    assert.deepEqual(await describe(t, 2190, host), changed);
+    const reader = await connect(t, 2190, host);
+    const { op, record } = create("/app/s-", { flags: 2 });
+    const added = await reader.request(op, record);
+    // The fourth child that was ever created there.
+    assert.equal(added.body.text(), "/app/s-0000000004");
+  },
+);

@@ -1,0 +1,117 @@
+/** A ZooKeeper ensemble with `sslQuorum=true`, and certificates for the hosts of its servers. */
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { test, type TestContext } from "node:test";
+import tls from "node:tls";
+
+import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
+import { create } from "../../../services/zookeeper/dist/state/requests.fixture.js";
+import { Authority, type Identity } from "@quorate/testkit/authority";
+import { until } from "@quorate/testkit/wait";
+import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
+
+const RECONFIG = 16;
+const FOUNDERS = [1, 2, 3];
+const ANY_HOST = "ssl.quorum.hostnameVerification=false";
+const authority = new Authority("authority");
+
+/** Starts a server with this certificate, in an ensemble of the founders and itself. */
+function launch(ensemble: Ensemble, id: number, { key, cert }: Identity, ...more: string[]): void {
+  const keyStore = path.join(ensemble.directory, `${id}.pem`);
+  const trustStore = path.join(ensemble.directory, `${id}-trust.pem`);
+  writeFileSync(keyStore, key + cert);
+  writeFileSync(trustStore, authority.pem);
+  ensemble.configure(
+    id,
+    [...new Set([...FOUNDERS, id])],
+    [
+      "sslQuorum=true",
+      `ssl.quorum.keyStore.location=${keyStore}`,
+      `ssl.quorum.trustStore.location=${trustStore}`,
+      ...more,
+    ],
+  );
+  ensemble.launch(id);
+}
+
+function prepare(t: TestContext): { readonly ensemble: Ensemble; readonly valid: Identity } {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  return { ensemble, valid: authority.issue({ names: [ensemble.host] }) };
+}
+
+/** Waits until a server has committed a write. */
+async function writes(t: TestContext, ensemble: Ensemble, id: number): Promise<void> {
+  let attempts = 0;
+  await until(`server ${id} writes`, async () => {
+    const client = await RawClient.connect(t, ensemble.port(id), { host: ensemble.host });
+    const { op, record } = create(`/${id}-${Date.now()}-${attempts++}`);
+    return (await client.request(op, record)).code === 0;
+  });
+}
+
+async function logs(ensemble: Ensemble, id: number, line: RegExp): Promise<void> {
+  await until(`server ${id} logs ${line.source}`, () => line.test(ensemble.log(id)));
+}
+
+test("servers with sslQuorum serve, survive the loss of the leader, and add a server", async (t) => {
+  const { ensemble, valid } = prepare(t);
+  const { host } = ensemble;
+  const settings = ["reconfigEnabled=true", "skipACL=yes"];
+  for (const id of FOUNDERS) launch(ensemble, id, valid, ...settings);
+  await ensemble.serves();
+  const leader = await ensemble.leader();
+  await ensemble.kill(leader);
+  const survivor = (leader % 3) + 1;
+  await writes(t, ensemble, survivor);
+
+  launch(ensemble, 4, valid, ...settings);
+  await logs(ensemble, 4, /waits until a reconfiguration adds it/);
+  // Three of four must answer at their election ports, so the new server is one of them.
+  await until("the ensemble adds server 4", async () => {
+    const client = await RawClient.connect(t, ensemble.port(survivor), { host });
+    const { code } = await client.request(RECONFIG, (out) => {
+      for (const list of [`server.4=${ensemble.member(4)}`, "", ""]) out.text(list);
+      out.long(-1);
+    });
+    return code === 0;
+  });
+  await writes(t, ensemble, 4);
+
+  const ask = (identity?: Identity): Promise<string> => {
+    const socket = tls.connect({ host, port: 3884, ca: authority.pem, ...identity });
+    socket.write("GET /ensemble HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    return text(socket).catch(() => "");
+  };
+  assert.match(await ask(valid), /founders/);
+  assert.equal(await ask(), "");
+  await assert.rejects(fetch(`http://${host}:3884/ensemble`));
+});
+
+test("a certificate of another authority is rejected, also without hostnameVerification", async (t) => {
+  const { ensemble, valid } = prepare(t);
+  launch(ensemble, 1, valid, ANY_HOST);
+  launch(ensemble, 2, authority.issue({ names: ["elsewhere.example"] }), ANY_HOST);
+  launch(ensemble, 3, new Authority("other").issue({ names: [ensemble.host] }), ANY_HOST);
+  await writes(t, ensemble, 2);
+  await logs(ensemble, 1, /cannot communicate .* not signed by an authority trusted here/);
+  await logs(ensemble, 3, /cannot communicate .* this end's certificate/);
+  assert.match(await ensemble.word(3, "srvr"), /not currently serving/);
+});
+
+test("a certificate for another host is rejected in both directions", async (t) => {
+  const { ensemble, valid } = prepare(t);
+  launch(ensemble, 1, valid);
+  // The name of the member does not count.
+  launch(ensemble, 3, authority.issue({ names: ["elsewhere.example", "3"] }));
+  const reason = `its certificate is for DNS:elsewhere.example, DNS:3, not for ${ensemble.host}`;
+  await logs(ensemble, 1, new RegExp(`cannot communicate .*: ${reason}`));
+  for (const id of [1, 3]) await logs(ensemble, id, new RegExp(`3 is rejected: ${reason}`));
+  // Server 3 stops once both others have rejected it, possibly before server 1 has connected to it.
+  launch(ensemble, 2, valid);
+  await writes(t, ensemble, 1);
+  assert.doesNotMatch(await ensemble.word(3, "srvr").catch(() => ""), /Mode:/);
+});
