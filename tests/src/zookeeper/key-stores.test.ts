@@ -13,7 +13,7 @@ import { Port } from "../../../runtime/net/dist/index.js";
 import {
   readZooConfig,
   type ZooConfig,
-} from "../../../services/zookeeper/dist/standalone/zoo-config.js";
+} from "../../../services/zookeeper/dist/compat/zoo-config.js";
 import { Authority } from "@quorate/testkit/authority";
 import { installed, run } from "@quorate/testkit/programs";
 

@@ -9,7 +9,7 @@ import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
-import { readZooConfig } from "../../../services/zookeeper/dist/standalone/zoo-config.js";
+import { readZooConfig } from "../../../services/zookeeper/dist/compat/zoo-config.js";
 import { create } from "../../../services/zookeeper/dist/state/requests.fixture.js";
 import { Authority } from "@quorate/testkit/authority";
 import { until } from "@quorate/testkit/wait";

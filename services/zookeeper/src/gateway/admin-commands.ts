@@ -7,7 +7,7 @@ import { type Address, formatAddress } from "@quorate/net";
 
 import { type ConfiguredServer, serversIn } from "../configured-servers.ts";
 import type { Range } from "../distribution.ts";
-import type { Client } from "./client.ts";
+import type { Connection } from "./connection.ts";
 import { stats } from "./stats.ts";
 import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
 import { byPath, bySession, environment, lastOperation, NOT_SERVING } from "./words.ts";
@@ -262,7 +262,7 @@ function bufferSizes({ last, min, max }: Range): Readonly<Record<string, number>
 
 function connections(
   { clients }: ServerView,
-  describe: (client: Client) => unknown,
+  describe: (client: Connection) => unknown,
 ): Readonly<Record<string, unknown>> {
   return {
     connections: [...clients].filter(({ isSecure }) => !isSecure).map(describe),
@@ -270,7 +270,7 @@ function connections(
   };
 }
 
-function connectionOf({ from, queued, traffic }: Client): Readonly<Record<string, unknown>> {
+function connectionOf({ from, queued, traffic }: Connection): Readonly<Record<string, unknown>> {
   return {
     remote_socket_address: from,
     // In Java's numbers: the server reads from the connection.
@@ -282,7 +282,7 @@ function connectionOf({ from, queued, traffic }: Client): Readonly<Record<string
 }
 
 function connectionDetails(
-  client: Client,
+  client: Connection,
   { store }: ServerView,
 ): Readonly<Record<string, unknown>> {
   const { session, timeoutMs, connectedAtMs, last, traffic } = client;

@@ -13,7 +13,7 @@ import { test, type TestContext } from "node:test";
 import { read, sync, watchTree } from "../client/requests.ts";
 import { lineOf, parseServer } from "../configured-servers.ts";
 import type { JuteWriter } from "../wire/writer.ts";
-import { serversAfter } from "../standalone/requested-servers.ts";
+import { serversAfter } from "../compat/requested-servers.ts";
 import { Permission } from "../state/acl.ts";
 import { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";

@@ -1,6 +1,6 @@
 /** Counts the elections of a server, and measures their durations and the time that it has been leader. */
 
-import type { TreeGroup } from "./replica.ts";
+import type { TreeGroup } from "./replicated-tree.ts";
 import { Distribution } from "../distribution.ts";
 
 export class Elections {

@@ -5,7 +5,7 @@ import { encodeServerCommand } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";
 import type { Session } from "../state/sessions.ts";
 import type { StoreResult } from "../state/store.ts";
-import type { ReplicatedTree } from "./replica.ts";
+import type { ReplicatedTree } from "./replicated-tree.ts";
 
 export interface SessionSettings {
   /** This server's name. */

@@ -9,7 +9,7 @@ import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import type { StoreResult } from "../state/store.ts";
 import { ZooKeeperStore } from "../state/store.ts";
-import type { TreeGroup } from "./replica.ts";
+import type { TreeGroup } from "./replicated-tree.ts";
 import { type ServerSettings, ZooKeeperServer } from "./server.ts";
 
 /** Executes commands in a later turn of the event loop, except while they are held. */

@@ -26,7 +26,7 @@ import type { FullRecord } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
 import type { Session } from "../state/sessions.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import { Client, type ClientSettings } from "./client.ts";
+import { Connection, type ConnectionSettings } from "./connection.ts";
 import { connectionIdentities } from "./credentials.ts";
 import { diskUse } from "./disk-use.ts";
 import { Elections } from "./elections.ts";
@@ -35,12 +35,12 @@ import { registerMetrics } from "./metrics.ts";
 import { ObserverTraffic } from "./observer-traffic.ts";
 import { type Packet, readPacket } from "./packets.ts";
 import { Reaper } from "./reaper.ts";
-import { type CallLimits, ReplicatedTree, type TreeGroup } from "./replica.ts";
+import { type CallLimits, ReplicatedTree, type TreeGroup } from "./replicated-tree.ts";
 import { ServerTraffic } from "./traffic.ts";
 import type { Configuration, LogCounts, PeerLink, Role, ServerView } from "./view.ts";
 import { answerWord } from "./words.ts";
 
-export interface ServerSettings extends ClientSettings, IdentitySettings, CallLimits {
+export interface ServerSettings extends ConnectionSettings, IdentitySettings, CallLimits {
   /** Limits of each client port. */
   readonly limits: Partial<PortLimits>;
   /** The unit of ZooKeeper's time limits, in milliseconds. */
@@ -114,7 +114,7 @@ export class ZooKeeperServer {
   /** The port of {@link listenAlso}, which is also in `ports`. */
   private further: Port | undefined;
   private readonly group: TreeGroup;
-  private readonly clients = new Set<Client>();
+  private readonly clients = new Set<Connection>();
   private readonly traffic = new ServerTraffic();
   private readonly elections: Elections;
   private readonly observers: ObserverTraffic;
@@ -309,7 +309,7 @@ export class ZooKeeperServer {
       },
     });
     const identification = new Identification(settings, connectionIdentities(incoming.socket));
-    const client = new Client(tree, this.traffic, connection, identification, settings);
+    const client = new Connection(tree, this.traffic, connection, identification, settings);
     client.isSecure = incoming.socket instanceof TLSSocket;
     this.clients.add(client);
   }

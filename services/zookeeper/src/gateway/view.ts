@@ -3,7 +3,7 @@
 import type { Address } from "@quorate/net";
 
 import type { ZooKeeperStore } from "../state/store.ts";
-import type { Client } from "./client.ts";
+import type { Connection } from "./connection.ts";
 import type { Elections } from "./elections.ts";
 import type { ObserverTraffic } from "./observer-traffic.ts";
 import type { Trace } from "./trace.ts";
@@ -51,7 +51,7 @@ export interface ServerView {
   readonly store: ZooKeeperStore;
   readonly watches: Watches;
   readonly traffic: ServerTraffic;
-  readonly clients: ReadonlySet<Client>;
+  readonly clients: ReadonlySet<Connection>;
   readonly localSessions: number;
   /** Connections that were refused because of a limit. */
   readonly refused: number;

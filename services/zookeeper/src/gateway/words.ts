@@ -7,7 +7,7 @@ import os from "node:os";
 
 import { Op } from "../state/operations.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import type { Client } from "./client.ts";
+import type { Connection } from "./connection.ts";
 import { stats } from "./stats.ts";
 import { Read, RECONFIG } from "./opcodes.ts";
 import type { Packet } from "./packets.ts";
@@ -97,7 +97,7 @@ const OPERATIONS: Readonly<Record<number, string>> = {
 };
 
 /** ZooKeeper's name of the latest request of a connection. */
-export function lastOperation({ last }: Client): string {
+export function lastOperation({ last }: Connection): string {
   return last === undefined ? "NA" : (OPERATIONS[last.type] ?? "NA");
 }
 
@@ -153,12 +153,12 @@ function summary(view: ServerView): string {
   ]);
 }
 
-function connectionLine({ from, queued, traffic }: Client): string {
+function connectionLine({ from, queued, traffic }: Connection): string {
   const { received, sent } = traffic;
   return ` /${from}[1](queued=${queued},recved=${received},sent=${sent})`;
 }
 
-function connectionDetails(client: Client, store: ZooKeeperStore): string {
+function connectionDetails(client: Connection, store: ZooKeeperStore): string {
   const { traffic, session, timeoutMs, connectedAtMs, last } = client;
   const respondedAt = last === undefined ? 0 : performance.timeOrigin + last.at;
   const details = [

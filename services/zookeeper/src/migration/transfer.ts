@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { encode } from "@quorate/kernel";
 
-import type { ReplicatedTree } from "../gateway/replica.ts";
+import type { ReplicatedTree } from "../gateway/replicated-tree.ts";
 import { OPEN_ACL } from "../state/acl.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import type { FullRecord } from "../state/data-tree.ts";

@@ -7,7 +7,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Address } from "@quorate/net";
 
 import { type ConfiguredServer, hasWildcards, lineOf, serversIn } from "../configured-servers.ts";
-import type { Reconfiguration } from "../gateway/client.ts";
+import type { Reconfiguration } from "../gateway/connection.ts";
 import { type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";

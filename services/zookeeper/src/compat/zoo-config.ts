@@ -13,7 +13,7 @@ import type { Address } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 
 import { type ConfiguredServer, hasValidAddresses, parseServer } from "../configured-servers.ts";
-import { ORIGIN_BYTES } from "../gateway/replica.ts";
+import { ORIGIN_BYTES } from "../gateway/replicated-tree.ts";
 import { ZooConfigError } from "./config-error.ts";
 import { parseJaasUsers } from "./jaas.ts";
 import { readStores } from "./key-stores.ts";

@@ -11,7 +11,7 @@ import { createLogger } from "@quorate/net/logging";
 
 import { adminRoutes } from "../gateway/admin-routes.ts";
 import { type ConfiguredServer, lineOf, serversIn } from "../configured-servers.ts";
-import type { Reconfiguration } from "../gateway/client.ts";
+import type { Reconfiguration } from "../gateway/connection.ts";
 import { metricsRoutes } from "../gateway/metrics.ts";
 import { ZooKeeperServer } from "../gateway/server.ts";
 import { LOG_SETTINGS } from "../log-settings.ts";

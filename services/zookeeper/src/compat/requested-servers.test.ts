@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { lineOf, parseServer } from "../configured-servers.ts";
-import type { Reconfiguration } from "../gateway/client.ts";
+import type { Reconfiguration } from "../gateway/connection.ts";
 import { hasOtherAddresses, serversAfter } from "./requested-servers.ts";
 
 const joining = ["4", "5"].map((id) => parseServer([`server.${id}`, "h:2888:3888"]));

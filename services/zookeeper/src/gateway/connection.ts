@@ -28,7 +28,7 @@ import {
 } from "./handshake.ts";
 import type { Identification } from "./identification.ts";
 import { AUTH_XID, CLOSE, NOTIFICATION_XID, PING_XID, Read, RECONFIG } from "./opcodes.ts";
-import type { ReplicatedTree } from "./replica.ts";
+import type { ReplicatedTree } from "./replicated-tree.ts";
 import { Reads } from "./reads.ts";
 import { type ServerTraffic, Traffic } from "./traffic.ts";
 import { writeOutcome, writeParts } from "./replies.ts";
@@ -54,7 +54,7 @@ export interface Reconfiguration {
   readonly version: number;
 }
 
-export interface ClientSettings extends SessionSettings {
+export interface ConnectionSettings extends SessionSettings {
   /** Changes the members, or reports why that is impossible. */
   readonly reconfigure: (change: Reconfiguration, by: readonly Identity[]) => Promise<Code>;
   readonly enforcesQuotas: boolean;
@@ -82,7 +82,7 @@ const WRITES: ReadonlySet<number> = new Set(Object.values(Op).filter((op) => op 
 const out = new JuteWriter();
 const LENGTH_BYTES = 4;
 
-export class Client {
+export class Connection {
   /** 0 until the handshake is over. */
   session = 0;
   readonly traffic: Traffic = new Traffic();
@@ -108,7 +108,7 @@ export class Client {
   private readonly tree: ReplicatedTree;
   private readonly reads: Reads;
   private readonly outlet: Outlet;
-  private readonly settings: ClientSettings;
+  private readonly settings: ConnectionSettings;
   private readonly identification: Identification;
   /** Of all connections to this server. */
   private readonly total: ServerTraffic;
@@ -123,7 +123,7 @@ export class Client {
     total: ServerTraffic,
     outlet: Outlet,
     identification: Identification,
-    settings: ClientSettings,
+    settings: ConnectionSettings,
   ) {
     this.tree = tree;
     this.reads = new Reads(tree.store, tree.watches);

@@ -8,7 +8,7 @@ import {
   parseLines,
   serversIn,
 } from "../configured-servers.ts";
-import type { Reconfiguration } from "../gateway/client.ts";
+import type { Reconfiguration } from "../gateway/connection.ts";
 
 /**
  * All servers after a change, by number; undefined if the change is invalid.
