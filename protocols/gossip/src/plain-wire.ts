@@ -127,6 +127,14 @@ export const plainWire: Wire = Object.freeze({
   partBytes,
   packTags,
   unpackTags,
+  // Backtracks, so it is only for trusted members, as in a simulation.
+  find(expression: string, tag: string): boolean | undefined {
+    try {
+      return new RegExp(expression).test(tag);
+    } catch {
+      return undefined;
+    }
+  },
   packConflict: (member: Member) => encode(memberCodec, { ...member, tags: packTags(member.tags) }),
   unpackConflict(payload: Uint8Array): Member | undefined {
     const flat = attempt(memberCodec, payload);

@@ -15,6 +15,8 @@ export interface Wire {
   packTags(tags: Tags): Uint8Array;
   /** No tags if `meta` is malformed. */
   unpackTags(meta: Uint8Array): Tags;
+  /** Whether a tag contains a match of the regular expression of a filter; undefined if that is invalid. */
+  find(expression: string, tag: string): boolean | undefined;
   /** The response to `_serf_conflict`, type 6 of Serf's messages. */
   packConflict(member: Member): Uint8Array;
   unpackConflict(payload: Uint8Array): Member | undefined;

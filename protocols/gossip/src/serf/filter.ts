@@ -1,14 +1,19 @@
 /** Filters of queries. */
 
 import type { Name } from "../swim/member.ts";
-import { find } from "./regular-expression.ts";
+import type { Wire } from "../wire.ts";
 import type { QueryFilter, Tags } from "./messages.ts";
 
 /** Serf sends at most 1024 bytes of filters. The time for longer ones also grows with their repetitions. */
 const MAX_LENGTH = 1024;
 
 /** Whether a member matches all filters. An invalid filter matches no member. */
-export function matchesFilters(filters: readonly QueryFilter[], name: Name, tags: Tags): boolean {
+export function matchesFilters(
+  filters: readonly QueryFilter[],
+  name: Name,
+  tags: Tags,
+  wire: Wire,
+): boolean {
   const lengths = filters.map((each) => (each.type === "tag" ? each.expression.length : 0));
   if (lengths.reduce((sum, length) => sum + length, 0) > MAX_LENGTH) return false;
   return filters.every((filter) => {
@@ -16,7 +21,7 @@ export function matchesFilters(filters: readonly QueryFilter[], name: Name, tags
       case "nodes":
         return filter.names.includes(name);
       case "tag":
-        return find(filter.expression, tags[filter.tag] ?? "") === true;
+        return wire.find(filter.expression, tags[filter.tag] ?? "") === true;
       default:
         return false;
     }

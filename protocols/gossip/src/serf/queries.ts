@@ -124,8 +124,8 @@ export class Queries {
     if (!this.recent.add(this.clock, ltime, id, (a, b) => a === b)) return undefined;
     const { broadcasts, self } = swim.states;
     if (!query.noBroadcast) broadcasts.putUser(ctx, "queries", queryKey(ltime, id), query);
-    if (!matchesFilters(filters, self.name, this.config.wire.unpackTags(self.meta)))
-      return undefined;
+    const { wire } = this.config;
+    if (!matchesFilters(filters, self.name, wire.unpackTags(self.meta), wire)) return undefined;
     if (query.ack) this.send(ctx, swim, query, true, NO_PAYLOAD);
     if (query.name.startsWith(INTERNAL)) return query;
     this.awaitResponse(ctx, query);

@@ -18,6 +18,7 @@ import {
 } from "../msgpack/index.ts";
 import { addressOf, endpointOf } from "./address.ts";
 import { partBytes } from "./parts.ts";
+import { find } from "./regular-expression.ts";
 import { KIND } from "./serf-messages.ts";
 
 const writer = new PackWriter("old");
@@ -139,6 +140,7 @@ export const serfWire: Wire = {
   partBytes,
   packTags,
   unpackTags,
+  find,
   packConflict: (value) => payload(KIND.conflict, member, value),
   unpackConflict: (bytesOf) => payloadOf(KIND.conflict, member, bytesOf),
   packKey: (key) => payload(KIND.keyRequest, keyRequest, { key }),
