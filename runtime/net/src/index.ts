@@ -29,7 +29,7 @@ export {
   type PortTls,
 } from "./port.ts";
 export { type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
-export { RevocationLists } from "./revocation-lists.ts";
+export type { RevocationLists } from "./revocation-lists.ts";
 export { SharedBudget } from "./shared-budget.ts";
 export {
   CLOSED_WITHOUT_ANSWER,

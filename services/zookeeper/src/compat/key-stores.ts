@@ -7,8 +7,9 @@
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
 
+import { keyStoreToPem, trustStoreToPem } from "@quorate/net/pkcs12";
+
 import { ZooConfigError } from "./config-error.ts";
-import { pkcs12ToPem } from "./pkcs12.ts";
 import type { Settings } from "./settings.ts";
 
 type Format = "pem" | "pkcs12" | "jks";
@@ -26,18 +27,16 @@ export interface Stores {
 
 /** @throws ZooConfigError */
 export function readStores(settings: Settings, prefix: "ssl" | "ssl.quorum"): Stores {
-  const text = (key: string): string => settings.text(`${prefix}.${key}`);
-  // The content decides the type, and a trust store in PEM has no password.
-  for (const key of ["type", "password", "passwordPath"]) text(`trustStore.${key}`);
-  text("keyStore.type");
-  const [file, password, passwordFile] = [
-    text("keyStore.location"),
-    text("keyStore.password"),
-    text("keyStore.passwordPath"),
-  ];
+  const locate = (store: string): [file: string, password: string] => {
+    const text = (key: string): string => settings.text(`${prefix}.${store}.${key}`);
+    // The content decides the type.
+    text("type");
+    const [password, passwordFile] = [text("password"), text("passwordPath")];
+    return [text("location"), passwordFile === "" ? password : readPassword(passwordFile)];
+  };
   return {
-    key: readKeyStore(file, passwordFile === "" ? password : readPassword(passwordFile), prefix),
-    ca: readTrustStore(text("trustStore.location")),
+    key: readKeyStore(...locate("keyStore"), prefix),
+    ca: readTrustStore(...locate("trustStore"), prefix),
   };
 }
 
@@ -57,7 +56,7 @@ function readKeyStore(
   const { bytes, format } = read(file);
   if (format === "pkcs12") {
     try {
-      return pkcs12ToPem(bytes, password);
+      return keyStoreToPem(bytes, password);
     } catch (error) {
       throw new ZooConfigError(
         `cannot read ${file} as PKCS #12 (${(error as Error).message}): it needs a key with its certificate, and the right ${prefix}.keyStore.password; convert an old store with: openssl pkcs12 -legacy -in ${file} -out store.pem`,
@@ -71,13 +70,19 @@ function readKeyStore(
   );
 }
 
-function readTrustStore(file: string): Buffer | undefined {
+function readTrustStore(file: string, password: string, prefix: string): Buffer | undefined {
   if (file === "") return undefined;
   const { bytes, format } = read(file);
   if (format === "pem") return bytes;
-  throw new ZooConfigError(
-    `${file} must be a PEM file: keytool -list -rfc -keystore ${file} > trust.pem`,
-  );
+  const convert = `keytool -list -rfc -keystore ${file} > trust.pem`;
+  if (format === "jks") throw new ZooConfigError(`${file} is in Java's own format: ${convert}`);
+  try {
+    return Buffer.from(trustStoreToPem(bytes, password));
+  } catch (error) {
+    throw new ZooConfigError(
+      `cannot read ${file} as a trust store in PKCS #12 (${(error as Error).message}): check ${prefix}.trustStore.password, or convert it: ${convert}`,
+    );
+  }
 }
 
 function read(file: string): { readonly bytes: Buffer; readonly format: Format } {
