@@ -8,7 +8,7 @@ import { OneAtATime } from "@quorate/kernel";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { type AccountOverride, applyOverrides } from "../execution/overrides.ts";
-import { hashOf, type Hex } from "../execution/transactions.ts";
+import { hashOf } from "../execution/transactions.ts";
 import { invalidParams, refused } from "../rpc/errors.ts";
 import { complete } from "../rpc/fill.ts";
 import { hex } from "../rpc/format.ts";
@@ -16,8 +16,8 @@ import { readMessage } from "../rpc/message-parameter.ts";
 import type { Method, Methods, RpcNode } from "../rpc/method.ts";
 import { address, bytes, fields, hash, optional, quantity, required } from "../rpc/parameters.ts";
 import type { DevelopmentChain } from "./development-chain.ts";
-import { typedDataHash } from "./typed-data.ts";
-import { messageHash, type Wallet } from "./wallet.ts";
+import { signTypedData } from "./typed-data.ts";
+import { type Wallet } from "./wallet.ts";
 
 const PREFIXES = ["hardhat", "anvil"] as const;
 /** Blocks of one call. */
@@ -164,14 +164,15 @@ function walletMethods({ client, send }: RpcNode, wallet: Wallet): Methods {
     if (tx === undefined) throw refused(`unknown account ${message.from.toString()}`);
     return tx;
   };
-  const sign = (account: unknown, hash: Uint8Array): Hex => {
+  const keyOf = (account: unknown): Uint8Array => {
     const signer = address(account, "address");
-    const signature = wallet.signHash(hash, signer);
-    if (signature === undefined) throw refused(`unknown account ${signer.toString()}`);
-    return signature;
+    const key = wallet.keyOf(signer);
+    if (key === undefined) throw refused(`unknown account ${signer.toString()}`);
+    return key;
   };
-  const signMessage = (account: unknown, message: unknown): Hex => {
-    return sign(account, messageHash(bytes(message, "message")));
+  const signMessage = async (account: unknown, message: unknown): Promise<string> => {
+    const { eip191Signer } = await import("micro-eth-signer");
+    return eip191Signer.sign(bytes(message, "message"), keyOf(account), false);
   };
   const sending = new OneAtATime();
   return {
@@ -185,7 +186,7 @@ function walletMethods({ client, send }: RpcNode, wallet: Wallet): Methods {
     },
     eth_sign: ([account, message]) => signMessage(account, message),
     personal_sign: ([message, account]) => signMessage(account, message),
-    eth_signTypedData_v4: ([account, data]) => sign(account, typedDataHash(data)),
+    eth_signTypedData_v4: ([account, data]) => signTypedData(data, keyOf(account)),
   };
 }
 

@@ -37,6 +37,9 @@ test("signatures of messages and structured data are those that ethers expects",
   const signer = await provider.getSigner(0);
   const typed = await signer.signTypedData(domain, types, message);
   assert.equal(verifyTypedData(domain, types, message, typed), alice.address);
+  const extended = { ...message, from: { ...person, age: 7 }, note: "not signed" };
+  const data = { domain, types, primaryType: "Mail", message: extended };
+  assert.equal((await call(url, "eth_signTypedData_v4", alice.address, data)).result, typed);
   assert.equal(verifyMessage("hello", await signer.signMessage("hello")), alice.address);
 });
 

@@ -1,18 +1,9 @@
 /** Signs for the funded accounts of a development chain, and sends for accounts that it impersonates. */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
-import {
-  type Address,
-  bytesToBigInt,
-  bytesToHex,
-  concatBytes,
-  utf8ToBytes,
-} from "@ethereumjs/util";
-import { secp256k1 } from "@noble/curves/secp256k1.js";
-import { keccak_256 } from "@noble/hashes/sha3.js";
+import { type Address, bytesToBigInt } from "@ethereumjs/util";
 
 import { withSender } from "../execution/transactions.ts";
-import type { Hex } from "../execution/transactions.ts";
 
 export class Wallet {
   readonly impersonated: Set<string> = new Set();
@@ -37,18 +28,8 @@ export class Wallet {
     return withSender(tx.addSignature(0n, bytesToBigInt(sender.bytes), 1n, true), sender);
   }
 
-  /** Signs a hash; undefined for an unknown account. */
-  signHash(hash: Uint8Array, signer: Address): Hex | undefined {
-    const key = this.keys.get(signer.toString());
-    if (key === undefined) return undefined;
-    // The library puts the recovery bit first, and Ethereum puts it last.
-    const signature = secp256k1.sign(hash, key, { format: "recovered", prehash: false });
-    return bytesToHex(concatBytes(signature.subarray(1), Uint8Array.of(27 + signature[0]!)));
+  /** Undefined for an account that is not in the wallet. */
+  keyOf(signer: Address): Uint8Array | undefined {
+    return this.keys.get(signer.toString());
   }
-}
-
-/** The hash of a message with the prefix of EIP-191. */
-export function messageHash(message: Uint8Array): Uint8Array {
-  const prefix = utf8ToBytes(`\u0019Ethereum Signed Message:\n${message.length}`);
-  return keccak_256(concatBytes(prefix, message));
 }
