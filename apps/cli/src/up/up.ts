@@ -45,6 +45,7 @@ const HOST = "127.0.0.1";
 const DATA_DIR = ".quorate";
 /** npm forwards the signal of a Ctrl-C, which the terminal has sent to this process already (npm/cli#5021). */
 const REPEATED_MS = 1000;
+const PARENT_CHECK_MS = 200;
 
 /**
  * Runs a cluster until a signal.
@@ -75,6 +76,7 @@ export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus
     end(undefined);
   };
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, onSignal);
+  if (process.env["npm_lifecycle_event"] === "start") onParentExit(() => end(undefined));
   try {
     supervisor.start();
     const failure = await ended;
@@ -85,6 +87,12 @@ export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus
   } finally {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.off(signal, onSignal);
   }
+}
+
+/** npm sends signals to the shell of its script, and some shells end without passing them on. */
+function onParentExit(listener: () => void): void {
+  const parent = process.ppid;
+  setInterval(() => process.ppid !== parent && listener(), PARENT_CHECK_MS).unref();
 }
 
 interface Plan {
