@@ -21,8 +21,10 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { build } from "esbuild";
+import { build, transformSync } from "esbuild";
+import { minifySync } from "oxc-minify";
 
+import { licences } from "./licences.mjs";
 import { site } from "./site.mjs";
 import { TypeFiles } from "./type-files.mjs";
 
@@ -67,9 +69,11 @@ const editing = { ws: "^8", yjs: "^13" };
 const databases = { pg: "^8.21", mysql2: "^3.22" };
 const peers = { ...drivers, ...databases, ...editing };
 
+/** The source files of all bundles. */
+const inputs = await site();
 mkdirSync(`${STAGE}/dist`);
 await bundleCode();
-await site();
+writeFileSync(`${STAGE}/THIRD-PARTY-LICENSES`, licences(inputs));
 for (const pages of ["apps/server/page", "apps/web/dist/site"]) {
   cpSync(pages, `${STAGE}/dist/${path.basename(pages)}`, { recursive: true });
 }
@@ -85,6 +89,19 @@ const { status } = spawnSync("npm", ["pack", "--loglevel=error", "--pack-destina
 rmSync(STAGE, { recursive: true });
 process.exit(status ?? 1);
 
+/** Writes bundles with short names of variables. Functions and classes keep theirs, for stack traces. */
+async function emit(options) {
+  const { metafile, outputFiles } = await build({ ...options, metafile: true, write: false });
+  inputs.push(...Object.keys(metafile.inputs));
+  const mangle = { toplevel: false, keepNames: true };
+  for (const { path: file, text } of outputFiles) {
+    const { code, errors } = minifySync(file, text, { compress: false, mangle });
+    if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
+    // Node prints the whole line of an uncaught error.
+    writeFileSync(file, transformSync(code, { minifyWhitespace: true, lineLimit: 160 }).code);
+  }
+}
+
 async function bundleCode() {
   const common = {
     // esbuild starts in the folder of the caller.
@@ -93,11 +110,8 @@ async function bundleCode() {
     bundle: true,
     platform: "node",
     target: "node20.19",
-    // Names stay readable in stack traces.
     minifySyntax: true,
-    minifyWhitespace: true,
-    // Node prints the whole line of an uncaught error.
-    lineLimit: 160,
+    // See THIRD-PARTY-LICENSES.
     legalComments: "none",
     logLevel: "warning",
     external: Object.keys(drivers).flatMap((name) => [name, `${name}/*`]),
@@ -112,7 +126,7 @@ async function bundleCode() {
     ],
   };
   const url = 'const moduleUrl=require("node:url").pathToFileURL(__filename).href;';
-  await build({
+  await emit({
     ...common,
     entryPoints: PLAIN,
     format: "cjs",
@@ -122,7 +136,7 @@ async function bundleCode() {
     define: { "import.meta.url": "moduleUrl" },
     banner: { js: url },
   });
-  await build({
+  await emit({
     ...common,
     entryPoints: PORTABLE,
     platform: "neutral",
@@ -130,7 +144,7 @@ async function bundleCode() {
     outExtension: { ".js": ".mjs" },
     external: Object.keys(editing),
   });
-  await build({
+  await emit({
     ...common,
     entryPoints: MODULES,
     format: "esm",

@@ -1,9 +1,11 @@
 /** Bundles the page of apps/web into static files, which `quorate lab` and every node serve. */
-import { cpSync, existsSync, rmSync, statSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 
 import { walk } from "./workspaces.mjs";
 
 const OUT = "apps/web/dist/site";
+/** Lists the source files of the page. Written last. */
+const INPUTS = "apps/web/dist/site-inputs.json";
 /** The page contains code of these directories. */
 const SOURCES = [
   "apps/web/src",
@@ -14,18 +16,19 @@ const SOURCES = [
   "specs/src",
 ];
 
-/** Bundles the page unless it is up to date. The working directory must be the root. */
+/** Bundles the page unless it is up to date, and returns its source files. The working directory must be the root. */
 export async function site() {
   const changes = SOURCES.flatMap(walk)
     .filter((file) => !/[\\/](dist|node_modules)[\\/]/.test(file))
     .map((file) => statSync(file).mtimeMs);
-  const main = `${OUT}/main.js`;
-  if (existsSync(main) && statSync(main).mtimeMs > Math.max(...changes)) return;
+  if (existsSync(INPUTS) && statSync(INPUTS).mtimeMs > Math.max(...changes)) {
+    return JSON.parse(readFileSync(INPUTS, "utf8"));
+  }
   rmSync(OUT, { recursive: true, force: true });
   cpSync("apps/web/public", OUT, { recursive: true });
   // Imported here because `setup.mjs` may have to install it first.
   const { build } = await import("esbuild");
-  await build({
+  const { metafile } = await build({
     entryPoints: {
       main: "apps/web/src/page/main.tsx",
       custody: "apps/web/src/custody/page.tsx",
@@ -41,5 +44,9 @@ export async function site() {
     jsx: "automatic",
     jsxImportSource: "preact",
     logLevel: "warning",
+    metafile: true,
   });
+  const inputs = Object.keys(metafile.inputs);
+  writeFileSync(INPUTS, JSON.stringify(inputs));
+  return inputs;
 }

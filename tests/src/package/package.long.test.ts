@@ -26,6 +26,18 @@ test("the package is small, and needs no other", () => {
   assert.ok(total < MOST_BYTES, `${total} bytes`);
 });
 
+test("the package has the licences of what it bundles", () => {
+  const file = path.join(installed.directory, "node_modules/quorate/THIRD-PARTY-LICENSES");
+  const notices = fs.readFileSync(file, "utf8").split("-".repeat(80));
+  for (const name of ["commander", "preact", "re2js"]) {
+    assert.match(
+      notices.find((text) => text.trim().startsWith(`${name} `)) ?? "",
+      /Copyright/,
+      name,
+    );
+  }
+});
+
 test("the package requires drivers with the functions that transactions use", () => {
   const file = path.join(installed.directory, "node_modules/quorate/package.json");
   const { pg, mysql2 } = JSON.parse(fs.readFileSync(file, "utf8")).peerDependencies;
