@@ -6,7 +6,8 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 
-import { isIssuedTo, RevocationLists } from "@quorate/net";
+import { isIssuedTo } from "@quorate/net";
+import { RevocationLists } from "@quorate/net/revocation-lists";
 
 import { ServerError, reasonOf } from "../errors.ts";
 import { readText } from "./resolve.ts";
