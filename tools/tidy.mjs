@@ -47,8 +47,18 @@ const LAYERS = {
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
   "runtime/service": ["protocols/consensus", "runtime/host"],
+  "runtime/simulation": [
+    "kernel",
+    "protocols/consensus",
+    "lab",
+    "runtime/net",
+    "runtime/host",
+    "runtime/service",
+  ],
   "services/etcd": [
     "kernel",
+    "lab",
+    "runtime/simulation",
     "protocols/consensus",
     "runtime/net",
     "runtime/service",
@@ -57,6 +67,8 @@ const LAYERS = {
   ],
   "services/zookeeper": [
     "kernel",
+    "lab",
+    "runtime/simulation",
     "protocols/consensus",
     "runtime/net",
     "runtime/http",
@@ -65,6 +77,8 @@ const LAYERS = {
   ],
   "services/transactions": [
     "kernel",
+    "lab",
+    "runtime/simulation",
     "protocols/commit",
     "protocols/consensus",
     "runtime/net",
@@ -89,6 +103,8 @@ const LAYERS = {
   ],
   "services/documents": [
     "kernel",
+    "lab",
+    "runtime/simulation",
     "protocols/consensus",
     "protocols/crdt",
     "runtime/net",

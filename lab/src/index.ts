@@ -1,5 +1,6 @@
 export { ForwardingContext, EagerSends } from "./exam/contexts.ts";
 export { EXAM_BUDGET, examine, type ExamOptions, type Found, type Graded } from "./exam/exam.ts";
+export { bugProblem, seedsProblem } from "./exam/trials.ts";
 export type { Action, Outside } from "./run/action.ts";
 export { actionText } from "./run/action.ts";
 export { type FleetPlan, runOfSeed, Tally } from "./run/fleet.ts";
@@ -20,6 +21,7 @@ export {
 export { SCENARIOS } from "./run/scenario.ts";
 export { listed, shrink, type Shrunk, type ShrinkOptions } from "./run/shrink.ts";
 export type { Substitute } from "./simulator/disk.ts";
+export { substitution } from "./simulator/substitution.ts";
 export { SeededChoices } from "./simulator/choices.ts";
 export type { SimulationOptions } from "./simulator/options.ts";
 export { Simulation } from "./simulator/simulation.ts";

@@ -132,6 +132,10 @@ export interface RunView<V extends Vocabulary = Vocabulary, P extends Process<V>
   process(node: NodeId): P | undefined;
   /** Sends a request to a node on behalf of the layer above its process. It does not count as a client's operation. */
   request(node: NodeId, request: V["Request"]): void;
+  /** Calls `task` after `ms`, between the steps of nodes, unless the returned function is called first. */
+  after(ms: number, task: () => void): () => void;
+  /** Reports the outcome of an operation that the workload has sent itself. */
+  settle(settled: Settled): void;
   /** Whether {@link Workload.history} will be called. Recording takes time and memory. */
   readonly wantsHistory: boolean;
   /** Counts a {@link Mark}. */
@@ -181,9 +185,10 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
 
   /**
    * Creates the request of operation `op` for `node`. Must depend only on the number and on `random`, which belongs to
-   * this operation, so that the request stays the same when other operations are removed from a run.
+   * this operation, so that the request stays the same when other operations are removed from a run. A workload with
+   * clients of its own returns `undefined`, and reports to {@link RunView.settle}.
    */
-  ask(op: number, random: Random, node: NodeId): V["Request"];
+  ask(op: number, random: Random, node: NodeId): V["Request"] | undefined;
   /** Called with the response after the step that sent it, unless the client has given up. */
   answered(op: number, response: V["Response"]): Settled;
   /** The client has given up, so the outcome is unknown. */
@@ -198,6 +203,8 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
    * missing for convergence, or `undefined`.
    */
   missing(core: readonly NodeId[]): string | undefined;
+  /** Called at the end of a run without a violation. May report one to {@link RunView.settle}. */
+  ended?(): void;
   /** The clients' history as JSON lines, in the format of `quorate judge`. */
   history?(): string;
 }

@@ -3,20 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { encodeRun, examine, play, runOfSeed, type Subject, Tally } from "@quorate/lab";
+import { bugProblem, seedsProblem, type Subject } from "@quorate/lab";
 
 /** Number of random runs: `QUORATE_SEEDS`, or `usual`, which reaches every mark of the subject. */
 export function testInvariants(subject: Subject, usual: number): void {
   const seeds = Number(process.env["QUORATE_SEEDS"] ?? usual);
   test(`${subject.name} keeps its invariants in ${seeds} runs (QUORATE_SEEDS=${seeds})`, () => {
-    const tally = new Tally();
-    for (let seed = 1; seed <= seeds; seed++) {
-      const run = runOfSeed(subject, seed, { given: {} });
-      const outcome = play(subject, run, { freeze: seed % 4 === 0 });
-      tally.add(outcome);
-      assert.equal(outcome.finding, undefined, `quorate replay ${encodeRun(run, subject)}`);
-    }
-    if (seeds >= usual) assert.deepEqual(tally.unreached(subject), [], "every mark is reached");
+    assert.equal(seedsProblem(subject, seeds, seeds >= usual), undefined);
   });
 }
 
@@ -31,9 +24,7 @@ export function testPlantedBugs(
 ): void {
   for (const bug of subject.bugs) {
     test(`exam of ${subject.name}: ${bug.name} (${bug.sentence})`, () => {
-      const { found, events } = examine(subject, bug, { firstSeed: firstSeeds[bug.name] ?? 1 });
-      assert.ok(found !== undefined, `not found in ${events} events`);
-      assert.ok(found.expected, `found as ${found.finding.invariant}: ${found.finding.text}`);
+      assert.equal(bugProblem(subject, bug, firstSeeds[bug.name]), undefined);
     });
   }
 }

@@ -26,7 +26,7 @@ export class HostileMembers {
   }
 
   add(node: NodeId): void {
-    this.members.add(node);
+    if (this.codec !== undefined) this.members.add(node);
   }
 
   get exist(): boolean {

@@ -21,7 +21,7 @@ import { SeededChoices, type Choices } from "../simulator/choices.ts";
 import type { Observer } from "../simulator/observer.ts";
 import type { SimulationOptions } from "../simulator/options.ts";
 import { Simulation } from "../simulator/simulation.ts";
-import type { Cluster, Subject, Workload } from "../subject.ts";
+import type { Cluster, Settled, Subject, Workload } from "../subject.ts";
 import { type Action, endFaults, type Outside, perform } from "./action.ts";
 import { DecisionLog, decisionsOf, type Entry } from "./decision-log.ts";
 import { Clients, randomOf } from "./clients.ts";
@@ -160,7 +160,7 @@ class Play {
     this.cluster = subject.open(run.settings, run.bug);
     this.listed = checked(run.interventions, this.cluster.nodes);
     this.plan = planOf(run, this.cluster);
-    this.view = new SimulationView(options.history ?? false);
+    this.view = new SimulationView(options.history ?? false, (each) => this.settle(each));
     if (options.record === true) this.decisionLog = new DecisionLog();
     this.workload = this.cluster.workload(this.view);
     this.invariants = new InvariantChecker(subject.invariants(), (node) => {
@@ -211,6 +211,7 @@ class Play {
     try {
       for (const node of this.cluster.nodes) this.simulation.start(node);
       this.loop(this.simulation, options.budget ?? budgetOf(this.run));
+      if (this.finding === undefined) this.workload.ended?.();
     } catch (error) {
       this.stopped(error);
     }
@@ -231,20 +232,24 @@ class Play {
   private loop(simulation: AnySimulation, budget: number): void {
     const safetyMs = this.plan?.safetyMs ?? Infinity;
     const end = this.run.until ?? this.plan?.untilMs ?? Infinity;
+    const { agenda } = this.view;
     let external = this.nextExternal(safetyMs);
     while (this.finding === undefined && !this.converged) {
       const internal = simulation.nextTime;
-      const time = Math.min(internal, external);
+      const time = Math.min(internal, external, agenda.nextTime);
       if (time > end || time === Infinity) {
         if (end < Infinity) simulation.passTo(end);
         return;
       }
-      if (external <= internal) {
+      if (external === time) {
         simulation.passTo(external);
         this.actAt(simulation, external, safetyMs);
         external = this.nextExternal(safetyMs);
+      } else if (agenda.nextTime === time) {
+        simulation.passTo(time);
+        agenda.runNext();
       } else simulation.step();
-      if (simulation.steps > budget) {
+      if (Math.max(simulation.steps, agenda.done) > budget) {
         this.found("livelock", `still busy after ${simulation.steps} steps`);
       }
       this.checkRecording();
@@ -345,8 +350,9 @@ class Play {
     const simulation = this.simulation;
     if (!simulation.isUp(node)) return;
     const request = this.workload.ask(op, randomOf(this.run.seed, op), node);
-    const id = simulation.request(node, request);
     this.asked++;
+    if (request === undefined) return;
+    const id = simulation.request(node, request);
     this.options.spectator?.asked?.(node, id, request);
     this.waiting.set(id, { op, deadline: simulation.now + DEADLINE_MS });
   }
@@ -354,11 +360,10 @@ class Play {
   private processResponses(): void {
     const { answers } = this;
     this.answers = [];
-    for (const { op, response } of answers) this.answered(op, response);
+    for (const { op, response } of answers) this.settle(this.workload.answered(op, response));
   }
 
-  private answered(op: number, response: unknown): void {
-    const settled = this.workload.answered(op, response);
+  private settle(settled: Settled): void {
     switch (settled.type) {
       case "served":
         this.served++;

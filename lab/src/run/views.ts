@@ -5,8 +5,9 @@ import type { NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 import type { Atlas } from "../nemesis/atlas.ts";
 import type { NemesisView } from "../nemesis/nemesis.ts";
 import type { Simulation } from "../simulator/simulation.ts";
-import type { Cluster, Tolerance, Workload, RunView } from "../subject.ts";
+import type { Cluster, Settled, Tolerance, Workload, RunView } from "../subject.ts";
 import type { Action } from "./action.ts";
+import { Agenda } from "./agenda.ts";
 
 export type AnySimulation = Simulation<Vocabulary, Process<Vocabulary>>;
 
@@ -15,8 +16,11 @@ export class SimulationView implements RunView {
   simulation: AnySimulation | undefined;
   readonly marks: Map<string, number> = new Map();
   readonly wantsHistory: boolean;
+  readonly agenda: Agenda = new Agenda();
+  readonly settle: (settled: Settled) => void;
 
-  constructor(wantsHistory: boolean) {
+  constructor(wantsHistory: boolean, settle: (settled: Settled) => void) {
+    this.settle = settle;
     this.wantsHistory = wantsHistory;
   }
 
@@ -30,6 +34,10 @@ export class SimulationView implements RunView {
 
   request(node: NodeId, request: unknown): void {
     this.simulation?.request(node, request);
+  }
+
+  after(ms: number, task: () => void): () => void {
+    return this.agenda.add(this.now + Math.max(0, Math.ceil(ms)), task);
   }
 
   mark(name: string): void {

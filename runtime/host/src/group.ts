@@ -36,7 +36,7 @@ import type { Driver } from "./driver.ts";
 import { HostError } from "./errors.ts";
 import { groupState, type OpenGroupState } from "./group-state.ts";
 import { LatencySamples } from "./latency.ts";
-import { LogClock } from "./log-clock.ts";
+import { LogClock, type TimeSource } from "./log-clock.ts";
 
 export type ReadLevel = "linearizable" | "lease" | "local";
 
@@ -64,6 +64,11 @@ export interface Member {
   readonly priority: number;
 }
 
+type GroupDriver<Result> = Pick<
+  Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>,
+  "request" | "now"
+>;
+
 const DEFAULT_TIMEOUT_MS = 10_000;
 
 export class Group<Result> {
@@ -72,21 +77,23 @@ export class Group<Result> {
   readonly name: string;
   /** Durations of commands that were submitted here. */
   readonly latencies: LatencySamples = new LatencySamples();
-  private readonly driver: Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>;
+  private readonly driver: GroupDriver<Result>;
   private readonly replica: Replica<VirtualLogVocabulary, Result>;
   private readonly virtualLog: VirtualLog;
-  private readonly clock = new LogClock();
+  private readonly clock: LogClock;
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
   private readonly onError: (error: unknown) => void;
 
   constructor(
     id: number,
     name: string,
-    driver: Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>,
+    driver: GroupDriver<Result>,
     replica: Replica<VirtualLogVocabulary, Result>,
     virtualLog: VirtualLog,
     onError: (error: unknown) => void,
+    time?: TimeSource,
   ) {
+    this.clock = new LogClock(time);
     this.onError = onError;
     this.id = id;
     this.name = name;
@@ -124,7 +131,7 @@ export class Group<Result> {
 
   /** Time since the last request, message or timer of the group on this node. */
   get idleMs(): number {
-    return performance.now() - this.driver.now;
+    return this.clock.source.now() - this.driver.now;
   }
 
   /** Whether the log was sealed and no other engine continues it: no command is executed any more. */

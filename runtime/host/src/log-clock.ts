@@ -9,17 +9,30 @@
 /** A difference of one second ends after 100 seconds. */
 const RATE = 0.99;
 
+/** A node's monotonic clock and its time of day, in milliseconds. */
+export interface TimeSource {
+  now(): number;
+  wallMs(): number;
+}
+
+const SYSTEM: TimeSource = { now: () => performance.now(), wallMs: () => Date.now() };
+
 export class LogClock {
+  readonly source: TimeSource;
   /** The time of the log from which this clock continues; undefined while it follows the clock of this node. */
   private baseMs: number | undefined;
-  /** When `baseMs` was set, by `performance.now`. */
+  /** When `baseMs` was set, by the monotonic clock. */
   private sinceMs = 0;
+
+  constructor(source: TimeSource = SYSTEM) {
+    this.source = source;
+  }
 
   /** Whole milliseconds since 1970. @param logMs - The time of the last command that this node has applied. */
   now(logMs: number): number {
-    const wallMs = Date.now();
+    const wallMs = this.source.wallMs();
     if (this.baseMs === undefined && logMs <= wallMs) return wallMs;
-    const monotonicMs = performance.now();
+    const monotonicMs = this.source.now();
     const continuedMs =
       this.baseMs === undefined ? 0 : this.baseMs + Math.floor((monotonicMs - this.sinceMs) * RATE);
     if (wallMs >= Math.max(logMs, continuedMs)) {

@@ -7,6 +7,12 @@ export class Turn {
   private scheduled = false;
   private steps: (() => void)[] = [];
   private writes: (() => void)[] = [];
+  private readonly defer: (run: () => void) => void;
+
+  /** @param defer - Calls `run` after the input of this turn. The simulator supplies its own. */
+  constructor(defer: (run: () => void) => void = (run) => setImmediate(run)) {
+    this.defer = defer;
+  }
 
   /** Runs `step` when all input of this turn is handled, before any write. */
   whenDrained(step: () => void): void {
@@ -23,7 +29,7 @@ export class Turn {
   private schedule(): void {
     if (this.scheduled) return;
     this.scheduled = true;
-    setImmediate(() => this.run());
+    this.defer(() => this.run());
   }
 
   private run(): void {

@@ -1,17 +1,32 @@
-/** The clock of gateways. Tests supply their own. */
+/** The clock of gateways. Tests and the simulator supply their own. */
 
 export interface Clock {
   /** Milliseconds, monotonic. */
   now(): number;
+  /** Milliseconds since 1970. */
+  wallMs(): number;
   /** Calls `tick` every `ms` milliseconds until the returned function is called. Keeps no process alive. */
   every(ms: number, tick: () => void): () => void;
+  /** Calls `task` after `ms` milliseconds, unless the returned function is called first. */
+  after(ms: number, task: () => void): () => void;
+  /** Like {@link after}, when the input of this turn of the event loop is handled. */
+  soon(task: () => void): () => void;
 }
 
 export const systemClock: Clock = {
   now: () => performance.now(),
+  wallMs: () => Date.now(),
   every(ms, tick) {
     const timer = setInterval(tick, ms);
     timer.unref();
     return () => clearInterval(timer);
+  },
+  after(ms, task) {
+    const timer = setTimeout(task, ms);
+    return () => clearTimeout(timer);
+  },
+  soon(task) {
+    const immediate = setImmediate(task);
+    return () => clearImmediate(immediate);
   },
 };

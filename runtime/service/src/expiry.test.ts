@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Clock } from "./clock.ts";
+import { type Clock, systemClock } from "./clock.ts";
 import { FakeClock } from "./conformance/fake-clock.ts";
 import { type ExpiringSet, Expiry } from "./expiry.ts";
 
@@ -151,6 +151,7 @@ test("a check of many items takes several steps", () => {
   let time = 0;
   let tick = (): void => {};
   const clock: Clock = {
+    ...systemClock,
     // Each look at the clock takes a millisecond.
     now: () => time++,
     every: (_ms, run) => {

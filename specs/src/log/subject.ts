@@ -8,7 +8,13 @@ import type {
   OrderedLog,
 } from "@quorate/consensus";
 import type { Format, Invariant, NodeId } from "@quorate/kernel";
-import type { Mark, Parameters, Settings, Subject } from "@quorate/lab";
+import {
+  type Mark,
+  type Parameters,
+  type Settings,
+  type Subject,
+  substitution,
+} from "@quorate/lab";
 
 import { CLIENT_INVARIANTS, CLIENT_MARKS, DAMAGE_MARKS } from "./client-invariants.ts";
 import { acceptsOldCopies, type Planted, stopping } from "./planted.ts";
@@ -21,7 +27,6 @@ import {
   recoveryMs,
   tolerance,
 } from "./settings.ts";
-import { substitution } from "./substitute.ts";
 import { LogWorkload } from "./workload.ts";
 
 /** The parts that differ between the logs. `C` is the configuration of the class `P`. */

@@ -16,9 +16,14 @@ import {
   raftFormat,
   type RaftVocabulary,
 } from "@quorate/consensus/raft";
-import { type Cluster, type Parameters, type Settings, type Subject } from "@quorate/lab";
+import {
+  type Cluster,
+  type Parameters,
+  type Settings,
+  type Subject,
+  substitution,
+} from "@quorate/lab";
 
-import { substitution } from "../log/substitute.ts";
 import { replicaBugs } from "./bugs.ts";
 import {
   CLIENT_INVARIANTS,

@@ -3,8 +3,9 @@
 import { parentPort } from "node:worker_threads";
 
 import { encodeRun, examine } from "@quorate/lab";
-import { subjectNamed } from "@quorate/specs";
 import { findPlanted, plantedOf } from "@quorate/specs/models";
+
+import { loadSubject } from "./subjects.ts";
 
 /** A bug to search for. */
 export interface Paper {
@@ -46,8 +47,8 @@ const LEGIBLE = 60;
 /** Maximum number of states per model in this search. */
 const MODEL_STATES = 1_000_000;
 
-function grade({ protocol, bug: name, budget, shrink }: Paper): Grade {
-  const subject = subjectNamed(protocol);
+async function grade({ protocol, bug: name, budget, shrink }: Paper): Promise<Grade> {
+  const subject = await loadSubject(protocol);
   const bug = subject?.bugs.find((each) => each.name === name);
   if (subject === undefined || bug === undefined) throw new Error(`${protocol} has no bug ${name}`);
   const graded = examine(subject, bug, { budget, shrinkBudget: shrink ? SHRINK_BUDGET : 0 });
@@ -101,5 +102,5 @@ function foundByModel(protocol: string, bug: string, maxStates?: number): Partia
 
 parentPort?.on("message", (paper: Paper) => {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-  parentPort?.postMessage(grade(paper));
+  void grade(paper).then((result) => parentPort?.postMessage(result));
 });

@@ -25,7 +25,7 @@ export async function exam(
   flags: ExamFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const subject = protocolOf(protocol);
+  const subject = await protocolOf(protocol);
   checkBug(subject, flags.bug);
   const bugs = subject.bugs.map(({ name }) => name).filter((name) => name === (flags.bug ?? name));
   const grades = new Map<string, Grade>();

@@ -3,7 +3,8 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { encodeRun, type Finding, type FleetPlan, play, runOfSeed, Tally } from "@quorate/lab";
-import { subjectNamed } from "@quorate/specs";
+
+import { loadSubject } from "./subjects.ts";
 
 /** Seeds `first`, `first + step`, … up to `last`. */
 export interface Task {
@@ -35,8 +36,8 @@ const REPORT_MS = 250;
 /** Every eighth run freezes all messages and records, which detects later changes of them. */
 const FREEZE_EVERY = 8;
 
-function work({ protocol, plan, first, step, last }: Task): void {
-  const subject = subjectNamed(protocol);
+async function work({ protocol, plan, first, step, last }: Task): Promise<void> {
+  const subject = await loadSubject(protocol);
   if (subject === undefined) throw new Error(`there is no protocol ${protocol}`);
   let tally = new Tally();
   let failures: Failure[] = [];
@@ -62,4 +63,4 @@ function work({ protocol, plan, first, step, last }: Task): void {
   report();
 }
 
-work(workerData as Task); // Set by `Fleet`.
+await work(workerData as Task); // Set by `Fleet`.

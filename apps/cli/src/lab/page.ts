@@ -6,6 +6,7 @@ import { cpSync } from "node:fs";
 
 import { HttpPort, router } from "@quorate/http";
 import { LAB_DIRECTORY, labRoutes, PAGE_HEADERS } from "@quorate/server/lab";
+import { catalogue } from "@quorate/specs";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
@@ -30,7 +31,10 @@ export async function lab(
   { out, port = 0, open }: LabFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  if (run !== undefined) runFrom(run);
+  if (run !== undefined && !catalogue.includes((await runFrom(run)).subject)) {
+    const reason = "the page shows only protocols; use quorate replay for a run of a service";
+    throw new CliError({ code: "usage", reason });
+  }
   const routes = new Map(labRoutes("/"));
   if (routes.size === 0) {
     throw new CliError({ code: "usage", reason: "the page is not built; run npm start once" });

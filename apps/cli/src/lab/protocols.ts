@@ -12,20 +12,20 @@ import {
   type Subject,
   subjectOf,
 } from "@quorate/lab";
-import { catalogue, subjectNamed } from "@quorate/specs";
 import { didYouMean } from "@quorate/server/settings";
 
 import { CliError } from "../errors.ts";
+import { loadSubject, SUBJECT_NAMES } from "./subjects.ts";
 
 function usage(reason: string): CliError {
   return new CliError({ code: "usage", reason });
 }
 
 /** @throws CliError for an unknown protocol. */
-export function protocolOf(name: string): Subject {
-  const subject = subjectNamed(name);
+export async function protocolOf(name: string): Promise<Subject> {
+  const subject = await loadSubject(name);
   if (subject !== undefined) return subject;
-  const names = catalogue.map((each) => each.name);
+  const names = SUBJECT_NAMES;
   throw usage(`there is no protocol ${name}${didYouMean(name, names)}, only ${names.join(", ")}`);
 }
 
@@ -63,9 +63,11 @@ export function checkBug(subject: Subject, name: string | undefined): void {
  * Parses a printed run, or the address of a moment in the lab's page, which ends with one.
  * @throws CliError if it is invalid or has another version.
  */
-export function runFrom(given: string): { readonly subject: Subject; readonly run: Run } {
+export async function runFrom(
+  given: string,
+): Promise<{ readonly subject: Subject; readonly run: Run }> {
   const text = given.replace(/^https?:[^#]*#/, "");
-  const subject = protocolOf(understood(() => subjectOf(text)));
+  const subject = await protocolOf(understood(() => subjectOf(text)));
   const run = understood(() => decodeRun(text, subject));
   if (run.version !== subject.version) {
     const versions = `the run is of ${subject.name}@${run.version}, this is ${subject.name}@${subject.version}`;

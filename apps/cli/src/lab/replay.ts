@@ -32,7 +32,7 @@ export async function replay(
   flags: ReplayFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { subject, run: given } = runFrom(text);
+  const { subject, run: given } = await runFrom(text);
   const run = flags.shrink === true ? smallest(subject, given, flags, terminal) : given;
   // No trace is needed with --quiet, and that of a long run would not fit into memory.
   const isTraced = flags.quiet !== true || flags.svg !== undefined;

@@ -60,7 +60,7 @@ export async function simulate(
   flags: SimulateFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const subject = protocolOf(protocol);
+  const subject = await protocolOf(protocol);
   if (isExperiment(flags)) return experiment(protocol, flags, terminal);
   if (flags.list === true) return list(subject, terminal);
   const { nodes, ...others } = flags;

@@ -127,6 +127,8 @@ export class Session {
     });
     const workload = subject.open(this.run.settings, undefined).workload({
       now: 0,
+      after: () => () => {},
+      settle: () => {},
       wantsHistory: false,
       process: () => undefined,
       request: () => {},

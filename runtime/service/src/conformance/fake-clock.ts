@@ -11,7 +11,7 @@ export class FakeClock implements Clock {
   private time = 0;
   private readonly ticks = new Set<Tick>();
 
-  /** Intervals that were not cancelled. */
+  /** Timers that were not cancelled. */
   get running(): number {
     return this.ticks.size;
   }
@@ -20,10 +20,26 @@ export class FakeClock implements Clock {
     return this.time;
   }
 
+  wallMs(): number {
+    return this.time;
+  }
+
   every(ms: number, run: () => void): () => void {
     const tick = { ms, run, at: this.time + ms };
     this.ticks.add(tick);
     return () => this.ticks.delete(tick);
+  }
+
+  after(ms: number, task: () => void): () => void {
+    const cancel = this.every(ms, () => {
+      cancel();
+      task();
+    });
+    return cancel;
+  }
+
+  soon(task: () => void): () => void {
+    return this.after(0, task);
   }
 
   /** Advances the time and runs everything that becomes due, in order. */

@@ -1,6 +1,6 @@
 /** Simulates lost sectors under a log: damaged records are replaced by placeholders. */
 
-import type { Substitute } from "@quorate/lab";
+import type { Substitute } from "./disk.ts";
 
 /** A record of any engine. Records with entries have the index of the first one. */
 interface EntriesRecord {

@@ -1,0 +1,16 @@
+/** Everything that the lab's commands simulate: the protocols, and the services, which are loaded on demand. */
+
+import type { Subject } from "@quorate/lab";
+import { catalogue, subjectNamed } from "@quorate/specs";
+
+const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([]);
+
+export const SUBJECT_NAMES: readonly string[] = [
+  ...catalogue.map(({ name }) => name),
+  ...SERVICES.keys(),
+];
+
+/** Resolves to `undefined` for an unknown name. */
+export async function loadSubject(name: string): Promise<Subject | undefined> {
+  return subjectNamed(name) ?? (await SERVICES.get(name)?.())?.subject;
+}

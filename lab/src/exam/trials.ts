@@ -1,0 +1,33 @@
+/** The checks in the tests of every subject. Each returns a description of the problem, or `undefined`. */
+
+import { runOfSeed, Tally } from "../run/fleet.ts";
+import { play } from "../run/play.ts";
+import { encodeRun } from "../run/run.ts";
+import type { Bug, Subject } from "../subject.ts";
+import { examine } from "./exam.ts";
+
+/** The runs of seeds 1 to `seeds` must keep the invariants, and with `needsMarks` reach every mark. */
+export function seedsProblem(
+  subject: Subject,
+  seeds: number,
+  needsMarks: boolean,
+): string | undefined {
+  const tally = new Tally();
+  for (let seed = 1; seed <= seeds; seed++) {
+    const run = runOfSeed(subject, seed, { given: {} });
+    const outcome = play(subject, run, { freeze: seed % 4 === 0 });
+    tally.add(outcome);
+    const { finding } = outcome;
+    if (finding === undefined) continue;
+    return `${finding.invariant}: ${finding.text}; quorate replay ${encodeRun(run, subject)}`;
+  }
+  const unreached = needsMarks ? tally.unreached(subject) : [];
+  return unreached.length === 0 ? undefined : `no run has reached ${unreached.join(", ")}`;
+}
+
+/** A planted bug must be found, as a violation of an invariant that it is expected to break. */
+export function bugProblem(subject: Subject, bug: Bug, firstSeed: number = 1): string | undefined {
+  const { found, events } = examine(subject, bug, { firstSeed });
+  if (found === undefined) return `not found in ${events} events`;
+  return found.expected ? undefined : `found as ${found.finding.invariant}: ${found.finding.text}`;
+}

@@ -1,0 +1,128 @@
+/** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas. */
+
+import { BoundedMap, type Broken, invariant, type NodeId, type Random } from "@quorate/kernel";
+import type { Mark, RunView, Workload } from "@quorate/lab";
+
+import { Connections } from "./connections.ts";
+import type { ServiceNode } from "./service-node.ts";
+import type {
+  AnyMachine,
+  Guarantee,
+  ServiceRun,
+  ServiceWorkload,
+  SimulatedService,
+} from "./service.ts";
+import type { NodeVocabulary, Packet } from "./vocabulary.ts";
+
+export const EQUAL_REPLICAS: Guarantee = {
+  name: "equal-replicas",
+  sentence: "replicas that have applied the same entries have the same state",
+};
+
+export const COMMON_MARKS: readonly Mark[] = [
+  { name: "reset", text: "a client's connection is reset" },
+  { name: "restored", text: "a replica installs a snapshot" },
+];
+
+/** A digest may read the whole state, so only every n-th index is compared. */
+const DIGEST_EVERY = 16;
+
+type Setup = Pick<ServiceRun<AnyMachine, unknown, unknown>, "nodes" | "settings" | "bug">;
+
+export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
+  readonly service: ServiceWorkload<AnyMachine, unknown, unknown>;
+  private readonly view: RunView<NodeVocabulary, ServiceNode>;
+  private readonly nodes: readonly NodeId[];
+  private readonly connections: Connections;
+  /** The first digest at each index, and the last compared index of each node. */
+  private readonly digests = new BoundedMap<number, number>(1000);
+  private readonly compared = new Map<NodeId, number>();
+  /** The highest index that any node has applied during the faults. */
+  private applied = 0;
+
+  constructor(
+    service: SimulatedService<AnyMachine, unknown, unknown>,
+    setup: Setup,
+    view: RunView<NodeVocabulary, ServiceNode>,
+  ) {
+    this.view = view;
+    this.nodes = setup.nodes;
+    this.connections = new Connections(view);
+    this.service = service.open({
+      ...setup,
+      get now() {
+        return view.now;
+      },
+      after: (ms, task) => view.after(ms, task),
+      connect: (node, handler) => this.connections.connect(node, handler),
+      host: (node) => view.process(node)?.host,
+      served: () => view.settle({ type: "served" }),
+      violated(guarantee, text) {
+        const isDeclared = service.guarantees.some(({ name }) => name === guarantee);
+        invariant(isDeclared, `${guarantee} must be a guarantee of ${service.name}: ${text}`);
+        view.settle({ type: "broken", broken: { invariant: guarantee, text } });
+      },
+      mark: (name) => view.mark(name),
+    });
+  }
+
+  ask(op: number, random: Random, node: NodeId): undefined {
+    this.connections.onOperation(random.fork(0));
+    this.service.operate(op, random, node);
+  }
+
+  answered(): never {
+    invariant(false, "a gateway responds only on connections");
+  }
+
+  output(_node: NodeId, packet: Packet): void {
+    this.connections.toClient(packet);
+  }
+
+  noted(_node: NodeId, note: NodeVocabulary["Note"]): void {
+    if (note.type === "restored") this.view.mark("restored");
+  }
+
+  stopped(node: NodeId): void {
+    this.connections.onCrash(node);
+    this.compared.delete(node);
+  }
+
+  stepped(node: NodeId, { host, replica: { applied } }: ServiceNode): Broken | undefined {
+    this.service.stepped?.(host);
+    if (this.connections.hasFaults) this.applied = Math.max(this.applied, applied);
+    if (applied % DIGEST_EVERY !== 0 || this.compared.get(node) === applied) return undefined;
+    this.compared.set(node, applied);
+    const digest = host.machine.digest();
+    if (!this.digests.has(applied)) this.digests.set(applied, digest);
+    if (this.digests.get(applied) === digest) return undefined;
+    const text = `the state of ${node} at index ${applied} differs from that of another replica`;
+    return { invariant: EQUAL_REPLICAS.name, text };
+  }
+
+  /** The leader of the latest term first. */
+  leaders(): readonly NodeId[] {
+    const log = (node: NodeId) => this.view.process(node)?.replica.log;
+    return this.nodes
+      .filter((node) => log(node)?.role === "leader")
+      .toSorted((a, b) => log(b)!.term - log(a)!.term);
+  }
+
+  leaseHolders(): readonly NodeId[] {
+    return this.leaders();
+  }
+
+  missing(core: readonly NodeId[]): string | undefined {
+    this.connections.hasFaults = false;
+    const ofService = this.service.missing?.(core);
+    if (!this.leaders().some((node) => core.includes(node))) return "there is no leader";
+    const late = core.find(
+      (node) => (this.view.process(node)?.replica.applied ?? -1) < this.applied,
+    );
+    return late === undefined ? ofService : `${late} has not applied index ${this.applied}`;
+  }
+
+  ended(): void {
+    this.service.ended?.();
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * The connections between clients and nodes. Each direction delivers in order, after a delay that is sometimes long.
+ * Partitions separate only nodes, so clients also reach a node that is cut off from the others.
+ */
+
+import { type NodeId, Random } from "@quorate/kernel";
+import type { RunView } from "@quorate/lab";
+
+import type { Link, LinkHandler } from "./service.ts";
+import type { NodeVocabulary, Packet } from "./vocabulary.ts";
+
+interface Connection {
+  readonly node: NodeId;
+  /** The start of the node that has accepted the connection. */
+  readonly process: unknown;
+  readonly handler: LinkHandler<unknown>;
+  /** Arrival of the last packet in each direction. */
+  readonly arrivalMs: { up: number; down: number };
+  /** The client's messages of one moment. The node reads them in one step, like pipelined requests in one segment. */
+  segment: { readonly sentMs: number; readonly messages: unknown[] } | undefined;
+  /** Packets on their way are lost. */
+  isReset: boolean;
+}
+
+const LATENCY_MS = 4;
+/** One of this many packets is delayed for up to `STALL_MS`, and those behind it too. */
+const STALL_ODDS = 300;
+const STALL_MS = 1500;
+/** One of this many operations resets a connection. */
+const RESET_ODDS = 100;
+
+export class Connections {
+  /** Whether connections stall and are reset. */
+  hasFaults = true;
+  private readonly view: RunView<NodeVocabulary>;
+  /** Those that are open for the client. */
+  private readonly open = new Map<number, Connection>();
+  private random = new Random(0);
+  private count = 0;
+
+  constructor(view: RunView<NodeVocabulary>) {
+    this.view = view;
+  }
+
+  /** An operation begins. Its random numbers decide the delays and faults until the next one. */
+  onOperation(random: Random): void {
+    this.random = random;
+    if (!this.hasFaults || !random.chance(1, RESET_ODDS) || this.open.size === 0) return;
+    const [id, connection] = [...this.open][random.below(this.open.size)]!;
+    this.view.mark("reset");
+    connection.isReset = true;
+    // The node may notice it after the client has reconnected.
+    connection.arrivalMs.up = this.view.now + random.below(STALL_MS);
+    this.toNode(connection, { type: "close", connection: id });
+    this.toClient({ type: "close", connection: id });
+  }
+
+  connect(node: NodeId, handler: LinkHandler<unknown>): Link<unknown> {
+    const id = ++this.count;
+    const process = this.view.process(node);
+    const arrivalMs = { up: 0, down: 0 };
+    const connection = { node, process, handler, arrivalMs, segment: undefined, isReset: false };
+    this.open.set(id, connection);
+    if (process === undefined) this.toClient({ type: "close", connection: id });
+    else this.toNode(connection, { type: "open", connection: id });
+    return {
+      send: (message) => this.send(id, message),
+      close: () => {
+        if (this.open.delete(id)) this.toNode(connection, { type: "close", connection: id });
+      },
+    };
+  }
+
+  toClient(packet: Packet): void {
+    const id = packet.connection;
+    const connection = this.open.get(id);
+    if (connection === undefined) return;
+    this.view.after(this.delayMs(connection, "down"), () => {
+      if (packet.type !== "data") {
+        if (this.open.delete(id)) connection.handler.onClose();
+      } else if (this.open.has(id) && !connection.isReset) {
+        for (const message of packet.messages) connection.handler.onMessage(message);
+      }
+    });
+  }
+
+  onCrash(node: NodeId): void {
+    for (const [id, connection] of this.open) {
+      if (connection.node !== node) continue;
+      connection.isReset ||= this.random.chance(1, 2);
+      this.toClient({ type: "close", connection: id });
+    }
+  }
+
+  private send(id: number, message: unknown): void {
+    const connection = this.open.get(id);
+    if (connection === undefined) return;
+    const sentMs = this.view.now;
+    if (connection.segment?.sentMs !== sentMs || this.random.chance(1, 8)) {
+      const messages: unknown[] = [];
+      connection.segment = { sentMs, messages };
+      this.toNode(connection, { type: "data", connection: id, messages });
+    }
+    connection.segment.messages.push(message);
+  }
+
+  private toNode(connection: Connection, packet: Packet): void {
+    const { view } = this;
+    view.after(this.delayMs(connection, "up"), () => {
+      if (view.process(connection.node) !== connection.process) return;
+      if (!connection.isReset || packet.type === "close") view.request(connection.node, packet);
+    });
+  }
+
+  private delayMs({ arrivalMs }: Connection, way: "up" | "down"): number {
+    const { random, view } = this;
+    const most = this.hasFaults && random.chance(1, STALL_ODDS) ? STALL_MS : LATENCY_MS;
+    arrivalMs[way] = Math.max(arrivalMs[way], view.now + 1 + random.below(most));
+    return arrivalMs[way] - view.now;
+  }
+}

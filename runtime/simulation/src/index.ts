@@ -1,0 +1,12 @@
+export { rethrow } from "./service-node.ts";
+export type {
+  GatewayHost,
+  Guarantee,
+  Link,
+  LinkHandler,
+  ServiceRun,
+  ServiceWorkload,
+  SimulatedService,
+} from "./service.ts";
+export { serviceSubject } from "./subject.ts";
+export type { Bug, Mark, Subject } from "@quorate/lab";
