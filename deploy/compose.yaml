@@ -23,24 +23,26 @@ services:
     environment:
       <<: *environment
       QUORATE_NAME: n1
-    volumes: ["n1:/var/lib/quorate"]
+    volumes: ["n1:/var/lib/quorate", "operator:/etc/quorate"]
     ports: ["127.0.0.1:2379:7002", "127.0.0.1:7000:7000"]
   n2:
     <<: *member
     environment:
       <<: *environment
       QUORATE_NAME: n2
-    volumes: ["n2:/var/lib/quorate"]
+    volumes: ["n2:/var/lib/quorate", "operator:/etc/quorate"]
     ports: ["127.0.0.1:22379:7002"]
   n3:
     <<: *member
     environment:
       <<: *environment
       QUORATE_NAME: n3
-    volumes: ["n3:/var/lib/quorate"]
+    volumes: ["n3:/var/lib/quorate", "operator:/etc/quorate"]
     ports: ["127.0.0.1:32379:7002"]
 
 volumes:
+  # The members share the operator token: docker compose exec n1 quorate members step-down n1
+  operator:
   n1:
   n2:
   n3:

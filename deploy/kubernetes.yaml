@@ -1,4 +1,6 @@
-# Three members of a cluster, each with a volume of its own: kubectl apply -f deploy/kubernetes.yaml
+# Three members of a cluster, each with a volume of its own:
+#   openssl rand -hex 32 | kubectl create secret generic quorate --from-file=operator-token=/dev/stdin
+#   kubectl apply -f deploy/kubernetes.yaml
 # Clients in the same namespace use http://quorate-client:2379. After the loss of its volume, a pod becomes a new member in place
 # of its former one. See docs/operating/deployment.md for certificates.
 apiVersion: v1
@@ -36,7 +38,7 @@ spec:
   selector:
     matchLabels: { app: quorate }
 ---
-# Without certificates, every host that reaches the http and peer ports has all rights.
+# Without certificates, every host that reaches the peer port can act as a member.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -119,6 +121,11 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
+            - { name: operator, mountPath: /etc/quorate, readOnly: true }
+      volumes:
+        - name: operator
+          # The mode 0440: readable for fsGroup.
+          secret: { secretName: quorate, defaultMode: 288 }
   volumeClaimTemplates:
     - metadata:
         name: data

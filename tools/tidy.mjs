@@ -188,13 +188,22 @@ const LAYERS = {
     "specs",
     "runtime/storage",
     "runtime/grpc",
+    "runtime/http",
     "runtime/host",
     "services/chubby",
     "services/etcd",
     "services/transactions",
   ],
   testkit: ["services/transactions"],
-  tests: ["testkit", "lab", "specs", "services/chubby", "services/transactions", "apps/cli"],
+  tests: [
+    "testkit",
+    "runtime/http",
+    "lab",
+    "specs",
+    "services/chubby",
+    "services/transactions",
+    "apps/cli",
+  ],
 };
 
 const PURE = ["kernel", "protocols/", "lab", "specs"];

@@ -39,7 +39,7 @@ export async function findPlace(
   void stopped.then(() => stop.abort());
   const requests: Omit<JoinOptions, "self"> = {
     contacts,
-    request: { timeoutMs: ASK_MS, tls: requestTls(clientTls) },
+    request: { timeoutMs: ASK_MS, tls: requestTls(clientTls), tokenFile: given.operatorTokenFile },
     onWait: (waitingFor) => terminal.write(`${node} is waiting for ${waitingFor}\n`),
     signal: stop.signal,
   };

@@ -1,48 +1,81 @@
 /**
- * Which clients may change the cluster: its members, its leaders, its consensus protocols. The rule is
- * the same on every port:
- *
- * - with the certificate of an operator, where the node can check certificates;
- * - otherwise from the node's own machine only, and not through a proxy, unless the node runs with `--insecure`.
- *
- * With `--etcd-clients-are-operators` the etcd port also accepts every trusted certificate. If etcd
- * has users, that port requires the role root, too.
+ * Which clients are operators: those with an operator's certificate or with the operator token. A client's address
+ * grants nothing, since a proxy on the node's machine gives its own address to every visitor.
  */
 
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-import { isIssuedTo, isLoopback } from "@quorate/net";
+import {
+  createOperatorToken,
+  defaultTokenFile,
+  isOperatorToken,
+  OPERATOR_HEADER,
+  readOperatorToken,
+} from "@quorate/http";
+import { isIssuedTo } from "@quorate/net";
+
+import { reasonOf, ServerError } from "./errors.ts";
 
 export interface OperatorRules {
-  /** Whether the ports check clients' certificates. */
-  readonly checksCertificates: boolean;
-  /** DNS names in the certificates of operators. */
+  /** DNS names in the certificates of operators; empty if the node checks no certificates. */
   readonly operators: readonly string[];
-  /** Whether the node was started with `--insecure`. */
-  readonly insecure: boolean;
+  /** Undefined if the node accepts no token. */
+  readonly tokenFile: string | undefined;
 }
 
-/** Headers that proxies add to the requests of others. */
-const FORWARDED = ["forwarded", "x-forwarded-for", "x-real-ip", "via"];
+interface OperatorSettings {
+  readonly clientTls: { readonly ca?: string } | undefined;
+  readonly operators: readonly string[];
+  readonly operatorTokenFile: string;
+}
+
+/**
+ * Creates the token file if it is missing. A node that checks certificates accepts a token only from a named file.
+ *
+ * @param warn - Called if the default file is unusable, as without a home directory. The node then has no operators.
+ * @throws ServerError if a named file is unusable
+ */
+export function operatorRules(
+  settings: OperatorSettings,
+  warn: (text: string) => void,
+): OperatorRules {
+  const { clientTls, operatorTokenFile: named } = settings;
+  const checksCertificates = clientTls?.ca !== undefined;
+  const operators = checksCertificates ? settings.operators : [];
+  if (checksCertificates && named === "") return { operators, tokenFile: undefined };
+  try {
+    const tokenFile = named || defaultTokenFile();
+    createOperatorToken(tokenFile);
+    readOperatorToken(tokenFile);
+    return { operators, tokenFile };
+  } catch (error) {
+    const reason = `--operator-token-file: ${reasonOf(error)}`;
+    if (named !== "") throw new ServerError({ code: "settings", reason }, error);
+    warn(`backups and other operations are refused without ${reason}`);
+    return { operators, tokenFile: undefined };
+  }
+}
 
 /** An `OperatorDenial` by these rules. */
 export function denialOf(
   socket: Socket,
   header: (name: string) => unknown,
-  { checksCertificates, operators, insecure }: OperatorRules,
+  { operators, tokenFile }: OperatorRules,
 ): string | undefined {
-  if (checksCertificates) {
-    if (operators.some((name) => isCertified(socket, [name]))) return undefined;
+  if (operators.some((name) => isCertified(socket, [name]))) return undefined;
+  const token = header(OPERATOR_HEADER);
+  if (tokenFile !== undefined && typeof token === "string") {
+    if (isOperatorToken(token, tokenFile)) return undefined;
+    return "the operator token is not this node's: give its file by --operator-token-file";
+  }
+  if (operators.length > 0) {
     const names = operators.map((name) => `DNS:${name}`).join(" or ");
     return `only with a certificate for ${names}, signed by --trusted-ca-file`;
   }
-  if (insecure) return undefined;
-  if (isOnThisMachine(socket)) {
-    const isForwarded = FORWARDED.some((name) => header(name) !== undefined);
-    return isForwarded ? "not through a proxy: connect to the node itself" : undefined;
-  }
-  return "only from the node's own machine, or with --cert-file and --trusted-ca-file (or --insecure) on the node";
+  return tokenFile === undefined
+    ? "this node has no operator token: start it with --operator-token-file"
+    : "only with the operator token: run quorate as the node's user on its machine, or give --operator-token-file";
 }
 
 /** Whether a client has a certificate that a trusted authority has signed. */
@@ -55,9 +88,4 @@ export function isCertified(socket: Socket, hosts: readonly string[]): boolean {
   if (!isTrusted(socket) || hosts.length === 0) return false;
   const certificate = socket.getPeerX509Certificate();
   return hosts.every((host) => isIssuedTo(certificate, host));
-}
-
-/** A connection with the same source and target address is local to this machine. */
-function isOnThisMachine({ remoteAddress = "", localAddress }: Socket): boolean {
-  return isLoopback(remoteAddress.replace(/^::ffff:/, "")) || remoteAddress === localAddress;
 }

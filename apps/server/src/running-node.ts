@@ -19,7 +19,7 @@ import { routes } from "./http/routes.ts";
 import { ServerError } from "./errors.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { memberOperations } from "./members/operations.ts";
-import { denialOf, type OperatorRules } from "./operators.ts";
+import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
 import { pause } from "./pause.ts";
 import { HTTP, NODE_PORTS, PEER, portIn } from "./ports.ts";
 import type { ClientTls, PreparedService } from "./service.ts";
@@ -29,7 +29,7 @@ import type { CompleteSettings } from "./settings/node-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
-import { portTls, requestTls } from "./tls.ts";
+import { clientCertificates, portTls, requestTls } from "./tls.ts";
 
 /** `host:port` by the name of the port: `http`, `peer` and those of the services. */
 export type Addresses = Readonly<Record<string, string>>;
@@ -86,7 +86,7 @@ export class RunningNode {
 
   constructor(options: RunningNodeOptions) {
     const { settings } = options;
-    const { name, cluster, founders, host, portOf, operators, insecure } = settings;
+    const { name, cluster, founders, host, portOf } = settings;
     this.options = options;
     this.clientTls = settings.clientTls;
     this.tls = this.clientTls && new RenewableTls(portTls(this.clientTls));
@@ -97,9 +97,9 @@ export class RunningNode {
         return ownTls();
       },
     };
-    this.rules = { checksCertificates: this.clientTls?.ca !== undefined, operators, insecure };
     this.rows = rowsOf(settings.services);
     this.logger = createLogger(name, settings.logLevel);
+    this.rules = operatorRules(settings, (text) => this.logger.warn(text));
     this.node = new Node({
       name,
       members: new Map(cluster.map((member) => [member.name, member])),
@@ -235,6 +235,7 @@ export class RunningNode {
         logger: this.logger.child({ service: name }),
         listenAt: (port) => ({ host, port: portOf(rowOf.get(port)!) }),
         tls: this.tls,
+        clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
         founders: settings.founders,
         addressOf: (member, port) => this.members.addressOf(member, rowOf.get(port)!),
@@ -279,7 +280,7 @@ export class RunningNode {
       request: this.request,
     });
     const shared = [
-      ...memberOperations(this.members),
+      ...memberOperations(this.members, settings.insecure && this.clientTls?.ca === undefined),
       ...consensusOperations(this.node, this.rows),
       backupOperation(this.node, settings),
     ];

@@ -26,6 +26,8 @@ export interface ServiceHost {
   readonly listenAt: (port: string) => Address;
   /** For the service's ports; undefined for unencrypted ones. */
   readonly tls: PortTls | undefined;
+  /** `ignored` without `--trusted-ca-file`, `required` with `--client-cert-auth`. */
+  readonly clientCertificates: "ignored" | "optional" | "required";
   /** The members that the node was configured with, itself included. */
   readonly members: readonly Member[];
   /** The founders of the cluster, with their initial addresses. */

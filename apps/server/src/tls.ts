@@ -3,13 +3,18 @@
 import type { RenewableOptions } from "@quorate/net";
 
 import type { RequestTls } from "./http/requests.ts";
-import type { ClientTls } from "./service.ts";
+import type { ClientTls, ServiceHost } from "./service.ts";
 
 /** Requests a certificate wherever one can be checked: operators need it, even if other clients do not. */
 export function portTls(tls: ClientTls): RenewableOptions {
   const { cert, key, ca, revoked, requireClientCertificate: rejectUnauthorized } = tls;
   const trust = ca === undefined ? {} : { ca, requestCert: true };
   return { cert, key, revoked, ...trust, rejectUnauthorized };
+}
+
+export function clientCertificates(tls: ClientTls | undefined): ServiceHost["clientCertificates"] {
+  if (tls?.ca === undefined) return "ignored";
+  return tls.requireClientCertificate ? "required" : "optional";
 }
 
 /** Nodes trust each other's HTTP ports by the authorities that sign clients' certificates. */

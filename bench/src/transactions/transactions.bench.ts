@@ -14,6 +14,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
+import { operatorHeaders } from "@quorate/http";
 import { openParticipant } from "@quorate/transactions";
 import { type Transaction, Transactions } from "@quorate/transactions/client";
 import { MariaDbServer, PostgresServer } from "@quorate/transactions/testing";
@@ -66,7 +67,7 @@ async function repeat(clients: number, ms: number, work: () => Promise<unknown>)
 }
 
 async function post(endpoint: string, path: string, body: object): Promise<unknown> {
-  const headers = { "Content-Type": "application/json" };
+  const headers = { "Content-Type": "application/json", ...operatorHeaders(endpoint) };
   const url = `http://${endpoint}${path}`;
   const response = await fetch(url, { method: "POST", headers, body: JSON.stringify(body) });
   if (!response.ok) throw new Error(await response.text());

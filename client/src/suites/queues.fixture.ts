@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 
+import { operatorHeaders } from "@quorate/http";
 import { Chubby } from "@quorate/chubby/client";
 import { connect } from "../index.ts";
 
@@ -38,7 +39,10 @@ export const CELL_QUEUES: Queues = {
   },
   async revoke(address, name) {
     const body = JSON.stringify({ path: `/locks/${name}` });
-    const headers = { "Content-Type": "application/json" };
+    const headers = {
+      "Content-Type": "application/json",
+      ...operatorHeaders(new URL(address).host),
+    };
     const url = `${address.replace("chubby", "http")}/chubby/break`;
     assert.ok((await fetch(url, { method: "POST", headers, body })).ok);
   },

@@ -4,6 +4,8 @@ import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { operatorHeaders } from "@quorate/http";
+
 import { connect, type Quorate } from "../index.ts";
 import { Cluster, type ClusterOptions } from "./index.ts";
 
@@ -122,7 +124,10 @@ test("a key space can be moved to another consensus protocol", async (t) => {
   await cluster.leader("keyspace-a");
   const response = await fetch(`http://${cluster.address("n1", "http")}/consensus/move`, {
     method: "POST",
-    headers: { "Content-Type": "application/json" },
+    headers: {
+      "Content-Type": "application/json",
+      ...operatorHeaders(cluster.address("n1", "http")),
+    },
     body: JSON.stringify({ group: "keyspace-a", to: "zab" }),
   });
   const moved = { group: "keyspace-a", engine: "zab", generation: 2, moved: true };

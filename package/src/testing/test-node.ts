@@ -59,7 +59,13 @@ export class TestNode {
     this.releaseLock();
     this.resume();
     const plan: NodePlan = {
-      flags: { ...flags, name: this.name, dataDir },
+      // Clients in this process take their token from the same variable.
+      flags: {
+        operatorTokenFile: process.env["QUORATE_OPERATOR_TOKEN_FILE"],
+        ...flags,
+        name: this.name,
+        dataDir,
+      },
       addresses: this.addresses,
       gate: this.gate.buffer,
     };

@@ -3,6 +3,14 @@ export { readJson, readText } from "./body.ts";
 export { FRAME_HEAD_BYTES, writeFrameHead } from "./frames.ts";
 export { HttpPort, type HttpPortOptions } from "./http-port.ts";
 export { type ClientTls, JsonClient, type TextResponse } from "./json-client.ts";
+export {
+  createOperatorToken,
+  defaultTokenFile,
+  isOperatorToken,
+  OPERATOR_HEADER,
+  operatorHeaders,
+  readOperatorToken,
+} from "./operator-token.ts";
 export { limitPartialMessages } from "./partial-messages.ts";
 export { type Route, router } from "./router.ts";
 export { UnreadResponses } from "./unread-responses.ts";

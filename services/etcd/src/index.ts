@@ -35,3 +35,4 @@ export {
 } from "./state/results.ts";
 export { EtcdStore, type LeaseInfo, type StoreSizes } from "./state/store.ts";
 export { type Binary, binaryOf, bytesOf, NO_END, prefixEnd } from "./wire/binary.ts";
+export type { Denials } from "./gateway/operations.ts";

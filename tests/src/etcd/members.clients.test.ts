@@ -69,7 +69,7 @@ test(
   "member commands of etcdctl get the same responses as from a real etcd",
   { skip: missing || (installed("etcd", "--version") ? false : "etcd is not installed here") },
   () =>
-    withCluster({}, async (cluster) => {
+    withCluster({ flags: ["--etcd-clients-are-operators"] }, async (cluster) => {
       const ours = await script(cluster.etcd("n1"));
       await withRealEtcd(async (endpoint) => {
         const theirs = await script(endpoint);
@@ -90,7 +90,7 @@ test(
   "a member that etcdctl adds joins, is promoted, and replaces a removed one",
   { skip: missing },
   () =>
-    withCluster({}, (cluster) =>
+    withCluster({ flags: ["--etcd-clients-are-operators"] }, (cluster) =>
       withAddedNodes(cluster, async (addedNodes) => {
         const leader = await cluster.leader();
         const [other] = cluster.others(leader);

@@ -7,6 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { operatorHeaders } from "@quorate/http";
 import type { Etcd3 } from "etcd3";
 
 import type { Identity } from "@quorate/testkit/authority";
@@ -61,10 +62,10 @@ test("clients read and write, and only operators change the members, on every po
     }
   }));
 
-test("a proxy on the node's machine makes no operators of its clients, on any port", () =>
+test("a client on the node's machine, such as a proxy, is an operator only with the token, on any port", () =>
   withCluster({}, async (cluster) => {
-    const ask = async (url: string, body: object, proxy: object = {}): Promise<string> => {
-      const headers = { "content-type": "application/json", ...proxy };
+    const ask = async (url: string, body: object, token: object = {}): Promise<string> => {
+      const headers = { "content-type": "application/json", ...token };
       return (await fetch(url, { method: "POST", body: JSON.stringify(body), headers })).text();
     };
     const http = `http://${cluster.http("n1")}/members/remove`;
@@ -73,9 +74,11 @@ test("a proxy on the node's machine makes no operators of its clients, on any po
       [http, { name: "n9" }, /n9 is not a member/],
       [etcd, { ID: "5" }, /member not found/],
     ] as const) {
-      await until("an operator gets an answer", async () => answer.test(await ask(url, body)));
-      const forwarded = await ask(url, body, { "x-forwarded-for": "10.0.0.9" });
-      assert.match(forwarded, /not through a proxy/);
+      const token = operatorHeaders(cluster.http("n1"));
+      await until("an operator gets an answer", async () =>
+        answer.test(await ask(url, body, token)),
+      );
+      assert.match(await ask(url, body), /only with the operator token/);
     }
   }));
 
@@ -154,7 +157,12 @@ function openAddress(): string | undefined {
 
 /** The status of a POST request for a change of members, sent for a page at `host`. */
 function changeFrom(address: string, host: string): Promise<number | undefined> {
-  const headers = { host, origin: `http://${host}`, "content-type": "application/json" };
+  const headers = {
+    host,
+    origin: `http://${host}`,
+    "content-type": "application/json",
+    ...operatorHeaders(address),
+  };
   return new Promise((resolve, reject) => {
     const url = `http://${address}/members/remove`;
     const request = http.request(url, { method: "POST", headers, agent: false }, (response) => {
@@ -178,7 +186,7 @@ test("a node without access control warns at its start, and rejects web pages of
     const address = await node.serves("http");
     const text = fs.readFileSync(log, "utf8");
     assert.match(text, new RegExp(`every host that reaches ${host} can read and write all data`));
-    assert.match(text, new RegExp(`every host that reaches ${host} can change the members`));
+    assert.match(text, /the operator token are readable in the network/);
     assert.equal(await changeFrom(address, "evil.example"), 403);
     assert.notEqual(await changeFrom(address, "node.example:80"), 403);
     assert.notEqual(await changeFrom(address, address), 403);

@@ -100,6 +100,8 @@ export class Deployment {
     const given = Object.entries(this.contained.get(name)!.environment);
     return {
       ...Object.fromEntries(given.map(([key, text]) => [key, this.translated(name, text ?? "")])),
+      // The default token of this user is not shared between containers.
+      HOME: `${this.places.get(name)!.volume}.home`,
       PATH: `${this.programs}:${process.env["PATH"] ?? ""}`,
     };
   }
@@ -110,6 +112,7 @@ export class Deployment {
     const { mount, file } = this.contained.get(name)!;
     let result = text
       .replaceAll(mount, volume)
+      .replaceAll("/etc/quorate/operator-token", path.join(this.directory, "operator-token"))
       .replaceAll(file?.path ?? mount, `${volume}.file`)
       .replaceAll(/\b(0\.0\.0\.0|127\.0\.0\.1)\b/g, host);
     for (const [other, { hostName }] of this.contained) {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { operatorHeaders } from "@quorate/http";
 import { Transactions } from "@quorate/transactions/client";
 
 import { type Cluster, type ClusterOptions, NAMES, withCluster } from "@quorate/testkit/cluster";
@@ -40,7 +41,7 @@ async function register(home: Cluster, address: string): Promise<void> {
 }
 
 async function post(cluster: Cluster, path: string, body: object): Promise<unknown> {
-  const headers = { "Content-Type": "application/json" };
+  const headers = { "Content-Type": "application/json", ...operatorHeaders(cluster.http("n1")) };
   const url = `http://${cluster.http("n1")}/transactions/${path}`;
   return (await fetch(url, { method: "POST", headers, body: JSON.stringify(body) })).json();
 }

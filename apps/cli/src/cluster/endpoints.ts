@@ -1,5 +1,6 @@
 /** The nodes that a command connects to, from its flags. */
 
+import { readOperatorToken } from "@quorate/http";
 import { formatAddress, parseAddress } from "@quorate/net";
 import type { RequestTls } from "@quorate/server/client";
 import {
@@ -18,6 +19,7 @@ export interface ClusterFlags {
   readonly endpoints?: string;
   readonly portBase?: string;
   readonly json?: boolean;
+  readonly operatorTokenFile?: string;
   readonly cacert?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -32,6 +34,7 @@ export interface Endpoints {
    */
   readonly given: boolean;
   readonly tls: RequestTls | undefined;
+  readonly tokenFile?: string | undefined;
 }
 
 /** Default number of nodes of `quorate up`. */
@@ -51,7 +54,19 @@ export function endpointsOf(flags: ClusterFlags, port: PortRow): Endpoints {
     const allowed = "a comma-separated list of HOST:PORT";
     throw new ServerError({ code: "setting", source: "--endpoints", value: endpoint, allowed });
   }
-  return { endpoints, given, tls: tlsOf(flags, isSecure) };
+  return { endpoints, given, tls: tlsOf(flags, isSecure), tokenFile: tokenFileOf(flags) };
+}
+
+/** @throws ServerError for an unusable file. */
+function tokenFileOf({ operatorTokenFile }: ClusterFlags): string | undefined {
+  const file = operatorTokenFile ?? process.env["QUORATE_OPERATOR_TOKEN_FILE"];
+  try {
+    if (file) readOperatorToken(file);
+    return file;
+  } catch (error) {
+    const reason = `--operator-token-file: ${error instanceof Error ? error.message : String(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
 }
 
 function localEndpoints(portBase: string | undefined, port: PortRow): readonly string[] {

@@ -35,7 +35,7 @@ export async function ask<T>(
  * @throws CliError `refused` by a node, or with an unknown outcome; `unreachable` without an answer.
  */
 export async function operate(
-  { endpoints, tls }: Pick<Endpoints, "endpoints" | "tls">,
+  { endpoints, tls, tokenFile }: Omit<Endpoints, "given">,
   path: string,
   body: object,
   call: typeof callOperation = callOperation,
@@ -43,7 +43,7 @@ export async function operate(
   let refusal: CliError | undefined;
   let unanswered = { reason: "", absent: true };
   for (const endpoint of endpoints) {
-    const result = await call(endpoint, path, body, { timeoutMs: TIMEOUT_MS, tls });
+    const result = await call(endpoint, path, body, { timeoutMs: TIMEOUT_MS, tls, tokenFile });
     if (result.type === "done") return result.value;
     if (result.type === "noAnswer" && !result.sent) {
       unanswered = result;

@@ -1,17 +1,16 @@
 import assert from "node:assert/strict";
-import { type IncomingHttpHeaders, IncomingMessage } from "node:http";
-import net from "node:net";
 import { test, type TestContext } from "node:test";
 import type { TlsOptions } from "node:tls";
 
 import { HostError } from "@quorate/host";
-import { HttpPort } from "@quorate/http";
+import { HttpPort, OPERATOR_HEADER, operatorHeaders } from "@quorate/http";
 import { formatAddress, PeerWarnings } from "@quorate/net";
 import * as v from "valibot";
 
 import { CERTIFICATES } from "../certificates.fixture.ts";
+import { operatorRules } from "../operators.ts";
 import { type RequestTls, callOperation } from "./requests.ts";
-import { done, type Operation, operation, operationRoute, refused } from "./operations.ts";
+import { done, type Operation, operation, refused } from "./operations.ts";
 import { routes } from "./routes.ts";
 
 const table = [
@@ -34,7 +33,7 @@ const own: Operation = {
 /** Serves the operations of `table`, which are all that works. Resolves to the address. */
 async function serve(
   t: TestContext,
-  tls?: TlsOptions,
+  tls?: TlsOptions & { readonly ca: string },
   log: (from: string, text: string) => void = () => {},
   operators: readonly string[] = ["n1"],
   ofLaterServices: readonly Operation[] = [],
@@ -48,7 +47,7 @@ async function serve(
     serviceCount: () => ofLaterServices.length,
     ofServices: () => [],
     operations: () => [...table, own, ...ofLaterServices],
-    rules: { checksCertificates: tls?.ca !== undefined, operators, insecure: false },
+    rules: operatorRules({ clientTls: tls, operators, operatorTokenFile: "" }, assert.fail),
     hostNames: () => [],
   });
   const port = new HttpPort({ handler, tls, warnings: new PeerWarnings(log) });
@@ -62,7 +61,11 @@ async function post(
   body: string,
   headers: Readonly<Record<string, string>> = { "Content-Type": "application/json" },
 ): Promise<{ readonly status: number; readonly body: string }> {
-  const response = await fetch(`http://${endpoint}/greet`, { method: "POST", body, headers });
+  const response = await fetch(`http://${endpoint}/greet`, {
+    method: "POST",
+    body,
+    headers: { ...operatorHeaders(endpoint), ...headers },
+  });
   return { status: response.status, body: await response.text() };
 }
 
@@ -96,7 +99,11 @@ test("an operation is served as soon as its service has started", async (t) => {
   const started: Operation[] = [];
   const endpoint = await serve(t, undefined, undefined, undefined, started);
   const ask = async (): Promise<number> => {
-    const request = { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" };
+    const request = {
+      method: "POST",
+      headers: { "Content-Type": "application/json", ...operatorHeaders(endpoint) },
+      body: "{}",
+    };
     return (await fetch(`http://${endpoint}/late`, request)).status;
   };
   assert.equal(await ask(), 404);
@@ -149,30 +156,16 @@ test("a certificate that is no operator's is good for what concerns the node tha
   assert.equal(await ask("/own", "n9"), denial);
 });
 
-test("without certificates operations are for the node's own machine, unless --insecure is set", async () => {
-  const statusFor = async (
-    remote: string,
-    insecure: boolean,
-    headers: IncomingHttpHeaders = {},
-  ): Promise<number | undefined> => {
-    const socket = new net.Socket();
-    Object.defineProperty(socket, "remoteAddress", { value: remote });
-    const request = new IncomingMessage(socket);
-    request.method = "POST";
-    Object.assign(request.headers, { "content-type": "application/json", ...headers });
-    request.push('{"name":"n1"}');
-    request.push(null);
-    const rules = { checksCertificates: false, operators: [], insecure };
-    const route = operationRoute(table[0]!, rules);
-    return (await route.answer(request)).status;
+test("without certificates an operation needs the token, also from the node's own machine", async (t) => {
+  const endpoint = await serve(t);
+  const statusWith = async (token: object): Promise<number> => {
+    const headers = { "Content-Type": "application/json", ...token };
+    const request = { method: "POST", headers, body: '{"name":"n1"}' };
+    return (await fetch(`http://${endpoint}/greet`, request)).status;
   };
-  assert.equal(await statusFor("127.0.0.1", false), 200);
-  assert.equal(await statusFor("::ffff:127.0.0.1", false), 200);
-  assert.equal(await statusFor("10.0.0.9", false), 403);
-  assert.equal(await statusFor("10.0.0.9", true), 200);
-  const forwarded = { "x-forwarded-for": "10.0.0.9" };
-  assert.equal(await statusFor("127.0.0.1", false, forwarded), 403, "a proxy on this machine");
-  assert.equal(await statusFor("127.0.0.1", true, forwarded), 200);
+  assert.equal(await statusWith({}), 403);
+  assert.equal(await statusWith({ [OPERATOR_HEADER]: "0".repeat(64) }), 403);
+  assert.equal(await statusWith(operatorHeaders(endpoint)), 200);
 });
 
 test("both ends report why a TLS handshake failed", async (t) => {

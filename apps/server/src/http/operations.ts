@@ -28,6 +28,8 @@ export interface Operation {
    * Empty if the body names none.
    */
   readonly ownerIn?: (body: unknown) => readonly string[];
+  /** Whether every client may request it. Default: false. */
+  readonly isOpen?: boolean;
   /** Checks the body and carries the operation out. */
   readonly run: (body: unknown) => Promise<Outcome>;
 }
@@ -67,13 +69,13 @@ export function refused(
 
 const BODY_BYTES = 64 << 10;
 
-export function operationRoute({ run, ownerIn }: Operation, rules: OperatorRules): Route {
+export function operationRoute({ run, ownerIn, isOpen }: Operation, rules: OperatorRules): Route {
   return {
     method: "POST",
     answer: async (request) => {
       const { socket, headers } = request;
       const forbid = (error: string): HttpResponse => json(403, { error, code: "forbidden" });
-      const denial = denialOf(socket, (name) => headers[name], rules);
+      const denial = isOpen === true ? undefined : denialOf(socket, (name) => headers[name], rules);
       if (denial !== undefined && ownerIn === undefined) return forbid(denial);
       const body = await readJson(request, BODY_BYTES);
       if ("refusal" in body) return body.refusal;

@@ -4,6 +4,7 @@ import http from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 
+import { operatorHeaders } from "@quorate/http";
 import { checkServerIdentity, CLOSED_WITHOUT_ANSWER, tlsFault } from "@quorate/net";
 import * as v from "valibot";
 
@@ -23,6 +24,8 @@ export interface RequestOptions {
   readonly timeoutMs: number;
   /** Present if the nodes serve HTTPS. */
   readonly tls?: RequestTls | undefined;
+  /** The file with the operator token, if not the default one. */
+  readonly tokenFile?: string | undefined;
 }
 
 export interface NoAnswer {
@@ -154,7 +157,7 @@ interface Request {
 function exchange(
   endpoint: string,
   { method, path, body }: Request,
-  { timeoutMs, tls }: RequestOptions,
+  { timeoutMs, tls, tokenFile }: RequestOptions,
 ): Promise<{ readonly status: number; readonly value: unknown }> {
   const signal = AbortSignal.timeout(timeoutMs);
   return new Promise((resolve, reject) => {
@@ -173,7 +176,10 @@ function exchange(
         else resolve({ status: response.statusCode ?? 0, value });
       });
     };
-    begin(endpoint, { method, path, body }, { tls, signal }, onResponse).on("error", reject);
+    begin(endpoint, { method, path, body }, { tls, tokenFile, signal }, onResponse).on(
+      "error",
+      reject,
+    );
   });
 }
 
@@ -181,11 +187,14 @@ function exchange(
 function begin(
   endpoint: string,
   { method, path, body }: Request,
-  { tls, signal }: Pick<RequestOptions, "tls"> & { readonly signal?: AbortSignal },
+  { tls, tokenFile, signal }: Omit<RequestOptions, "timeoutMs"> & { readonly signal?: AbortSignal },
   onResponse: (response: http.IncomingMessage) => void,
 ): http.ClientRequest {
   const url = `${tls === undefined ? "http" : "https"}://${endpoint}${path}`;
-  const headers = body === undefined ? {} : { "Content-Type": "application/json" };
+  const headers =
+    body === undefined
+      ? {}
+      : { "Content-Type": "application/json", ...operatorHeaders(endpoint, tokenFile) };
   const options = { method, agent: false, headers, ...(signal && { signal }) };
   const request =
     tls === undefined

@@ -40,8 +40,14 @@ const replacement = v.strictObject({ name, former: name });
 /**
  * `claim` is for a node that starts at the address of an unstarted member, `replace` for one that has lost the data of
  * its former member.
+ *
+ * @param isClaimOpen - Whether `claim` needs no credential, as after `member add` in an etcd without certificates. It
+ *   only names a member that an operator has added, and cannot change its address.
  */
-export function memberOperations(members: ClusterMembers): readonly Operation[] {
+export function memberOperations(
+  members: ClusterMembers,
+  isClaimOpen: boolean = false,
+): readonly Operation[] {
   const change = async (...changes: readonly MembershipChange[]): Promise<Outcome> => {
     return result(await members.change(changes));
   };
@@ -94,7 +100,10 @@ export function memberOperations(members: ClusterMembers): readonly Operation[] 
         return taken(at, node) ?? change({ type: "describe", node, address: noted });
       },
     ),
-    succession(members, change, "/members/claim", claim, ({ unstarted }) => unstarted),
+    {
+      ...succession(members, change, "/members/claim", claim, ({ unstarted }) => unstarted),
+      isOpen: isClaimOpen,
+    },
     succession(members, change, "/members/replace", replacement, ({ former }) => former),
   ];
 }

@@ -117,7 +117,7 @@ const etcd: ServiceRow<EtcdSettings> = {
       fallback: [],
     },
     etcdClientsAreOperators: toggle(
-      "at the etcd port, every trusted certificate has the rights of an operator, as in etcd",
+      "clients of etcd may change the members, as in etcd: limited only by its users and --trusted-ca-file",
     ),
     watchProgressMs: {
       argument: "<ms>",

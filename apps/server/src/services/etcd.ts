@@ -2,6 +2,7 @@
 
 import {
   AtomicKeyspace,
+  type Denials,
   EtcdServer,
   EtcdStore,
   type MemberUrls,
@@ -54,11 +55,7 @@ export function prepareEtcd(
       return member && urlsOf(member, host);
     },
     change: changeMembers,
-    denialOf: (client, header) => {
-      return etcdClientsAreOperators && isTrusted(client)
-        ? undefined
-        : host.denialOf(client, header);
-    },
+    denials: denialsOf(host, etcdClientsAreOperators),
     clusterToken,
     quotaBytes,
     requestBytes: settings.maxRequestBytes ?? 3 << 19,
@@ -88,6 +85,28 @@ export function prepareEtcd(
       const { watchers, pending } = server.load;
       return { revision: store.revision, keys, leases, liveBytes: live, watchers, pending };
     },
+  };
+}
+
+/**
+ * Clients of etcd cannot send the operator token. So without certificates a store is protected as in etcd, by its users.
+ * The members belong to all services, so that rule applies to them only by a setting.
+ */
+function denialsOf(
+  { clientCertificates, denialOf }: ServiceHost,
+  clientsAreOperators: boolean,
+): Denials {
+  if (clientCertificates !== "ignored") {
+    const byCertificate: typeof denialOf = (client, header) => {
+      return clientsAreOperators && isTrusted(client) ? undefined : denialOf(client, header);
+    };
+    return { store: byCertificate, members: byCertificate };
+  }
+  if (clientsAreOperators) return {};
+  const remedy = "use quorate members, or start the nodes with --etcd-clients-are-operators";
+  return {
+    members: (client, header) =>
+      denialOf(client, header) && `only with the operator token: ${remedy}`,
   };
 }
 

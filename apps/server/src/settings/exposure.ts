@@ -58,15 +58,15 @@ function needsPeerTls({ peerTls, membership, cluster }: Exposure): boolean {
 
 /** What every host that reaches the node may do, for a warning at each start. */
 export function openDoors(exposure: Exposure): readonly string[] {
-  const { host, clientTls, insecure } = exposure;
+  const { host, clientTls } = exposure;
   if (isLoopback(host)) return [];
   const reach = `every host that reaches ${host} can`;
   const doors: string[] = [];
   if (clientTls?.requireClientCertificate !== true) {
     doors.push(`clients need no certificate: ${reach} read and write all data`);
   }
-  if (clientTls?.ca === undefined && insecure) {
-    doors.push(`operators need no certificate: ${reach} change the members of the cluster`);
+  if (clientTls === undefined) {
+    doors.push("there is no TLS: passwords and the operator token are readable in the network");
   }
   if (needsPeerTls(exposure)) {
     doors.push(`nodes need no certificate: ${reach} act as a member`);

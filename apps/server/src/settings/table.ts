@@ -48,6 +48,7 @@ export interface NodeSettings {
   readonly clientCertAuth: boolean;
   readonly allowAnonymous: boolean;
   readonly operators: readonly string[];
+  readonly operatorTokenFile: string;
   readonly hostNames: readonly string[];
   readonly peerCertFile: string;
   readonly peerKeyFile: string;
@@ -158,6 +159,10 @@ export const nodeTable: SettingTable<NodeSettings> = {
     description: "DNS names in the certificates of clients that may change the cluster",
     ...names,
     fallback: ["operator"],
+  },
+  operatorTokenFile: {
+    ...file("token of operators; created if missing (default: ~/.config/quorate/operator-token)"),
+    shared: true,
   },
   hostNames: {
     argument: "<names>",

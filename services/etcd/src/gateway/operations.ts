@@ -7,12 +7,20 @@ import { needsRoot } from "./auth/callers.ts";
 import type { Calls } from "./calls.ts";
 import type { LeaderGate } from "./leader-gate.ts";
 
+/** Why a client is no operator. Where a function is absent, etcd's users alone decide. */
+export interface Denials {
+  /** For users, roles, snapshots, alarms, hashes and the leader of this store. */
+  readonly store?: OperatorDenial;
+  /** For changes of the members. */
+  readonly members?: OperatorDenial;
+}
+
 export class Operations {
   private readonly gate: LeaderGate;
   private readonly calls: Calls;
   private readonly denialOf: OperatorDenial;
 
-  constructor(gate: LeaderGate, calls: Calls, denialOf: OperatorDenial) {
+  constructor(gate: LeaderGate, calls: Calls, denialOf: OperatorDenial = () => undefined) {
     this.gate = gate;
     this.calls = calls;
     this.denialOf = denialOf;

@@ -14,7 +14,7 @@ import {
 } from "@quorate/grpc";
 import { changeGroup, type ChangeMembers, type Group, type Node } from "@quorate/host";
 import { type NodeId } from "@quorate/kernel";
-import { type Address, type OperatorDenial, type PortTls } from "@quorate/net";
+import { type Address, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
@@ -36,6 +36,7 @@ import { ETCD_METHODS, ETCD_NAMES } from "./json-methods.ts";
 import { LeaderGate } from "./leader-gate.ts";
 import { type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics.ts";
+import type { Denials } from "./operations.ts";
 import { registerServices } from "./services.ts";
 import { type WatchLimits, WatchService } from "./watch.ts";
 
@@ -52,8 +53,7 @@ export interface EtcdServerOptions {
   readonly urlsOf?: (node: NodeId, address: string) => MemberUrls | undefined;
   /** Changes the members. Default: changes only this group. */
   readonly change?: ChangeMembers;
-  /** Why a client must not change the cluster; undefined if it may. Default: all clients may. */
-  readonly denialOf?: OperatorDenial;
+  readonly denials?: Denials;
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
   /**
@@ -170,7 +170,7 @@ export class EtcdServer {
       token,
       tokens: this.tokens,
       passwords: this.passwords,
-      denialOf: options.denialOf ?? (() => undefined),
+      denials: options.denials ?? {},
       responseBytes: options.responseBytes ?? 64 << 20,
       txnOperations,
     });

@@ -2,7 +2,6 @@
 
 import { type Expiry } from "@quorate/service";
 import { type ChangeMembers, type Group } from "@quorate/host";
-import type { OperatorDenial } from "@quorate/net";
 
 import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
@@ -22,7 +21,7 @@ import { LockService } from "./locks/lock-service.ts";
 import { Queue } from "./locks/queue.ts";
 import { MaintenanceService } from "./maintenance.ts";
 import { type MemberList } from "./members.ts";
-import { Operations } from "./operations.ts";
+import { type Denials, Operations } from "./operations.ts";
 import { type WatchService } from "./watch.ts";
 
 export interface ServiceParts {
@@ -40,8 +39,7 @@ export interface ServiceParts {
   readonly token: string;
   readonly tokens: Tokens;
   readonly passwords: Passwords;
-  /** Why a client must not change the cluster; undefined if it may. */
-  readonly denialOf: OperatorDenial;
+  readonly denials: Denials;
   /** Maximum length of a response in bytes. */
   readonly responseBytes: number;
   /** Maximum number of operations in a transaction. */
@@ -50,11 +48,11 @@ export interface ServiceParts {
 
 export function registerServices(gate: LeaderGate, parts: ServiceParts): void {
   const { store, group, calls, callers, headers, capacity, watches, memberList } = parts;
-  const operations = new Operations(gate, calls, parts.denialOf);
+  const operations = new Operations(gate, calls, parts.denials.store);
   new KvService(parts).register(gate);
   new LeaseService(store, parts.leases, calls, headers, capacity).register(gate);
   watches.register(gate);
-  new ClusterService(parts).register(gate, operations);
+  new ClusterService(parts).register(gate, new Operations(gate, calls, parts.denials.members));
   const maintenance = new MaintenanceService(store, group, memberList, calls, headers, capacity);
   maintenance.register(gate, operations);
   const auth = new AuthService(store, calls, headers, parts.tokens, parts.passwords);

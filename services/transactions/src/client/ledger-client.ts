@@ -4,7 +4,7 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { type ClientTls, JsonClient } from "@quorate/http";
+import { type ClientTls, JsonClient, operatorHeaders } from "@quorate/http";
 import * as v from "valibot";
 
 import { PARTICIPANT_TYPES, type Registration } from "../ledger/records.ts";
@@ -107,6 +107,7 @@ export class LedgerClient {
   /** The ledger of the last view. The client stays with it until all endpoints belong to other clusters. */
   private ledger: string | undefined;
   private readonly onlyLedger: string | undefined;
+  private readonly isOwn: boolean;
   private readonly silent = new SilentNodes((endpoint) => {
     return this.http.send(endpoint, "/transactions", undefined, NODE_MS);
   });
@@ -114,8 +115,15 @@ export class LedgerClient {
   /**
    * @param endpoints - `host:port` of nodes' HTTP ports.
    * @param onlyLedger - If it is set, the client never changes to a cluster with another ledger.
+   * @param isOwn - Whether the cluster gets the operator token. That of a remote key space must not.
    */
-  constructor(endpoints: readonly string[], tls: ClientTls | undefined, onlyLedger?: string) {
+  constructor(
+    endpoints: readonly string[],
+    tls: ClientTls | undefined,
+    onlyLedger?: string,
+    isOwn: boolean = false,
+  ) {
+    this.isOwn = isOwn;
     this.onlyLedger = onlyLedger;
     this.endpoints = endpoints;
     this.http = new JsonClient(tls);
@@ -323,7 +331,11 @@ export class LedgerClient {
     deadlineMs: number,
     ledger: string | undefined = this.ledger,
   ): Promise<unknown> {
-    const headers = ledger === undefined ? {} : { [LEDGER_HEADER]: ledger };
+    const headers = {
+      ...(ledger !== undefined && { [LEDGER_HEADER]: ledger }),
+      // The view of the own cluster has the addresses of participants, for operators.
+      ...(body === undefined && this.isOwn && operatorHeaders(endpoint)),
+    };
     const waitMs = Math.min(NODE_MS, Math.max(1, deadlineMs - performance.now()));
     this.silent.probe();
     try {

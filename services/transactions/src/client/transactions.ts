@@ -101,7 +101,7 @@ export class Transactions {
 
   constructor({ endpoints, tls, connections = 20, participants = {} }: TransactionsOptions) {
     this.endpoints = endpoints;
-    this.ledger = new LedgerClient(endpoints, tls);
+    this.ledger = new LedgerClient(endpoints, tls, undefined, true);
     this.requests = new SharedRequests(this.ledger);
     this.addresses = new Map(Object.entries(participants));
     this.participants = new Participants(this.registered, connections);

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+
+test("the http port of an etcd member gives a backup and changes members only with the token", async (t) => {
+  const directory = temporaryDirectory(t);
+  const any = "http://127.0.0.1:0";
+  const urls = ["client", "peer"].map((port) => `--listen-${port}-urls=${any}`);
+  const place = [`--data-dir=${directory}/data`, `--initial-cluster=default=${any}`];
+  const member = new Running(t, ["etcd", ...place, ...urls]);
+  const line = await member.line((each) => each.startsWith("default serves"));
+  const [, http = ""] = /http\D+(127\S+:\d+)/.exec(line) ?? assert.fail(line);
+  await eventually(async () => (await fetch(`http://${http}/health`)).ok);
+
+  const file = path.join(directory, "backup");
+  const backup = ["backup", file, "--endpoints", http];
+  const add = ["members", "add", "n2", "--address", "127.0.0.1:9", "--endpoints", http];
+  for (const command of [backup, add]) {
+    const ofOtherUser = await run(command, { env: { HOME: directory } });
+    assert.match(ofOtherUser.stderr, /only with the operator token/);
+  }
+  assert.ok(!fs.existsSync(file));
+  assert.equal((await run(backup)).status, 0);
+});

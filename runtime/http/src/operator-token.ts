@@ -1,0 +1,86 @@
+/**
+ * The operator token: a secret in a file, which a client presents to back up or change a cluster. By default all nodes
+ * and commands of one user share one file, so a cluster on one machine needs no setting.
+ */
+
+import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+
+import { isLoopback, parseAddress } from "@quorate/net";
+
+/** Not `Authorization`, which has the token of a service's user in the same request. */
+export const OPERATOR_HEADER = "quorate-operator-token";
+
+const TOKEN = /^[!-~]{16,1024}$/;
+
+/** The token file of this user. @throws Error if the user has no home directory */
+export function defaultTokenFile(): string {
+  return path.join(os.homedir(), ".config", "quorate", "operator-token");
+}
+
+/**
+ * Writes a random token that only this user can read, unless the file exists.
+ * @throws Error of the file system
+ */
+export function createOperatorToken(file: string): void {
+  if (fs.existsSync(file)) return;
+  fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+  const draft = `${file}.${randomBytes(8).toString("hex")}`;
+  try {
+    fs.writeFileSync(draft, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flush: true });
+    // Unlike a rename, a link fails if another node was faster, so nodes that start together get one token.
+    fs.linkSync(draft, file);
+  } catch (error) {
+    if (!fs.existsSync(file)) throw error;
+  } finally {
+    fs.rmSync(draft, { force: true });
+  }
+}
+
+/** @throws Error if the file is unreadable, is open to all users, or contains no token */
+export function readOperatorToken(file: string): string {
+  const token = fs.readFileSync(file, "utf8").trim();
+  if (process.platform !== "win32" && (fs.statSync(file).mode & 0o006) !== 0) {
+    throw new Error(`every user has access to ${file}: replace the token, and run chmod o-rw`);
+  }
+  if (TOKEN.test(token)) return token;
+  throw new Error(`${file} must contain one token of 16 to 1024 ASCII characters, without spaces`);
+}
+
+/** Compares in constant time. Reads the file each time, so a token is replaced without a restart. */
+export function isOperatorToken(presented: string, file: string): boolean {
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  try {
+    return timingSafeEqual(digest(presented), digest(readOperatorToken(file)));
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * The headers of an operator's request to the node at `host:port`.
+ *
+ * @param file - Default: `QUORATE_OPERATOR_TOKEN_FILE`. Without either, this user's token is used if there is one, but
+ *   never sent to another machine, which could use it against the clusters on this one.
+ * @throws Error as {@link readOperatorToken}, for a file that was named
+ */
+export function operatorHeaders(endpoint: string, file?: string): Readonly<Record<string, string>> {
+  const named = file || process.env["QUORATE_OPERATOR_TOKEN_FILE"];
+  if (named) return { [OPERATOR_HEADER]: readOperatorToken(named) };
+  try {
+    if (!isThisMachine(parseAddress(endpoint)?.host ?? "")) return {};
+    return { [OPERATOR_HEADER]: readOperatorToken(defaultTokenFile()) };
+  } catch {
+    // The client may have a certificate instead. Otherwise the node's refusal names the remedy.
+    return {};
+  }
+}
+
+function isThisMachine(host: string): boolean {
+  if (isLoopback(host) || host === "0.0.0.0" || host === "::") return true;
+  return Object.values(os.networkInterfaces()).some((addresses = []) => {
+    return addresses.some(({ address }) => address === host);
+  });
+}
