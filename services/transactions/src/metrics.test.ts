@@ -33,7 +33,10 @@ function observe(t: TestContext) {
   apply({ type: "nameLedger", ledger: "home" });
   const names = ["alice", "bob"];
   for (const name of names) {
-    apply({ type: "register", registration: { name, type: "http", url: "", secret: "" } });
+    apply({
+      type: "register",
+      registration: { name, type: "http", url: "", secret: "", identity: "" },
+    });
   }
   const state = { ledger, isLeader: false, nowMs: NOW, counts: {}, keyspaces: new Map() };
   // A poll that still waits after the test would keep the process alive until its time limit.

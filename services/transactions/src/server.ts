@@ -18,9 +18,9 @@ import type { LedgerCommand, LedgerResult } from "./ledger/commands.ts";
 import type { Ledger } from "./ledger/ledger.ts";
 import type { Registration } from "./ledger/records.ts";
 import { TransactionMetrics } from "./metrics.ts";
-import { isSameKeyspace } from "./participants/keyspace-address.ts";
+import { hasSameData } from "./participants/identity.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
-import { openParticipant } from "./participants/open.ts";
+import { type Candidate, openParticipant } from "./participants/open.ts";
 import { answerOf, messageOf, type Participant, shutDown } from "./participants/participant.ts";
 import { mayBeForgotten, PARTICIPANT_NAME, parseTxId } from "./tx-id.ts";
 
@@ -120,11 +120,11 @@ export class TransactionServer {
   }
 
   /**
-   * Checks a participant and registers it. Replaces one of the same name, but a key space only by itself.
+   * Checks a participant and registers it. A registered one can get a new address, or be replaced by its copy.
    * @returns A warning for each setting with which the participant may lose branches, unless it was refused.
    */
   async register(
-    registration: Registration,
+    registration: Candidate,
   ): Promise<{ readonly warnings: readonly string[] } | Refusal> {
     const { name } = registration;
     if (!PARTICIPANT_NAME.test(name)) {
@@ -135,13 +135,13 @@ export class TransactionServer {
       return `${name} is a key space of this cluster: choose another name`;
     }
     let warnings: readonly string[];
-    let { url } = registration;
+    let identity: string;
     try {
       const participant: Participant = await openParticipant(registration, 1);
       try {
-        const checked = participant.check(ledger.name).then(() => participant.warnings?.() ?? []);
-        warnings = await answerOf(name, checked, CHECK_MS);
-        url = participant.checkedUrl ?? url;
+        const check = async () =>
+          [await participant.check(ledger.name), (await participant.warnings?.()) ?? []] as const;
+        [identity, warnings] = await answerOf(name, check(), CHECK_MS);
       } finally {
         await shutDown(participant);
       }
@@ -150,13 +150,16 @@ export class TransactionServer {
     }
     if (!(await this.coordinator.refresh())) return "the ledger does not answer: try again";
     const before = ledger.participants.get(name);
-    // Recovery would take the pending commits as done, since the new key space does not list their branches.
-    if (before?.type === "keyspace" && !isSameKeyspace(before.url, url)) {
-      return `${name} is registered for another key space, ${before.url}: choose another name, or run quorate tx remove ${name} first`;
+    // Recovery would no longer see the branches and decisions of the former one.
+    if (
+      before !== undefined &&
+      (before.type !== registration.type || !hasSameData(before.identity, identity))
+    ) {
+      return `${name} is registered for another participant, ${before.url}: choose another name, or run quorate tx remove ${name} first`;
     }
     const refusal = await this.execute({
       type: "register",
-      registration: { ...registration, url },
+      registration: { ...registration, identity },
     });
     return refusal === "" ? { warnings } : refusal;
   }

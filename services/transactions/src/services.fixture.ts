@@ -1,6 +1,7 @@
 /** Participants without a database, and a cluster of nodes in this process, for tests. */
 
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -19,6 +20,7 @@ import { txIdOf } from "./tx-id.ts";
 /** An account at a service that speaks the HTTP interface of participants. */
 export class Account {
   balance: number;
+  identity: string = randomUUID();
   /** If set, prepare requests are refused with this reason. */
   refusal = "";
   /** Duration of a prepare. */
@@ -46,6 +48,7 @@ export class Account {
 
   async start(): Promise<void> {
     const routes = new Map<string, Route>([
+      ["/identity", this.on(() => ({ identity: this.identity }))],
       ["/prepare", this.on(({ tx, work }) => this.prepare(tx, work as readonly number[]))],
       ["/settle", this.on(({ tx, outcome }) => this.settle(tx, outcome))],
       ["/in-doubt", this.on(() => this.inDoubt())],
@@ -136,7 +139,7 @@ export interface Manager {
   readonly endpoint: string;
   /** Registers a database with a password. Returns the reason if it is refused, and otherwise its warnings. */
   readonly register: (
-    registration: Omit<Registration, "secret">,
+    registration: Omit<Registration, "secret" | "identity">,
     password: string,
   ) => Promise<string>;
   /** A name for a new transaction. Default timeout: a minute. */

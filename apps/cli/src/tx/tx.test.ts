@@ -11,7 +11,8 @@ async function serveParticipant(
   prepared: () => readonly string[],
 ): Promise<string> {
   const port = new HttpPort({
-    handler: (_, response) => void response.end(JSON.stringify({ txs: prepared() })),
+    handler: (_, response) =>
+      void response.end(JSON.stringify({ identity: "billing", txs: prepared() })),
   });
   t.after(() => port.close());
   return `http://127.0.0.1:${(await port.listen({ host: "127.0.0.1", port: 0 })).port}`;

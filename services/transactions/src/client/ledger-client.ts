@@ -20,8 +20,7 @@ export interface ClusterView {
   readonly isLeader: boolean;
   /** The clock of the node. */
   readonly timeMs: number;
-  /** `ledger`: that of the cluster of a key space. */
-  readonly participants: readonly (Registration & { readonly ledger?: string | undefined })[];
+  readonly participants: readonly Registration[];
   /** The key spaces of the cluster itself. */
   readonly keyspaces: readonly string[];
 }
@@ -52,7 +51,7 @@ const clusterSchema = v.object({
     v.object({
       name: v.string(),
       type: v.picklist(PARTICIPANT_TYPES),
-      ledger: v.optional(v.string()),
+      identity: v.string(),
       // Only in answers to operators.
       url: v.optional(v.string(), ""),
       secret: v.optional(v.string(), ""),

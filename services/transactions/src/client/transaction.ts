@@ -6,7 +6,7 @@ import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import type { Branch, BranchLimits } from "../participants/participant.ts";
 import type { Participants } from "../participants/participants.ts";
-import type { PostgresBranch } from "../participants/postgres.ts";
+import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import { branchId } from "../tx-id.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";

@@ -10,7 +10,6 @@ import type { Outcome, TxId } from "@quorate/commit";
 import type { ClientTls } from "@quorate/http";
 
 import type { Registration } from "../ledger/records.ts";
-import { withLedger } from "../participants/keyspace-address.ts";
 import type { Participant } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
 import { MAX_TIMEOUT_MS, parseTxId, txIdOf } from "../tx-id.ts";
@@ -37,7 +36,10 @@ export interface TransactionsOptions {
   readonly tls?: ClientTls;
   /** Connections to each database at the same time. Default 20. */
   readonly connections?: number;
-  /** Addresses of participants by name. Only operators get them from the cluster; other clients must set them here. */
+  /**
+   * Addresses of participants by name. Only operators get them from the cluster; other clients must set them here.
+   * An address that leads to another participant than the registered one is refused before the first write.
+   */
   readonly participants?: Readonly<Record<string, ParticipantAddress>>;
 }
 
@@ -305,12 +307,12 @@ export class Transactions {
     this.keyspaces = view.keyspaces;
     const names = new Set(view.participants.map(({ name }) => name));
     for (const name of this.registered.keys()) if (!names.has(name)) this.registered.delete(name);
-    for (const { ledger, ...participant } of view.participants) {
+    for (const participant of view.participants) {
       const { name } = participant;
       const own = this.addresses.get(name);
       const each = {
         ...participant,
-        ...(own && { secret: "", ...own, url: withLedger(own.url, ledger) }),
+        ...(own && { url: own.url, secret: own.secret ?? "" }),
       };
       // If the registration is unchanged, the connections stay open.
       const before = this.registered.get(name);

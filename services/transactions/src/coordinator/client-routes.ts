@@ -9,7 +9,6 @@ import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 
 import { KEYSPACE } from "../ledger/ledger.ts";
-import { ledgerOf } from "../participants/keyspace-address.ts";
 import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 import { messageOf } from "../participants/participant.ts";
 import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
@@ -211,12 +210,9 @@ function describe(coordinator: Coordinator, withAddresses: boolean): HttpRespons
     ledger: ledger.name,
     isLeader,
     timeMs: coordinator.nowMs,
-    participants: participants.map(({ name, type, url, secret }) => {
-      const remote = ledgerOf(url);
-      return withAddresses
-        ? { name, type, ledger: remote, url, secret }
-        : { name, type, ledger: remote };
-    }),
+    participants: withAddresses
+      ? participants
+      : participants.map(({ name, type, identity }) => ({ name, type, identity })),
     keyspaces: [...keyspaces.keys()],
   });
 }

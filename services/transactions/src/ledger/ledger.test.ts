@@ -19,7 +19,10 @@ class TestLedger {
   constructor() {
     this.do({ type: "nameLedger", ledger: "home" });
     for (const name of ["a", "b"]) {
-      this.do({ type: "register", registration: { name, type: "http", url: "", secret: "" } });
+      this.do({
+        type: "register",
+        registration: { name, type: "http", url: "", secret: "", identity: "" },
+      });
     }
   }
 
@@ -105,7 +108,10 @@ test("a repeated request gets the outcome of the first one, even if a new reques
   assert.deepEqual(home.commit(tx("1"), "", "2"), { type: "committed", attempt: "1" });
   const command = { type: "commit", tx: tx("2"), attempt: "1", key: "", participants: ["c"] };
   home.do({ ...command, type: "commit" });
-  home.do({ type: "register", registration: { name: "c", type: "http", url: "", secret: "" } });
+  home.do({
+    type: "register",
+    registration: { name: "c", type: "http", url: "", secret: "", identity: "" },
+  });
   assert.equal(home.do({ ...command, type: "commit" }).type, "aborted");
 });
 

@@ -11,6 +11,8 @@ export interface Registration {
   readonly url: string;
   /** The variable or file with the password on nodes and clients: `env:NAME`, `file:PATH`, or "" without a password. */
   readonly secret: string;
+  /** Reported by the participant at its registration. Nodes and clients refuse an address that leads to another one. */
+  readonly identity: string;
 }
 
 export const PARTICIPANT_TYPES = ["postgres", "mariadb", "http", "keyspace"] as const;
@@ -21,6 +23,7 @@ export const registrationCodec: Codec<Registration> = struct<Registration>({
   type: oneOf(PARTICIPANT_TYPES),
   url: text,
   secret: text,
+  identity: text,
 });
 
 /**

@@ -7,6 +7,7 @@ import type { Outcome, TxId } from "@quorate/commit";
 import * as v from "valibot";
 
 import { parseTxId } from "../tx-id.ts";
+import { checkIdentity } from "./identity.ts";
 import {
   type Branch,
   messageOf,
@@ -17,23 +18,30 @@ import {
 import { isTemporary } from "./temporary.ts";
 
 const REQUEST_MS = 5000;
+/** A client compares the identity of the service again after this time. */
+const IDENTITY_MS = 1000;
 
+const identitySchema = v.object({ identity: v.pipe(v.string(), v.regex(/^[\w.-]{1,128}$/)) });
 const txsSchema = v.object({ txs: v.array(v.string()) });
 const refusalSchema = v.object({ error: v.string() });
 
 export class HttpParticipant implements Participant {
   readonly type = "http";
   private readonly options: ParticipantOptions;
+  /** Time of the last successful comparison of the identity, by `performance.now`. */
+  private identifiedMs = -Infinity;
 
   constructor(options: ParticipantOptions) {
     this.options = options;
   }
 
-  async check(): Promise<void> {
+  async check(): Promise<string> {
     await this.inDoubt("");
+    return this.readIdentity();
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
+    await this.identify();
     const txs = await this.list("in-doubt", { ledger });
     return txs.filter((tx) => parseTxId(tx)?.ledger === ledger);
   }
@@ -59,8 +67,22 @@ export class HttpParticipant implements Participant {
     // Nothing is open between requests.
   }
 
-  begin(tx: TxId): Promise<HttpBranch> {
-    return Promise.resolve(new HttpBranch(tx, (path, body) => this.post(path, body)));
+  async begin(tx: TxId): Promise<HttpBranch> {
+    if (performance.now() > this.identifiedMs + IDENTITY_MS) await this.identify();
+    return new HttpBranch(tx, (path, body) => this.post(path, body));
+  }
+
+  private async identify(): Promise<void> {
+    if (this.options.identity === undefined) return;
+    checkIdentity(this.options, await this.readIdentity());
+    this.identifiedMs = performance.now();
+  }
+
+  private async readIdentity(): Promise<string> {
+    const answer = v.safeParse(identitySchema, await this.post("identity", {}));
+    if (answer.success) return answer.output.identity;
+    const form = '{"identity": "..."}: up to 128 letters, digits, dots, - and _';
+    throw new ParticipantError(this.options.name, `identity must be answered with ${form}`);
   }
 
   private async list(path: string, body: object): Promise<readonly TxId[]> {
@@ -89,7 +111,10 @@ export class HttpParticipant implements Participant {
     } catch (error) {
       const failure = new ParticipantError(name, `${path} failed: ${messageOf(error)}`, error);
       // Another attempt may prepare in time. Other timeouts are not temporary, so that recovery goes on to the next branch.
-      const isLate = path === "prepare" && error instanceof Error && error.name === "TimeoutError";
+      const isLate =
+        (path === "prepare" || path === "identity") &&
+        error instanceof Error &&
+        error.name === "TimeoutError";
       throw isLate ? Object.assign(failure, { code: "ETIMEDOUT" }) : failure;
     }
   }

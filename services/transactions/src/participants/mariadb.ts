@@ -18,6 +18,7 @@ import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "
 
 import { branchId, txOfBranch } from "../tx-id.ts";
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
+import { checkIdentity } from "./identity.ts";
 import { endOf, giveBack, MariaDbBranch, socketOf, xid } from "./mariadb-branch.ts";
 import {
   ANSWER_MS,
@@ -38,6 +39,10 @@ const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches
   (branch varchar(128) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
   state varchar(8) NOT NULL,
   at timestamp NOT NULL DEFAULT current_timestamp) ENGINE=InnoDB`;
+/** Not among the marker rows: recovery must connect while their table is locked. The key allows only one row. */
+const IDENTITY_TABLE = `CREATE TABLE IF NOT EXISTS quorate_identity
+  (one int PRIMARY KEY DEFAULT 1, id char(36) CHARACTER SET ascii NOT NULL) ENGINE=InnoDB`;
+const IDENTITY = "SELECT concat(id, '@', database()) AS identity FROM quorate_identity";
 /** Without an alias, MySQL returns the name of a column of this table in capitals. */
 const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM information_schema.tables
   WHERE table_schema = database() AND table_type = 'BASE TABLE' AND engine <> 'InnoDB' LIMIT 1`;
@@ -77,6 +82,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 type Statement = readonly [text: string, values?: readonly unknown[]];
 
+interface IdentityRow extends RowDataPacket {
+  readonly identity: string;
+}
+
 /** A row of `XA RECOVER`. */
 interface PreparedRow extends RowDataPacket {
   /** Both parts of the name. */
@@ -89,6 +98,9 @@ export class MariaDbParticipant implements Participant {
   readonly type = "mariadb";
   private readonly name: string;
   private readonly url: URL;
+  private readonly identity: string | undefined;
+  /** Connections that lead to the registered database. */
+  private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly pool: Pool;
   /** The open sockets. The driver closes only its own direction, and waits for the server. */
@@ -99,6 +111,7 @@ export class MariaDbParticipant implements Participant {
   constructor(options: ParticipantOptions) {
     const { name, url, password, connections, queryMs = QUERY_MS } = options;
     this.name = name;
+    this.identity = options.identity;
     this.queryMs = queryMs;
     this.url = new URL(withPassword(url, password));
     this.pool = createPool({
@@ -118,14 +131,21 @@ export class MariaDbParticipant implements Participant {
     Object.defineProperty(connectionConfig, "password", { get: () => options.password });
   }
 
-  async check(): Promise<void> {
+  async check(): Promise<string> {
     await this.checkEngines();
     await this.checkLogin();
     await this.preparedBranches();
     // `IF NOT EXISTS` needs the privilege to create tables even if the table exists.
-    const tables = await this.rows("SHOW TABLES LIKE 'quorate\\_branches'");
-    if (tables.length === 0) await this.rows(TABLE);
+    for (const [name, create] of Object.entries({ branches: TABLE, identity: IDENTITY_TABLE })) {
+      const tables = await this.rows(`SHOW TABLES LIKE 'quorate\\_${name}'`);
+      if (tables.length === 0) await this.rows(create);
+    }
     await this.rows(WRITABLE);
+    const read = async () => (await this.rows<IdentityRow>(IDENTITY))[0]?.identity;
+    if ((await read()) === undefined) {
+      await this.rows("INSERT IGNORE INTO quorate_identity (id) VALUES (?)", [randomUUID()]);
+    }
+    return (await read())!;
   }
 
   async warnings(): Promise<readonly string[]> {
@@ -282,7 +302,7 @@ export class MariaDbParticipant implements Participant {
     let connection: PoolConnection | undefined;
     let timer: NodeJS.Timeout | undefined;
     try {
-      connection = await this.pool.getConnection();
+      connection = await this.connect();
       timer = destroyAfter(socketOf(connection.connection), idleMs);
       // After a reset, a session of MySQL has the server's character set instead of the driver's. MariaDB keeps it,
       // and skips comments for MySQL 8.
@@ -302,6 +322,27 @@ export class MariaDbParticipant implements Participant {
     return new MariaDbBranch(connection, tx, this.name, this.queryMs, (error) =>
       this.explain(error),
     );
+  }
+
+  /** @throws the driver's error, or ParticipantError if the connection leads to another database */
+  private async connect(): Promise<PoolConnection> {
+    const { name, identity, identified } = this;
+    const connection = await this.pool.getConnection();
+    const socket = socketOf(connection.connection);
+    if (identity === undefined || identified.has(socket)) return connection;
+    const timer = destroyAfter(socket, CONNECT_MS);
+    try {
+      const [rows] = await connection.query<IdentityRow[]>(IDENTITY);
+      checkIdentity({ name, identity }, rows[0]?.identity);
+    } catch (error) {
+      connection.destroy();
+      if (codeOf(error) === "ER_NO_SUCH_TABLE") checkIdentity({ name, identity }, undefined);
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
+    identified.add(socket);
+    return connection;
   }
 
   /** Other engines accept XA statements, but lose the locks or some rows of prepared transactions. */
@@ -359,7 +400,7 @@ export class MariaDbParticipant implements Participant {
     statements: readonly Statement[],
     limitMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
-    const connection = await this.pool.getConnection();
+    const connection = await this.connect();
     const timer = destroyAfter(socketOf(connection.connection), limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");
@@ -385,6 +426,7 @@ export class MariaDbParticipant implements Participant {
   }
 
   private explain(error: unknown): ParticipantError {
+    if (error instanceof ParticipantError) return error;
     const remedy = REMEDIES[codeOf(error)];
     const reason = messageOf(error);
     const text = remedy === undefined ? reason : `${remedy} (${reason})`;

@@ -12,6 +12,9 @@ import type { RemoteKeyspace } from "./remote-keyspace.ts";
 /** A participant with its `type`. */
 export type OpenParticipant = ParticipantTypes[ParticipantType];
 
+/** A participant before its registration. */
+export type Candidate = Omit<Registration, "identity">;
+
 interface ParticipantTypes {
   readonly postgres: PostgresParticipant;
   readonly mariadb: MariaDbParticipant;
@@ -38,7 +41,7 @@ const SECRET_MS = 1000;
 
 /** @throws ParticipantError if the driver is not installed, or the address or password is missing. */
 export async function openParticipant(
-  { name, type, url, secret }: Registration,
+  { name, type, url, secret, identity }: Candidate & Partial<Registration>,
   connections: number,
 ): Promise<OpenParticipant> {
   if (url === "") {
@@ -53,6 +56,7 @@ export async function openParticipant(
     return await LOAD[type]({
       name,
       url,
+      identity,
       connections,
       get password() {
         return current();

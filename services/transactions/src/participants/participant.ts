@@ -23,13 +23,11 @@ export interface Recoverable {
 
 export interface Participant extends Recoverable {
   /**
-   * Checks that the database or service supports prepared transactions, and creates the table of marker rows.
+   * Checks that the database or service supports prepared transactions, and creates its tables. Resolves to its identity.
    * @param ledger - The name of the ledger that registers it.
    * @throws ParticipantError with the setting to change
    */
-  check(ledger: string): Promise<void>;
-  /** After {@link check}: the address to register, if the check has added to it. */
-  readonly checkedUrl?: string;
+  check(ledger: string): Promise<string>;
   /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
   warnings?(): Promise<readonly string[]>;
   /**
@@ -98,6 +96,8 @@ export interface BranchLimits {
 export interface ParticipantOptions {
   readonly name: string;
   readonly url: string;
+  /** The registered identity, with which each connection is compared. Undefined before the registration. */
+  readonly identity?: string | undefined;
   /** May change: participants read it for each new connection. */
   readonly password: string | undefined;
   /** Maximum number of connections. */

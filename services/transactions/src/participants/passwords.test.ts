@@ -16,7 +16,7 @@ test("a password from a variable reaches the service, and is not in the data dir
     const isKnown = headers.authorization === `Bearer ${PASSWORD}`;
     response
       .writeHead(isKnown ? 200 : 401)
-      .end(isKnown ? '{"txs":[]}' : '{"error":"wrong password"}');
+      .end(isKnown ? '{"identity":"billing","txs":[]}' : '{"error":"wrong password"}');
   });
   await once(service.listen(0, "127.0.0.1"), "listening");
   const manager = await startManager();

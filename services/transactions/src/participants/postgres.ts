@@ -6,18 +6,18 @@
  * row is the decision.
  */
 
+import { randomUUID } from "node:crypto";
+
 import type { Outcome, TxId } from "@quorate/commit";
 import pg from "pg";
 
 import { branchId, txOfBranch } from "../tx-id.ts";
 import { lossWarning } from "./durability.ts";
-import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
+import { checkIdentity } from "./identity.ts";
 import {
   ANSWER_MS,
-  type Branch,
   type BranchLimits,
   codeOf,
-  destroyAfter,
   type Marker,
   messageOf,
   type Participant,
@@ -26,29 +26,22 @@ import {
   QUERY_MS,
   withPassword,
 } from "./participant.ts";
+import { endOf, PostgresBranch, resultWithin } from "./postgres-branch.ts";
 
 /** `state`: `follows` a decision, `decides` for all branches, or `refused` to a branch that has not committed. */
 const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches (
   branch text PRIMARY KEY CONSTRAINT quorate_in_transaction CHECK (branch <> ''),
   state text NOT NULL,
   at timestamptz NOT NULL DEFAULT now())`;
-/**
- * Resets the session settings, cursors, temporary tables and advisory locks of a branch. Returns a row unless the server
- * is a standby.
- */
-const CLEAN = `SET SESSION AUTHORIZATION DEFAULT; RESET ALL; CLOSE ALL; DISCARD TEMP;
-  SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()`;
+/** Not among the marker rows: recovery must connect while their table is locked. */
+const IDENTITY_TABLE = `CREATE TABLE quorate_identity (id text PRIMARY KEY);
+  GRANT SELECT ON quorate_identity TO PUBLIC`;
+/** A standby has the numbers of its primary. A database from a dump or a template has others. */
+const IDENTITY = `SELECT id || '@' || system_identifier || '.' || pg_database.oid AS identity
+  FROM quorate_identity, pg_control_system(), pg_database WHERE datname = current_database()`;
 /** A standby lists no prepared transactions, although it has them. */
 const PREPARED = `SELECT pg_is_in_recovery() AS standby,
   array(SELECT gid FROM pg_prepared_xacts WHERE database = current_database()) AS gids`;
-/**
- * Restores the role and search path of the connection: a prepared transaction belongs to the current role, and other
- * roles cannot end it. Deferred triggers run first, with the settings of the application.
- */
-const RESTORE = "SET CONSTRAINTS ALL IMMEDIATE; RESET ROLE; RESET search_path";
-/** A decision is on disk before other branches follow it. A prepare is, whatever this setting says. */
-const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
-  WHERE current_setting('synchronous_commit') = 'off'`;
 /** Changes nothing, and fails unless the user may write marker rows. */
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
@@ -56,9 +49,6 @@ const WRITABLE =
 const READ_LOCK_MS = 2000;
 const OLDER_THAN = "at < now() - interval '1 ms' *";
 const CONNECT_MS = 5000;
-/** Statements that would make a branch durable without the others. */
-const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
-const ENDED = "the application has ended the transaction";
 
 /** Remedies by SQLSTATE. */
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -80,6 +70,9 @@ interface Parameter {
 export class PostgresParticipant implements Participant {
   readonly type = "postgres";
   private readonly name: string;
+  private readonly identity: string | undefined;
+  /** Connections that lead to the registered database. */
+  private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly pool: pg.Pool;
   /** Connections with an open socket, also those that the pool has removed. */
@@ -91,6 +84,7 @@ export class PostgresParticipant implements Participant {
     const { name, url, connections, queryMs = QUERY_MS } = options;
     const { clients, withUserTimeout } = this;
     this.name = name;
+    this.identity = options.identity;
     this.queryMs = queryMs;
     this.pool = new pg.Pool({
       // The driver ignores a function for the password if it is given a URL.
@@ -115,10 +109,15 @@ export class PostgresParticipant implements Participant {
     this.pool.on("error", () => {});
   }
 
-  async check(): Promise<void> {
-    const [row] = await this.rows<{ limit: string; standby: boolean; missing: boolean }>(
+  async check(): Promise<string> {
+    const [row] = await this.rows<{
+      limit: string;
+      standby: boolean;
+      missing: boolean;
+      unnamed: boolean;
+    }>(
       `SELECT current_setting('max_prepared_transactions') AS limit, pg_is_in_recovery() AS standby,
-        to_regclass('quorate_branches') IS NULL AS missing`,
+        to_regclass('quorate_branches') IS NULL AS missing, to_regclass('quorate_identity') IS NULL AS unnamed`,
     );
     if (row?.standby === true) throw this.error(REMEDIES["25006"]!);
     if (row?.limit === "0") {
@@ -128,6 +127,13 @@ export class PostgresParticipant implements Participant {
     // `IF NOT EXISTS` needs the privilege to create tables even if the table exists.
     if (row?.missing === true) await this.rows(TABLE);
     await this.rows(WRITABLE);
+    if (row?.unnamed === true) await this.rows(IDENTITY_TABLE);
+    const read = async () => (await this.rows<{ identity: string }>(IDENTITY))[0]?.identity;
+    if ((await read()) === undefined) {
+      await this.rows(`LOCK quorate_identity; INSERT INTO quorate_identity
+        SELECT '${randomUUID()}' WHERE NOT EXISTS (SELECT FROM quorate_identity)`);
+    }
+    return (await read())!;
   }
 
   async warnings(): Promise<readonly string[]> {
@@ -138,7 +144,7 @@ export class PostgresParticipant implements Participant {
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
     let client: pg.PoolClient | undefined;
     try {
-      client = await this.pool.connect();
+      client = await this.connect();
       const { rows } = await resultWithin<{ standby: boolean; gids: string[] }>(
         client,
         PREPARED,
@@ -225,7 +231,7 @@ export class PostgresParticipant implements Participant {
   async begin(tx: TxId, { lockMs, idleMs }: BranchLimits): Promise<PostgresBranch> {
     const branch = branchId(tx, this.name);
     const settings = {
-      // This setting ends with the transaction, even if the application ends it itself: see {@link end}.
+      // This setting ends with the transaction, even if the application ends it itself.
       "quorate.branch": branch,
       lock_timeout: lockMs,
       idle_in_transaction_session_timeout: idleMs,
@@ -236,7 +242,7 @@ export class PostgresParticipant implements Participant {
     const set = Object.entries(settings).map(([name, value]) => `SET LOCAL ${name} = '${value}'`);
     let client: pg.PoolClient | undefined;
     try {
-      client = await this.pool.connect();
+      client = await this.connect();
       // TCP sends no keepalives while data is unacknowledged.
       if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
       await resultWithin(client, ["BEGIN", ...set].join("; "), idleMs);
@@ -245,6 +251,23 @@ export class PostgresParticipant implements Participant {
       throw this.explain(error);
     }
     return new PostgresBranch(client, branch, this.queryMs, (error) => this.explain(error));
+  }
+
+  /** @throws the driver's error, or ParticipantError if the connection leads to another database */
+  private async connect(): Promise<pg.PoolClient> {
+    const { name, identity, identified } = this;
+    const client = await this.pool.connect();
+    if (identity === undefined || identified.has(client)) return client;
+    try {
+      const { rows } = await resultWithin<{ identity: string }>(client, IDENTITY, CONNECT_MS);
+      checkIdentity({ name, identity }, rows[0]?.identity);
+    } catch (error) {
+      client.release(true);
+      if (codeOf(error) === "42P01") checkIdentity({ name, identity }, undefined);
+      throw error;
+    }
+    identified.add(client);
+    return client;
   }
 
   private branchArray(txs: readonly TxId[]): string {
@@ -268,7 +291,7 @@ export class PostgresParticipant implements Participant {
 
   /** @throws the driver's error */
   private async query<Row extends pg.QueryResultRow>(text: string): Promise<pg.QueryResult<Row>> {
-    const client = await this.pool.connect();
+    const client = await this.connect();
     try {
       const result = await resultWithin<Row>(client, text, this.queryMs);
       client.release();
@@ -280,6 +303,7 @@ export class PostgresParticipant implements Participant {
   }
 
   private explain(error: unknown): ParticipantError {
+    if (error instanceof ParticipantError) return error;
     const remedy = REMEDIES[codeOf(error)];
     const reason = messageOf(error);
     return this.error(remedy === undefined ? reason : `${remedy} (${reason})`, error);
@@ -288,166 +312,6 @@ export class PostgresParticipant implements Participant {
   private error(reason: string, cause?: unknown): ParticipantError {
     return new ParticipantError(this.name, reason, cause);
   }
-}
-
-/** A branch on its own connection, which runs the application's queries until the branch is prepared. */
-export class PostgresBranch implements Branch {
-  /** Undefined once the connection was released or destroyed. */
-  private client: pg.PoolClient | undefined;
-  private isPrepared = false;
-  /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
-  private isOnlyLocal = false;
-  private readonly branch: string;
-  private readonly resetMs: number;
-  private readonly explain: (error: unknown) => Error;
-
-  /** @param resetMs - Time for the reset of the connection after the branch. */
-  constructor(
-    client: pg.PoolClient,
-    branch: string,
-    resetMs: number,
-    explain: (error: unknown) => Error,
-  ) {
-    this.client = client;
-    this.branch = branch;
-    this.resetMs = resetMs;
-    this.explain = explain;
-  }
-
-  /**
-   * @param query - The text, or the driver's options with the text.
-   * @throws the driver's error, or ParticipantError if the query would commit without the other branches
-   */
-  query<Row extends pg.QueryResultRow>(
-    query: string | pg.QueryConfig | pg.QueryArrayConfig,
-    values?: readonly unknown[],
-  ): Promise<pg.QueryResult<Row>> {
-    const options = typeof query === "string" ? { text: query } : query;
-    const { text } = options;
-    const client = this.connection();
-    if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
-    const mayEnd = mayEndTransaction(text);
-    const commit = mayEnd ? COMMITS.exec(postgresKeywords(text)[0] ?? "")?.[0] : undefined;
-    if (commit !== undefined) {
-      throw this.explain(new Error(`${commit} is refused: run() commits all participants`));
-    }
-    // In the extended protocol the server refuses several statements, so the check above is complete.
-    const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
-    return client.query<Row>(checked, values === undefined ? undefined : [...values]);
-  }
-
-  async prepare(): Promise<void> {
-    await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`);
-    this.isPrepared = true;
-    if (this.isOnlyLocal) throw this.explain(new Error("the wait for the standby was cancelled"));
-  }
-
-  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
-    const client = this.connection();
-    try {
-      await this.end("decides", "COMMIT", markers);
-    } catch (error) {
-      // After a FATAL error the transaction may have committed.
-      const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
-      if (isAnswer || error instanceof ParticipantError) throw error;
-      return "unknown";
-    }
-    if (this.isOnlyLocal) return "unknown";
-    this.client = undefined;
-    void giveBack(client, this.resetMs);
-    return "committed";
-  }
-
-  /** Inserts the marker row and ends the work. @throws the driver's error */
-  private async end(
-    state: "follows" | "decides",
-    statement: string,
-    markers: readonly string[] = [],
-  ): Promise<void> {
-    // After the end of the transaction or `RESET ALL` the setting is empty, and a constraint of the table rejects the row.
-    const names = ["current_setting('quorate.branch')", ...markers.map((name) => `'${name}'`)];
-    const rows = names.map((name) => `(${name}, '${state}')`).join(", ");
-    const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
-    const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
-    const client = this.connection();
-    // The server only warns of a cancelled wait. The text of the warning depends on its language.
-    const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
-      this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
-    };
-    let result: pg.QueryResult;
-    try {
-      result = await lastResult(client.on("notice", onNotice), text);
-    } catch (error) {
-      const isEnded =
-        error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
-      throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
-    } finally {
-      client.off("notice", onNotice);
-    }
-    // If the transaction has failed, PostgreSQL reports no error here, only the command ROLLBACK.
-    if (result.command !== statement.split(" ")[0])
-      throw this.explain(new Error("the transaction has failed before"));
-  }
-
-  async settle(outcome: Outcome): Promise<void> {
-    const client = this.connection();
-    try {
-      await client.query(this.isPrepared ? endOf(outcome, this.branch) : "ROLLBACK");
-    } catch (error) {
-      this.abandon();
-      throw this.explain(error);
-    }
-    this.client = undefined;
-    void giveBack(client, this.resetMs);
-  }
-
-  abandon(): void {
-    this.client?.release(true);
-    this.client = undefined;
-  }
-
-  private connection(): pg.PoolClient {
-    if (this.client === undefined) throw this.explain(new Error("the transaction has ended"));
-    return this.client;
-  }
-}
-
-/** Resets a connection and returns it to the pool. Closes a connection to a standby: a new one may reach the primary. */
-async function giveBack(client: pg.PoolClient, limitMs: number): Promise<void> {
-  try {
-    if ((await resultWithin(client, CLEAN, limitMs)).rowCount === 0) return client.release(true);
-  } catch {
-    return client.release(true);
-  }
-  client.release();
-}
-
-/** The result of the last statement. Destroys the connection if there is no answer in time. */
-async function resultWithin<Row extends pg.QueryResultRow>(
-  client: pg.PoolClient,
-  statements: string,
-  limitMs: number,
-): Promise<pg.QueryResult<Row>> {
-  const timer = destroyAfter(client.connection.stream, limitMs);
-  try {
-    return await lastResult(client, statements);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
-/** Runs one or several statements in one round trip. */
-async function lastResult<Row extends pg.QueryResultRow>(
-  client: pg.PoolClient,
-  statements: string,
-): Promise<pg.QueryResult<Row>> {
-  // For several statements the driver returns an array, which its types do not declare.
-  return [await client.query<Row>(statements)].flat().at(-1)!;
-}
-
-/** The name of a prepared transaction cannot be a parameter. It has no character that needs quoting. */
-function endOf(outcome: Outcome, branch: string): string {
-  return `${outcome === "committed" ? "COMMIT" : "ROLLBACK"} PREPARED '${branch}'`;
 }
 
 /** Ignored: the next query on a lost connection fails. */

@@ -52,21 +52,19 @@ test("a registered key space can get a new address, but not that of another key 
   const [home, far, other] = await Promise.all([startCluster(t), startCluster(t), startCluster(t)]);
   assert.equal(await register(home, addressOf(far)), "");
   for (const url of [addressOf(other), addressOf(far).replace("etcd", "config")]) {
-    assert.match(await register(home, url), /far is registered for another key space/);
+    assert.match(await register(home, url), /far is registered for another participant/);
   }
   assert.equal(await register(home, addressOf(await openPort(t, far))), "");
   // As `tx participants` shows it.
   assert.equal(await register(home, home.server.registrations[0]!.url), "");
 });
 
-test("a registration of an earlier build works, and gets the name of its cluster when it is repeated", async (t) => {
+test("a client refuses its own address of another key space of the registered cluster", async (t) => {
   const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
-  const url = addressOf(far);
-  home.ledger.participants.set("far", { name: "far", type: "keyspace", url, secret: "" });
-  await connect(t, home).run(write);
-  assert.deepEqual(far.keys.written, ["city"]);
-  assert.equal(await register(home, url), "");
-  assert.equal(home.server.registrations[0]?.url, `${url}?ledger=${far.ledger.name}`);
+  assert.equal(await register(home, addressOf(far)), "");
+  const transactions = connect(t, home, { far: { url: addressOf(far).replace("etcd", "config") } });
+  await assert.rejects(transactions.run(write), /far: its address leads to another participant/);
+  await assert.rejects(transactions.run(read), /far: its address leads to another participant/);
 });
 
 test("a key space that does not answer is removed only by force, and a new registration frees its keys", async (t) => {

@@ -15,7 +15,8 @@ import {
 } from "../client/ledger-client.ts";
 import { within } from "../time.ts";
 import { branchId, txOfBranch } from "../tx-id.ts";
-import { type KeyspaceAddress, readKeyspaceAddress, withLedger } from "./keyspace-address.ts";
+import { checkIdentity } from "./identity.ts";
+import { type KeyspaceAddress, readKeyspaceAddress } from "./keyspace-address.ts";
 import type { KeyRange } from "./keyspace.ts";
 import {
   ANSWER_MS,
@@ -35,22 +36,25 @@ const EARLY_MS = 10;
 export class RemoteKeyspace implements Participant {
   readonly type = "keyspace";
   readonly name: string;
-  /** After the check, it has the ledger of the cluster that has answered. */
-  checkedUrl: string;
+  /** The ledger of the registered cluster. The identity of a key space is `LEDGER/KEYSPACE`. */
+  private readonly ledger: string | undefined;
   private readonly address: KeyspaceAddress;
   private readonly cluster: LedgerClient;
 
-  /** @throws ParticipantError if the address is invalid */
-  constructor({ name, url }: ParticipantOptions) {
+  /** @throws ParticipantError if the address is invalid, or names another key space than the registered one */
+  constructor({ name, url, identity }: ParticipantOptions) {
     this.name = name;
-    this.checkedUrl = url;
     this.address = readKeyspaceAddress(name, url);
-    const { endpoints, tls, ledger } = this.address;
+    const { endpoints, tls, keyspace } = this.address;
+    // Nodes of other clusters reject each request that names this ledger.
+    const ledger = identity?.split("/")[0];
+    checkIdentity({ name, identity }, `${ledger}/${keyspace}`);
+    this.ledger = ledger;
     this.cluster = new LedgerClient(endpoints, tls, ledger);
   }
 
   /** Asks all nodes of the address. One must answer, and those that do must be of one cluster. */
-  async check(ledger: string): Promise<void> {
+  async check(ledger: string): Promise<string> {
     const { endpoints, keyspace, tls } = this.address;
     const deadlineMs = performance.now() + CHECK_MS;
     const ledgers = new Set<string>();
@@ -75,10 +79,7 @@ export class RemoteKeyspace implements Participant {
       throw new ParticipantError(this.name, reason);
     }
     const [found] = ledgers;
-    if (found !== (this.address.ledger ?? found)) {
-      throw new ParticipantError(this.name, `the cluster at its address has the ledger ${found}`);
-    }
-    this.checkedUrl = withLedger(this.checkedUrl, found);
+    return `${found}/${keyspace}`;
   }
 
   /** @throws ParticipantError */
@@ -160,7 +161,7 @@ export class RemoteKeyspace implements Participant {
   private explain(error: unknown): ParticipantError {
     const reason =
       error instanceof OtherCluster
-        ? `its address leads to another cluster than the registered one, with the ledger ${this.address.ledger}: correct the address, or remove the participant if that cluster is lost`
+        ? `its address leads to another cluster than the registered one, with the ledger ${this.ledger}: correct the address, or remove the participant if that cluster is lost`
         : messageOf(error);
     return new ParticipantError(this.name, reason, error);
   }

@@ -1,0 +1,86 @@
+/** Two PostgreSQL databases `a` and `b`, and a MariaDB or MySQL database `m`, for all tests of the importing file. */
+
+import assert from "node:assert/strict";
+import { after, before } from "node:test";
+
+import mysql, { type RowDataPacket } from "mysql2/promise";
+import pg from "pg";
+
+import { type Transaction, Transactions } from "../client/index.ts";
+import { type Manager, startManager } from "../services.fixture.ts";
+import { MariaDbServer, PostgresServer } from "../testing/index.ts";
+import { withPassword } from "./participant.ts";
+
+const postgres = new PostgresServer();
+const mariadb = new MariaDbServer();
+export const SERVERS = { postgres, mariadb };
+export let manager: Manager;
+export let transactions: Transactions;
+
+type Type = keyof typeof SERVERS;
+
+before(async () => {
+  await Promise.all([postgres.start(), mariadb.start()]);
+  manager = await startManager();
+  for (const name of ["a", "b", "m"]) {
+    const type = name === "m" ? "mariadb" : "postgres";
+    await createDatabase(type, name);
+    assert.equal(await register(name, type, name), "");
+  }
+  transactions = new Transactions({ endpoints: [manager.endpoint] });
+});
+
+after(async () => {
+  await transactions.close();
+  await manager.stop();
+  await Promise.all([postgres.remove(), mariadb.remove()]);
+});
+
+/** Creates a database with the table `items`. */
+export async function createDatabase(type: Type, database: string): Promise<void> {
+  await administer(type, "bank", `CREATE DATABASE ${database}`);
+  if (type === "mariadb") await administer(type, "bank", `GRANT ALL ON ${database}.* TO bank`);
+  await administer(type, database, "CREATE TABLE items (id int PRIMARY KEY, amount int)");
+}
+
+export function urlOf(type: Type, database: string, url: string = SERVERS[type].url): string {
+  return Object.assign(new URL(url), { pathname: database }).href;
+}
+
+export function register(name: string, type: Type, database: string): Promise<string> {
+  return manager.register({ name, type, url: urlOf(type, database) }, SERVERS[type].password);
+}
+
+/** Runs a statement outside transactions, and resolves to its rows. */
+export async function administer(
+  type: Type,
+  database: string,
+  text: string,
+): Promise<readonly Record<string, unknown>[]> {
+  if (type === "mariadb") {
+    const url = withPassword(urlOf(type, database, mariadb.adminUrl), mariadb.password);
+    const connection = await mysql.createConnection(url);
+    try {
+      return (await connection.query<RowDataPacket[]>(text))[0];
+    } finally {
+      await connection.end();
+    }
+  }
+  const client = new pg.Client(withPassword(urlOf(type, database), postgres.password));
+  await client.connect();
+  try {
+    return (await client.query(text)).rows;
+  } finally {
+    await client.end();
+  }
+}
+
+/** Runs a statement in a branch, and resolves to its rows. */
+export async function query(
+  tx: Transaction,
+  name: string,
+  text: string,
+): Promise<readonly Record<string, unknown>[]> {
+  if (name === "m") return (await tx.mariadb(name).query<RowDataPacket[]>(text))[0];
+  return (await tx.postgres(name).query(text)).rows;
+}

@@ -1,0 +1,68 @@
+/** Addresses that lead to another database than the registered one. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Transactions } from "../client/index.ts";
+import {
+  administer,
+  createDatabase,
+  manager,
+  query,
+  register,
+  SERVERS,
+  urlOf,
+} from "./databases.fixture.ts";
+import { withPassword } from "./participant.ts";
+
+for (const [name, type] of [
+  ["a", "postgres"],
+  ["m", "mariadb"],
+] as const) {
+  /** Writes as a client with the address of `database`. Resolves to the error of its first query, or to the outcome. */
+  const writeAt = async (database: string): Promise<string> => {
+    const url = withPassword(urlOf(type, database), SERVERS[type].password);
+    const client = new Transactions({
+      endpoints: [manager.endpoint],
+      participants: { [name]: { url } },
+    });
+    let hasWritten = false;
+    try {
+      const { outcome } = await client.run(async (tx) => {
+        await query(tx, name, "DELETE FROM items");
+        hasWritten = true;
+        await query(tx, "b", "DELETE FROM items");
+      });
+      return outcome;
+    } catch (error) {
+      assert.equal(hasWritten, false);
+      return String(error);
+    } finally {
+      await client.close();
+    }
+  };
+
+  test(`${type}: another database is refused before the first write, registered or not`, async () => {
+    await createDatabase(type, "other");
+    assert.match(await writeAt("other"), /leads to another participant.*found no identity/);
+    assert.equal(await register(`other-${name}`, type, "other"), "");
+    assert.match(await writeAt("other"), /leads to another participant/);
+    assert.match(await register(name, type, "other"), /is registered for another participant/);
+    assert.equal(await register(name, type, name), "");
+    assert.equal(await writeAt(name), "committed");
+  });
+
+  test(`${type}: a copy is refused until it is registered, and the original from then on`, async () => {
+    await createDatabase(type, "copy");
+    const [row] = await administer(type, name, "SELECT id FROM quorate_identity");
+    await administer(
+      type,
+      "copy",
+      `CREATE TABLE quorate_identity AS SELECT '${String(row!["id"])}' AS id`,
+    );
+    assert.match(await writeAt("copy"), /leads to a copy/);
+    assert.equal(await register(name, type, "copy"), "");
+    assert.equal(await writeAt("copy"), "committed");
+    assert.match(await writeAt(name), /leads to a copy/);
+  });
+}

@@ -1,0 +1,185 @@
+/** A branch of a transaction in PostgreSQL. */
+
+import type { Outcome } from "@quorate/commit";
+import pg from "pg";
+
+import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
+import { type Branch, destroyAfter, ParticipantError } from "./participant.ts";
+
+/**
+ * Resets the session settings, cursors, temporary tables and advisory locks of a branch. Returns a row unless the server
+ * is a standby.
+ */
+const CLEAN = `SET SESSION AUTHORIZATION DEFAULT; RESET ALL; CLOSE ALL; DISCARD TEMP;
+  SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()`;
+/**
+ * Restores the role and search path of the connection: a prepared transaction belongs to the current role, and other
+ * roles cannot end it. Deferred triggers run first, with the settings of the application.
+ */
+const RESTORE = "SET CONSTRAINTS ALL IMMEDIATE; RESET ROLE; RESET search_path";
+/** A decision is on disk before other branches follow it. A prepare is, whatever this setting says. */
+const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
+  WHERE current_setting('synchronous_commit') = 'off'`;
+/** Statements that would make a branch durable without the others. */
+const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
+const ENDED = "the application has ended the transaction";
+
+/** A branch on its own connection, which runs the application's queries until the branch is prepared. */
+export class PostgresBranch implements Branch {
+  /** Undefined once the connection was released or destroyed. */
+  private client: pg.PoolClient | undefined;
+  private isPrepared = false;
+  /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
+  private isOnlyLocal = false;
+  private readonly branch: string;
+  private readonly resetMs: number;
+  private readonly explain: (error: unknown) => Error;
+
+  /** @param resetMs - Time for the reset of the connection after the branch. */
+  constructor(
+    client: pg.PoolClient,
+    branch: string,
+    resetMs: number,
+    explain: (error: unknown) => Error,
+  ) {
+    this.client = client;
+    this.branch = branch;
+    this.resetMs = resetMs;
+    this.explain = explain;
+  }
+
+  /**
+   * @param query - The text, or the driver's options with the text.
+   * @throws the driver's error, or ParticipantError if the query would commit without the other branches
+   */
+  query<Row extends pg.QueryResultRow>(
+    query: string | pg.QueryConfig | pg.QueryArrayConfig,
+    values?: readonly unknown[],
+  ): Promise<pg.QueryResult<Row>> {
+    const options = typeof query === "string" ? { text: query } : query;
+    const { text } = options;
+    const client = this.connection();
+    if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
+    const mayEnd = mayEndTransaction(text);
+    const commit = mayEnd ? COMMITS.exec(postgresKeywords(text)[0] ?? "")?.[0] : undefined;
+    if (commit !== undefined) {
+      throw this.explain(new Error(`${commit} is refused: run() commits all participants`));
+    }
+    // In the extended protocol the server refuses several statements, so the check above is complete.
+    const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
+    return client.query<Row>(checked, values === undefined ? undefined : [...values]);
+  }
+
+  async prepare(): Promise<void> {
+    await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`);
+    this.isPrepared = true;
+    if (this.isOnlyLocal) throw this.explain(new Error("the wait for the standby was cancelled"));
+  }
+
+  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+    const client = this.connection();
+    try {
+      await this.end("decides", "COMMIT", markers);
+    } catch (error) {
+      // After a FATAL error the transaction may have committed.
+      const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
+      if (isAnswer || error instanceof ParticipantError) throw error;
+      return "unknown";
+    }
+    if (this.isOnlyLocal) return "unknown";
+    this.client = undefined;
+    void giveBack(client, this.resetMs);
+    return "committed";
+  }
+
+  /** Inserts the marker row and ends the work. @throws the driver's error */
+  private async end(
+    state: "follows" | "decides",
+    statement: string,
+    markers: readonly string[] = [],
+  ): Promise<void> {
+    // After the end of the transaction or `RESET ALL` the setting is empty, and a constraint of the table rejects the row.
+    const names = ["current_setting('quorate.branch')", ...markers.map((name) => `'${name}'`)];
+    const rows = names.map((name) => `(${name}, '${state}')`).join(", ");
+    const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
+    const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
+    const client = this.connection();
+    // The server only warns of a cancelled wait. The text of the warning depends on its language.
+    const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
+      this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
+    };
+    let result: pg.QueryResult;
+    try {
+      result = await lastResult(client.on("notice", onNotice), text);
+    } catch (error) {
+      const isEnded =
+        error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
+      throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
+    } finally {
+      client.off("notice", onNotice);
+    }
+    // If the transaction has failed, PostgreSQL reports no error here, only the command ROLLBACK.
+    if (result.command !== statement.split(" ")[0])
+      throw this.explain(new Error("the transaction has failed before"));
+  }
+
+  async settle(outcome: Outcome): Promise<void> {
+    const client = this.connection();
+    try {
+      await client.query(this.isPrepared ? endOf(outcome, this.branch) : "ROLLBACK");
+    } catch (error) {
+      this.abandon();
+      throw this.explain(error);
+    }
+    this.client = undefined;
+    void giveBack(client, this.resetMs);
+  }
+
+  abandon(): void {
+    this.client?.release(true);
+    this.client = undefined;
+  }
+
+  private connection(): pg.PoolClient {
+    if (this.client === undefined) throw this.explain(new Error("the transaction has ended"));
+    return this.client;
+  }
+}
+
+/** Resets a connection and returns it to the pool. Closes a connection to a standby: a new one may reach the primary. */
+async function giveBack(client: pg.PoolClient, limitMs: number): Promise<void> {
+  try {
+    if ((await resultWithin(client, CLEAN, limitMs)).rowCount === 0) return client.release(true);
+  } catch {
+    return client.release(true);
+  }
+  client.release();
+}
+
+/** The result of the last statement. Destroys the connection if there is no answer in time. */
+export async function resultWithin<Row extends pg.QueryResultRow>(
+  client: pg.PoolClient,
+  statements: string,
+  limitMs: number,
+): Promise<pg.QueryResult<Row>> {
+  const timer = destroyAfter(client.connection.stream, limitMs);
+  try {
+    return await lastResult(client, statements);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** Runs one or several statements in one round trip. */
+async function lastResult<Row extends pg.QueryResultRow>(
+  client: pg.PoolClient,
+  statements: string,
+): Promise<pg.QueryResult<Row>> {
+  // For several statements the driver returns an array, which its types do not declare.
+  return [await client.query<Row>(statements)].flat().at(-1)!;
+}
+
+/** The name of a prepared transaction cannot be a parameter. It has no character that needs quoting. */
+export function endOf(outcome: Outcome, branch: string): string {
+  return `${outcome === "committed" ? "COMMIT" : "ROLLBACK"} PREPARED '${branch}'`;
+}
