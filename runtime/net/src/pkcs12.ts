@@ -67,7 +67,7 @@ function readBags(pfx: Buffer, passphrase: string): readonly AsnType[] {
     createSecureContext({ pfx, passphrase });
   } catch (error) {
     // Node then demands a key, which a trust store lacks.
-    if (!/Unable to load PFX certificate/.test(String(error))) throw error;
+    if (!/Unable to load/.test(String(error))) throw error;
   }
   return partsOf(decode(contentOf(at(decode(pfx), 1, 1, 0)))).flatMap((info) => {
     if (oidOf(info) === Oid.data) return partsOf(decode(contentOf(at(info, 1, 0))));
