@@ -25,7 +25,7 @@ const BUNDLES = {
   node: {
     contents: MAIN + TEST_NODE,
     included:
-      /^@quorate\/(?!ethereum)|\/(serve|services\/(?!ethereum)\w+|(agent|etcd)\/run|zookeeper\/commands)\.js$/,
+      /^@quorate\/(?!ethereum)|\/(serve|(?<!ethereum\/dist\/)prepare|(agent|etcd)\/run|zookeeper\/commands)\.js$/,
     isEager: true,
   },
   commands: {
@@ -34,7 +34,7 @@ const BUNDLES = {
       /\/(up|status|completion|(members|consensus|kv|backup|tx|locks)\/commands|status\/members|locks\/(run|files|daemons)|maelstrom\/maelstrom)\.js$/,
   },
   ethereum: {
-    contents: 'export * from "./apps/server/dist/services/ethereum.js";',
+    contents: 'export * from "./services/ethereum/dist/prepare.js";',
     included: /^$/,
   },
 };

@@ -46,7 +46,7 @@ const LAYERS = {
   "runtime/net": ["kernel"],
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
-  "runtime/service": ["protocols/consensus", "runtime/host"],
+  "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
   "runtime/simulation": [
     "kernel",
     "protocols/consensus",
@@ -55,81 +55,11 @@ const LAYERS = {
     "runtime/host",
     "runtime/service",
   ],
-  "services/etcd": [
-    "kernel",
-    "lab",
-    "runtime/simulation",
-    "protocols/consensus",
-    "runtime/net",
-    "runtime/service",
-    "runtime/host",
-    "runtime/grpc",
-  ],
-  "services/zookeeper": [
-    "kernel",
-    "lab",
-    "runtime/simulation",
-    "protocols/consensus",
-    "runtime/net",
-    "runtime/http",
-    "runtime/service",
-    "runtime/host",
-  ],
-  "services/transactions": [
-    "kernel",
-    "lab",
-    "runtime/simulation",
-    "protocols/commit",
-    "protocols/consensus",
-    "runtime/net",
-    "runtime/http",
-    "runtime/service",
-    "runtime/host",
-  ],
-  "services/ethereum": [
-    "kernel",
-    "protocols/blockchain",
-    "runtime/net",
-    "runtime/http",
-    "runtime/host",
-  ],
-  "services/chubby": [
-    "kernel",
-    "protocols/locks",
-    "runtime/net",
-    "runtime/http",
-    "runtime/service",
-    "runtime/host",
-  ],
-  "services/documents": [
-    "kernel",
-    "lab",
-    "runtime/simulation",
-    "protocols/consensus",
-    "protocols/crdt",
-    "runtime/net",
-    "runtime/http",
-    "runtime/service",
-    "runtime/host",
-  ],
-  "services/serf": ["kernel", "protocols/gossip", "runtime/net", "runtime/host"],
+  "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],
+  // Its key spaces are stores of etcd.
+  "services/transactions": ["kernel", "lab", "protocols/*", "runtime/*", "services/etcd"],
   "runtime/http": ["runtime/net"],
-  "apps/server": [
-    "protocols/consensus",
-    "protocols/locks",
-    "runtime/net",
-    "runtime/http",
-    "runtime/host",
-    "runtime/storage",
-    "services/chubby",
-    "services/documents",
-    "services/etcd",
-    "services/ethereum",
-    "services/serf",
-    "services/transactions",
-    "services/zookeeper",
-    "apps/web",
-  ],
+  "apps/server": ["protocols/consensus", "runtime/*", "services/*", "apps/web"],
   "apps/web": [
     "kernel",
     "protocols/blockchain",
@@ -242,14 +172,14 @@ if (problems.length === 0) console.log(`tidy: ${directories.length} workspaces i
 process.exit(problems.length === 0 ? 0 : 1);
 
 function checkWorkspace(directory) {
-  const allowed = LAYERS[directory];
+  const allowed = LAYERS[directory] ?? LAYERS[layerOf(directory)];
   if (allowed === undefined) {
     return problem(directory, "has no place in the layers; add it to tools/tidy.mjs");
   }
   const manifest = manifestOf(directory);
   const declared = ours(manifest.dependencies);
   for (const dependency of declared) {
-    if (!allowed.includes(dependency)) {
+    if (!allowed.includes(dependency) && !allowed.includes(layerOf(dependency))) {
       problem(`${directory}/package.json`, `must not depend on ${dependency}`);
     }
   }
@@ -262,6 +192,11 @@ function checkWorkspace(directory) {
   const readme = path.join(directory, "README.md");
   if (!existsSync(readme)) problem(directory, "has no README.md");
   else if (!readFileSync(readme, "utf8").includes("```")) problem(readme, "shows no example");
+}
+
+/** `services/etcd` → `services/*`. */
+function layerOf(directory) {
+  return `${path.dirname(directory)}/*`;
 }
 
 function checkImports(directory, declared, forTests) {

@@ -16,8 +16,8 @@ import { addAgentFlags } from "./agent/command.ts";
 import { addBackup } from "./backup/program.ts";
 import { addChain } from "./chain/program.ts";
 import { overHttp, withTls } from "./cluster/flags.ts";
-import { addDocuments } from "./documents/program.ts";
 import { addDefault } from "./default-command.ts";
+import { addDocuments } from "./documents/program.ts";
 import type { ExitStatus } from "./errors.ts";
 import { addLab } from "./lab/program.ts";
 import { addLocks } from "./locks/program.ts";
@@ -96,7 +96,7 @@ function addUp(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       "--nodes <count>",
       "number of nodes: 1, 3, 5, 7 or 9 (default: 3); for a chain alone, also an even number",
     );
-  addSettings(up, ({ shared }) => shared === true, { dataDir: ".quorate" })
+  addSettings(up, ({ isPerNode }) => isPerNode !== true, { dataDir: ".quorate" })
     .option("--json", "print events as JSON lines")
     .option("--no-restart", "do not restart nodes that exit")
     .addHelpText(

@@ -2,25 +2,21 @@
 
 import { isEngineName } from "@quorate/consensus";
 import type { Node } from "@quorate/host";
+import { done, type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
-import { done, type Operation, operation, refused } from "./http/operations.ts";
-import { KEYSPACE_PREFIX, type ServiceRow } from "./services/catalogue.ts";
+import { serviceOfGroup } from "./catalogue.ts";
 
 const MOVE_MS = 10_000;
 
-export function consensusOperations(
-  node: Pick<Node, "groups">,
-  rows: readonly ServiceRow[],
-): readonly Operation[] {
+export function consensusOperations(node: Pick<Node, "groups">): readonly Operation[] {
   return [
     operation(
       "/consensus/move",
       v.strictObject({ group: v.string(), to: v.string() }),
       async ({ group: name, to }) => {
         const group = node.groups.find((each) => each.name === name);
-        const service = name.startsWith(KEYSPACE_PREFIX) ? "transactions" : name;
-        const engines = rows.find((row) => row.name === service)?.engines ?? [];
+        const engines = serviceOfGroup(name)?.engines ?? [];
         if (group === undefined) {
           const names = node.groups.map((each) => each.name).join(", ");
           return refused(404, "unknownGroup", `there is no group "${name}", only ${names}`);

@@ -3,10 +3,10 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { ServerError } from "@quorate/service/settings";
 import { syncDirectorySync } from "@quorate/storage";
 import * as v from "valibot";
 
-import { ServerError } from "./errors.ts";
 import { parseJson } from "./http/requests.ts";
 import { readText } from "./settings/resolve.ts";
 

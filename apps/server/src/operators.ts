@@ -4,7 +4,6 @@
  */
 
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 
 import {
   createOperatorToken,
@@ -13,9 +12,8 @@ import {
   OPERATOR_HEADER,
   readOperatorToken,
 } from "@quorate/http";
-import { isIssuedTo } from "@quorate/net";
-
-import { reasonOf, ServerError } from "./errors.ts";
+import { isIssuedTo, isTrusted } from "@quorate/net";
+import { reasonOf, ServerError } from "@quorate/service/settings";
 
 export interface OperatorRules {
   /** DNS names in the certificates of operators; empty if the node checks no certificates. */
@@ -76,11 +74,6 @@ export function denialOf(
   return tokenFile === undefined
     ? "this node has no operator token: start it with --operator-token-file"
     : "only with the operator token: run quorate as the node's user on its machine, or give --operator-token-file";
-}
-
-/** Whether a client has a certificate that a trusted authority has signed. */
-export function isTrusted(socket: Socket): socket is TLSSocket {
-  return socket instanceof TLSSocket && socket.authorized;
 }
 
 /** Whether a client has a trusted certificate for all of these names and IP addresses. */

@@ -4,13 +4,7 @@
  * block to the other members.
  */
 
-export interface PortRow {
-  readonly name: string;
-  /** Offset from the first port of the node's block. */
-  readonly offset: number;
-  /** Completes "port for …". */
-  readonly description: string;
-}
+import { type NamedPort } from "@quorate/service";
 
 /** Status, metrics and operations. */
 export const HTTP = {
@@ -20,7 +14,7 @@ export const HTTP = {
 } as const;
 export const PEER = { name: "peer", offset: 1, description: "the other nodes" } as const;
 /** The ports of every node. Services add theirs. */
-export const NODE_PORTS: readonly PortRow[] = [HTTP, PEER];
+export const NODE_PORTS: readonly NamedPort[] = [HTTP, PEER];
 
 const BLOCK = 20;
 /** The highest first port of a block. */
@@ -32,6 +26,6 @@ export function portBaseOf(portBase: number, index: number): number {
 }
 
 /** The port in the block that begins at `portBase`; 0, for any free port, if `portBase` is 0. */
-export function portIn(portBase: number, { offset }: PortRow): number {
+export function portIn(portBase: number, { offset }: NamedPort): number {
   return portBase === 0 ? 0 : portBase + offset;
 }

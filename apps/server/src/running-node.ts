@@ -3,33 +3,30 @@
  * damaged directory), and stops in one that lets running calls finish.
  */
 
-import type { AtomicKeyspace } from "@quorate/etcd";
 import { type Group, type GroupOptions, Node } from "@quorate/host";
 import { HttpPort, upgradeRouter } from "@quorate/http";
 import { type Address, formatAddress, parseAddress, RenewableTls } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
+import { type Operation, pause, type PreparedService, type Service } from "@quorate/service";
 import type { Disk } from "@quorate/storage";
 
 import { backupOperation } from "./backup/operation.ts";
+import { engineOf, load, servicesNamed } from "./catalogue.ts";
 import { consensusOperations } from "./consensus-operations.ts";
-import type { RequestOptions } from "./http/requests.ts";
 import { ClusterView } from "./http/cluster-view.ts";
-import type { Operation } from "./http/operations.ts";
+import type { RequestOptions } from "./http/requests.ts";
 import { routes } from "./http/routes.ts";
-import { ServerError } from "./errors.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { memberOperations } from "./members/operations.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
-import { pause } from "./pause.ts";
 import { HTTP, NODE_PORTS, PEER, portIn } from "./ports.ts";
-import type { ClientTls, PreparedService } from "./service.ts";
-import { engineOf, rowsOf, type ServiceRow } from "./services/catalogue.ts";
 import { openDoors } from "./settings/exposure.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
-import { clientCertificates, portTls, requestTls } from "./tls.ts";
+import { clientCertificates, type ClientTls, portTls, requestTls } from "./tls.ts";
+import { version } from "./version.ts";
 
 /** `host:port` by the name of the port: `http`, `peer` and those of the services. */
 export type Addresses = Readonly<Record<string, string>>;
@@ -70,7 +67,7 @@ export class RunningNode {
   private readonly logger: Logger;
   private readonly node: Node;
   private readonly members: ClusterMembers;
-  private readonly rows: readonly ServiceRow[];
+  private readonly rows: readonly Service[];
   private readonly services = new Map<string, PreparedService>();
   private readonly bound = new Map<string, Address>();
   private readonly stopping = new AbortController();
@@ -97,7 +94,7 @@ export class RunningNode {
         return ownTls();
       },
     };
-    this.rows = rowsOf(settings.services);
+    this.rows = servicesNamed(settings.services);
     this.logger = createLogger(name, settings.logLevel);
     this.rules = operatorRules(settings, (text) => this.logger.warn(text));
     this.node = new Node({
@@ -223,13 +220,13 @@ export class RunningNode {
     }
   }
 
-  private async prepare(row: ServiceRow): Promise<void> {
+  private async prepare(row: Service): Promise<void> {
     const { settings } = this.options;
     const { name, groupId, ports } = row;
     const { electionMs, heartbeatMs, checkpointBytes, host, portOf } = settings;
     const rowOf = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
-    const prepare = await load(row);
-    const service = prepare(
+    const { prepare } = await load(row);
+    const service = await prepare(
       {
         node: this.node,
         logger: this.logger.child({ service: name }),
@@ -251,21 +248,17 @@ export class RunningNode {
           replica: { checkpointBytes },
         },
         peersUseTls: settings.peerTls !== undefined,
-        keyspaces: this.keyspaces(),
+        version: version(),
+        // They were resolved with the table of that service.
+        settingsOf: (other) => settings.ofService.get(other.name) as never,
+        prepared: this.services,
       },
       settings.ofService.get(name)!,
     );
     this.services.set(name, service);
   }
 
-  private keyspaces(): ReadonlyMap<string, AtomicKeyspace> {
-    const all = Array.from(this.services, ([name, { keyspace }]) => {
-      return keyspace === undefined ? [] : [[name, keyspace] as const];
-    });
-    return new Map(all.flat());
-  }
-
-  private async listen({ name }: ServiceRow): Promise<void> {
+  private async listen({ name }: Service): Promise<void> {
     const addresses = await this.services.get(name)!.listen();
     for (const [port, address] of Object.entries(addresses)) this.bound.set(port, address);
   }
@@ -281,7 +274,7 @@ export class RunningNode {
     });
     const shared = [
       ...memberOperations(this.members, settings.insecure && this.clientTls?.ca === undefined),
-      ...consensusOperations(this.node, this.rows),
+      ...consensusOperations(this.node),
       backupOperation(this.node, settings),
     ];
     const operations = (): readonly Operation[] => {
@@ -361,17 +354,5 @@ export class RunningNode {
       if (groups.every((group) => group.status().leader !== undefined)) return;
       await pause(10, this.stopping.signal);
     }
-  }
-}
-
-/** @throws ServerError if optional packages of the service are not installed */
-async function load(row: ServiceRow): ReturnType<ServiceRow["load"]> {
-  try {
-    return await row.load();
-  } catch (error) {
-    const isMissing = (error as NodeJS.ErrnoException).code === "ERR_MODULE_NOT_FOUND";
-    if (!isMissing || row.packages === undefined) throw error;
-    const reason = `${row.name} needs packages that are not installed: npm install ${row.packages.join(" ")}`;
-    throw new ServerError({ code: "settings", reason }, error);
   }
 }

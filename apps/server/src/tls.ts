@@ -1,9 +1,18 @@
 /** The certificate of a node, at its own ports and in requests to those of the others. */
 
-import type { RenewableOptions } from "@quorate/net";
+import type { RenewableOptions, RevocationLists } from "@quorate/net";
+import { type ServiceHost } from "@quorate/service";
 
 import type { RequestTls } from "./http/requests.ts";
-import type { ClientTls, ServiceHost } from "./service.ts";
+
+/** Certificate and key for client ports, and whether clients need certificates, too. In PEM. */
+export interface ClientTls {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca?: string;
+  readonly revoked?: RevocationLists | undefined;
+  readonly requireClientCertificate: boolean;
+}
 
 /** Requests a certificate wherever one can be checked: operators need it, even if other clients do not. */
 export function portTls(tls: ClientTls): RenewableOptions {

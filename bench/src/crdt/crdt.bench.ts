@@ -14,9 +14,9 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { report, type Row } from "../report.ts";
 import { type Job, type Measure, type Result } from "./crdt-job.ts";
 import { GENERATED, hasTraces, readTrace, RECORDED } from "./crdt-traces.ts";
-import { report, type Row } from "../report.ts";
 
 const here = path.dirname(fileURLToPath(import.meta.url));
 const isQuick = process.argv.includes("--quick");
@@ -150,7 +150,7 @@ function timed(trace: string, name: string, measure: Measure): Row {
   return row(trace, name, time, ratio(ours.ms, yjs.ms), peers, first);
 }
 
-function rowsOf(trace: string): Row[] {
+function servicesNamed(trace: string): Row[] {
   const sizes = work("yjs", "prepare", trace);
   const peerSizes = PEERS.map((library) => work(library, "prepare", trace));
   for (const [i, { done }] of peerSizes.entries()) {
@@ -206,7 +206,7 @@ try {
   const all = isRecorded ? RECORDED : [GENERATED];
   const traces = only === undefined ? all : [only];
   const isFormattingOnly = process.argv.includes("--formatting");
-  const rows = isFormattingOnly ? [] : traces.flatMap((trace) => rowsOf(trace));
+  const rows = isFormattingOnly ? [] : traces.flatMap((trace) => servicesNamed(trace));
   if (!isFormattingOnly) rows.push(timed(traces[0]!, "3,000 past clients", "pastClients"));
   rows.push(...formattingRows());
   report("CRDT documents: CPU time, heap and bytes as ratios to Yjs 13.6.33", rows);

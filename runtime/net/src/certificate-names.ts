@@ -1,8 +1,8 @@
 /** The names in a certificate. */
 
 import { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
-import type { PeerCertificate } from "node:tls";
+import { isIP, type Socket } from "node:net";
+import { type PeerCertificate, TLSSocket } from "node:tls";
 
 /**
  * Whether a certificate was issued to a DNS name or an IP address. Only subjectAltName counts: an
@@ -19,4 +19,9 @@ export function checkServerIdentity(host: string, certificate: PeerCertificate):
   const code = "ERR_TLS_CERT_ALTNAME_INVALID";
   const error = new Error(`the certificate was not issued to ${host}`);
   return Object.assign(error, { code, host, cert: certificate });
+}
+
+/** Whether a client has a certificate that a trusted authority has signed. */
+export function isTrusted(socket: Socket): socket is TLSSocket {
+  return socket instanceof TLSSocket && socket.authorized;
 }

@@ -7,7 +7,7 @@ export {
   parseAddress,
   parseUrl,
 } from "./address.ts";
-export { checkServerIdentity, isIssuedTo } from "./certificate-names.ts";
+export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
 export { openFilesLimit } from "./descriptors.ts";
 export {
   type Decode,

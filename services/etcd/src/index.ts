@@ -1,4 +1,4 @@
-export type { HeldLock } from "@quorate/service";
+export { type EtcdService, prepare as prepareEtcd } from "./prepare.ts";
 export { EtcdServer, type EtcdServerOptions } from "./gateway/server.ts";
 export { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
 export { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";

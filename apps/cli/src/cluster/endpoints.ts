@@ -4,8 +4,8 @@ import { readOperatorToken } from "@quorate/http";
 import { formatAddress, parseAddress } from "@quorate/net";
 import type { RequestTls } from "@quorate/server/client";
 import {
+  type NamedPort,
   nodeTable,
-  type PortRow,
   portBaseOf,
   portIn,
   readAuthorities,
@@ -44,7 +44,7 @@ const USUAL_NODES = 3;
  * The endpoints for one kind of port: those of --endpoints, or of a cluster on this machine.
  * @throws ServerError
  */
-export function endpointsOf(flags: ClusterFlags, port: PortRow): Endpoints {
+export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
   const given = flags.endpoints !== undefined;
   const raw = given ? split(flags.endpoints) : localEndpoints(flags.portBase, port);
   const isSecure = raw.some((endpoint) => endpoint.startsWith("https://"));
@@ -69,7 +69,7 @@ function tokenFileOf({ operatorTokenFile }: ClusterFlags): string | undefined {
   }
 }
 
-function localEndpoints(portBase: string | undefined, port: PortRow): readonly string[] {
+function localEndpoints(portBase: string | undefined, port: NamedPort): readonly string[] {
   const sources = { flags: { portBase }, environment: process.env };
   const { values } = resolveSettings({ portBase: nodeTable.portBase }, sources);
   return Array.from({ length: USUAL_NODES }, (_, index) =>

@@ -1,6 +1,7 @@
 /** `quorate status`: the nodes, and whether each service can commit. */
 
-import { type GroupReport, type NodeReport, pause, STALLED_SECONDS } from "@quorate/server/client";
+import { STALLED_SECONDS } from "@quorate/ethereum/service";
+import { type GroupReport, type NodeReport, pause } from "@quorate/server/client";
 import { HTTP, reasonOf } from "@quorate/server/settings";
 
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";

@@ -122,8 +122,9 @@ async function plan(flags: UpFlags): Promise<Plan> {
   const members = localMembers(count, HOST, portBase);
   const passedOn = Object.keys(settingTable).flatMap((name) => {
     const isShared =
-      settingTable[name]!.shared === true && name !== "dataDir" && name !== "portBase";
+      settingTable[name]!.isPerNode !== true && name !== "dataDir" && name !== "portBase";
     const value = flags[name];
+    if (isShared && value === true) return [`--${kebab(name)}`];
     return isShared && typeof value === "string" ? [`--${kebab(name)}`, value] : [];
   });
   const config = file === undefined ? [] : ["--config", file];

@@ -1,12 +1,16 @@
 /** A backup of a cluster: the state of each replicated service, with what a new cluster must know about the old one. */
 
+import fs from "node:fs";
+
 import { type EngineName, isEngineName } from "@quorate/consensus";
-import type { GroupState, OpenGroupState } from "@quorate/host";
+import { firstState, type GroupState, type OpenGroupState } from "@quorate/host";
+import { type ImportedSnapshot, type Service } from "@quorate/service";
+import { reasonOf } from "@quorate/service/settings";
 import * as v from "valibot";
 
+import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
 import { parseJson } from "../http/requests.ts";
-import { isEtcdSnapshot, readEtcdSnapshot } from "./etcd-snapshot.ts";
-import { damaged, type Frame, FRAME, FrameWriter, readFrames } from "./frames.ts";
+import { damaged, type Frame, FRAME, FrameWriter, hasTitle, readFrames } from "./frames.ts";
 
 const engine = v.pipe(
   v.string(),
@@ -76,16 +80,44 @@ export interface Backup {
 }
 
 /**
- * Opens a backup, or a snapshot of an etcd.
+ * Opens a backup, or a snapshot of another system that a service can import.
  * @throws ServerError if it is damaged, also while its groups are read.
  */
 export async function readBackup(file: string): Promise<Backup> {
-  if (isEtcdSnapshot(file)) return readEtcdSnapshot(file);
+  const imported = (await hasTitle(file)) ? undefined : await importBackup(file);
+  if (imported !== undefined) return imported;
   const frames = readFrames(file);
   const first = await frames.next();
   const cluster = v.safeParse(clusterSchema, jsonOf(first.done === true ? undefined : first.value));
   if (!cluster.success) throw damaged(file, "is incomplete");
   return { cluster: cluster.output, groups: readGroups(file, frames) };
+}
+
+async function importBackup(file: string): Promise<Backup | undefined> {
+  for (const service of catalogue.filter(({ engines }) => engines.length > 0)) {
+    const { importSnapshot } = await load(service);
+    try {
+      const snapshot = importSnapshot?.(file);
+      if (snapshot !== undefined) return backupOf(service, snapshot, fs.statSync(file).mtime);
+    } catch (error) {
+      throw damaged(file, `is damaged (${reasonOf(error)})`);
+    }
+  }
+  return undefined;
+}
+
+function backupOf(
+  { name, groupId, engines }: Service,
+  { id, machine }: ImportedSnapshot,
+  created: Date,
+): Backup {
+  async function* groups() {
+    yield firstState(groupId, { name, machine }, engines[0]!);
+  }
+  const origin = { release: name, node: name, clusterId: "", clusterToken: name };
+  const services = [...new Set([name, ...USUAL_SERVICES])];
+  const cluster = { id, created: created.toISOString(), ...origin, services, accessFlags: [] };
+  return { cluster, groups: groups() };
 }
 
 async function* readGroups(

@@ -5,11 +5,10 @@
  */
 
 import { changeFoundation } from "@quorate/consensus";
-import { EtcdStore } from "@quorate/etcd";
 import type { GroupState } from "@quorate/host";
+import { ServerError } from "@quorate/service/settings";
 
-import { ServerError } from "../errors.ts";
-import { groupKinds } from "../services/group-kinds.ts";
+import { groupKinds } from "./group-kinds.ts";
 
 type NamedGroup = Pick<GroupState, "id" | "name">;
 
@@ -22,8 +21,7 @@ export async function keySpacesOf(
   bumpRevision: number,
 ): Promise<readonly NamedGroup[]> {
   const kindOf = await groupKinds();
-  // `instanceof` fails in the bundled command, which has its own copy of the class.
-  const found = groups.filter(({ id }) => "bumpRevision" in (kindOf(id)?.machine ?? {}));
+  const found = groups.filter(({ id }) => kindOf(id)?.machine.bumpRevision !== undefined);
   if (found.length > 0 || bumpRevision === 0) return found;
   const reason = "--bump-revision only affects etcd, and the data contains no etcd: leave it out";
   throw new ServerError({ code: "settings", reason });
@@ -40,8 +38,8 @@ export async function* bumpRevisions(
       yield group;
       continue;
     }
-    const store = new EtcdStore();
-    const pieces = changeFoundation(group.pieces, store, () => store.bumpRevision(amount));
+    const { machine } = (await groupKinds())(group.id)!;
+    const pieces = changeFoundation(group.pieces, machine, () => machine.bumpRevision?.(amount));
     yield { ...group, pieces };
   }
 }

@@ -12,13 +12,12 @@ import {
   type Survivor,
   writeMember,
 } from "@quorate/host";
+import type { Member } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
 
-import { ServerError } from "../errors.ts";
-import type { Member } from "../members/members.ts";
+import { catalogue, USUAL_SERVICES } from "../catalogue.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
-import { catalogue, keyspacesIn, USUAL_SERVICES } from "../services/catalogue.ts";
-import { groupKinds } from "../services/group-kinds.ts";
-import { readKept, saveKept } from "../settings/kept-settings.ts";
+import { keptOf, readKept, saveKept } from "../settings/kept-settings.ts";
 import { checkBackup, readBackup, type SavedFrom, type SavedGroup } from "./backup.ts";
 import { bumpRevisions, keySpacesOf } from "./bump-revision.ts";
 import {
@@ -28,6 +27,7 @@ import {
   refuseIncompleteRestore,
   swap,
 } from "./directory-swap.ts";
+import { groupKinds } from "./group-kinds.ts";
 
 export interface RestoreOptions {
   readonly file: string;
@@ -75,7 +75,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const groups = bumpRevisions((await readBackup(file)).groups, keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
   const { services, accessFlags } = checked.cluster;
-  saveKept(fresh, { keyspaces: keyspacesIn(checked.groups), accessFlags });
+  saveKept(fresh, keptOf(checked.groups, accessFlags));
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders, members: founders, services, consensus });
   swap(dataDir);
@@ -147,7 +147,7 @@ export async function recover(
   if (isSwapping(dataDir)) return (await confirm()) ? swap(dataDir) : undefined;
   const kept = readKept(dataDir);
   // Holds the lock of the directory until the end.
-  const survivor = await readSurvivor(dataDir, await groupKinds());
+  const survivor = await readSurvivor(dataDir, await groupKinds(kept));
   const saved = readSavedCluster(dataDir);
   const addressOf = (member: string) => formerAddress(member, survivor, saved?.members);
   const founder = { name, ...(address ?? addressOf(survivor.name)) };

@@ -6,9 +6,9 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { ServerError } from "@quorate/service/settings";
 import { syncDirectorySync } from "@quorate/storage";
 
-import { ServerError } from "../errors.ts";
 import { readSavedCluster } from "../members/saved-cluster.ts";
 
 /** The new content, until the old one has been moved. */

@@ -7,7 +7,7 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
-import { ServerError } from "../errors.ts";
+import { ServerError } from "@quorate/service/settings";
 
 export const FRAME = { cluster: 1, group: 2, piece: 3, end: 4 } as const;
 
@@ -40,6 +40,13 @@ export class FrameWriter {
     this.isBegun = true;
     return Buffer.concat([TITLE, frame]);
   }
+}
+
+/** Whether a file begins like a backup. */
+export async function hasTitle(file: string): Promise<boolean> {
+  const handle = await open(file);
+  const title = await take(handle, TITLE.length).finally(() => handle.close());
+  return title.equals(TITLE);
 }
 
 /** Reads the frames of a file. @throws ServerError if it is no backup, or damaged. */

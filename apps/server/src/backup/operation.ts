@@ -3,15 +3,13 @@
 import { randomBytes } from "node:crypto";
 
 import { type Group, type Node, type OpenGroupState, yieldToRequests } from "@quorate/host";
+import { type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
-import { type Operation, operation, refused } from "../http/operations.ts";
+import { servicesNamed } from "../catalogue.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { version } from "../version.ts";
 import { writeBackup } from "./backup.ts";
-
-/** The group with the decisions about transactions in the others. */
-const LEDGER = "transactions";
 
 export function backupOperation(
   node: Pick<Node, "groups" | "name" | "clusterId">,
@@ -63,9 +61,9 @@ async function openStates(
   level: "linearizable" | "local",
   states: OpenGroupState[],
 ): Promise<void> {
-  const isLedger = ({ name }: Group<unknown>): boolean => name === LEDGER;
-  // The decisions come last, so that they cover all transactions that have ended elsewhere.
-  for (const part of [groups.filter((group) => !isLedger(group)), groups.filter(isLedger)]) {
+  const isLast = ({ name }: Group<unknown>): boolean =>
+    servicesNamed([name])[0]?.isSavedLast === true;
+  for (const part of [groups.filter((group) => !isLast(group)), groups.filter(isLast)]) {
     await Promise.all(part.map((group) => group.read(level)));
     for (const group of part) states.push(group.openState());
   }

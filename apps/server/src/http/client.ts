@@ -1,5 +1,5 @@
-export { pause } from "../pause.ts";
-export { type GroupReport, type NodeReport, STALLED_SECONDS } from "../status/report-schema.ts";
+export { pause } from "@quorate/service";
+export { type GroupReport, type NodeReport } from "../status/report-schema.ts";
 export {
   callOperation,
   download,

@@ -5,12 +5,12 @@ import type { TlsOptions } from "node:tls";
 import { HostError } from "@quorate/host";
 import { HttpPort, OPERATOR_HEADER, operatorHeaders } from "@quorate/http";
 import { formatAddress, PeerWarnings } from "@quorate/net";
+import { done, type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
 import { CERTIFICATES } from "../certificates.fixture.ts";
 import { operatorRules } from "../operators.ts";
-import { type RequestTls, callOperation } from "./requests.ts";
-import { done, type Operation, operation, refused } from "./operations.ts";
+import { callOperation, type RequestTls } from "./requests.ts";
 import { routes } from "./routes.ts";
 
 const table = [

@@ -6,9 +6,9 @@ import { text } from "node:stream/consumers";
 
 import { operatorHeaders } from "@quorate/http";
 import { checkServerIdentity, CLOSED_WITHOUT_ANSWER, tlsFault } from "@quorate/net";
+import { reasonOf } from "@quorate/service/settings";
 import * as v from "valibot";
 
-import { reasonOf } from "../errors.ts";
 import { type NodeHistory, parseHistory } from "../status/history.ts";
 import { type NodeReport, parseReport } from "../status/report-schema.ts";
 

@@ -2,16 +2,17 @@
 
 import fs from "node:fs";
 
-import { type HttpResponse, json, type Route, router } from "@quorate/http";
 import type { NodeMetrics } from "@quorate/host";
+import { type HttpResponse, json, type Route, router } from "@quorate/http";
 import type { HttpHandler } from "@quorate/net";
+import type { Operation } from "@quorate/service";
 
 import type { OperatorRules } from "../operators.ts";
 import type { History } from "../status/history.ts";
 import type { Reporter } from "../status/report.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { labRoutes, PAGE_HEADERS } from "./lab-page.ts";
-import { type Operation, operationRoute } from "./operations.ts";
+import { operationRoute } from "./operations.ts";
 
 export interface RoutesOptions {
   readonly reporter: Pick<Reporter, "reason" | "confirmedReason" | "alarms" | "report">;

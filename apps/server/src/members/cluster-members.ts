@@ -12,14 +12,14 @@ import {
   HostError,
   type Member as GroupMember,
   memberAddress,
-  type Ports,
   type MemberProblem,
+  type Ports,
 } from "@quorate/host";
+import { type Member, type NamedPort, pause } from "@quorate/service";
 
-import { type RequestOptions, fetchStatus } from "../http/requests.ts";
-import { pause } from "../pause.ts";
-import { HTTP, type PortRow } from "../ports.ts";
-import { addressOf, type Member } from "./members.ts";
+import { fetchStatus, type RequestOptions } from "../http/requests.ts";
+import { HTTP } from "../ports.ts";
+import { addressOf } from "./members.ts";
 
 /** The reason why the members were not changed. */
 export interface Refusal {
@@ -73,7 +73,7 @@ export class ClusterMembers {
   }
 
   /** `host:port` of one of a member's ports. */
-  addressOf(member: Member, port: PortRow): string {
+  addressOf(member: Member, port: NamedPort): string {
     return addressOf(member, port, this.options.announced(member.name));
   }
 

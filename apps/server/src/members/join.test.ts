@@ -9,9 +9,8 @@ import { HttpPort } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
 
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
-
-import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 import { join } from "./join.ts";
+import { readSavedCluster, saveCluster } from "./saved-cluster.ts";
 
 const self = { name: "n4", host: "127.0.0.1", port: 7061 };
 
@@ -127,7 +126,7 @@ test("a node gets all services and key spaces of the cluster, from a member that
   const started = { ...member.report, accessFlags, groups: names.map(group) };
   member.report = { ...member.report, reason: STARTING };
   const cluster = await member.join("n4", () => (member.report = started)).joining;
-  assert.deepEqual(cluster?.services, ["etcd", "chubby", "transactions", "serf", "documents"]);
+  assert.deepEqual(cluster?.services, ["etcd", "chubby", "transactions", "documents", "serf"]);
   assert.deepEqual(cluster.kept, { keyspaces: ["b", "a"], accessFlags });
 });
 

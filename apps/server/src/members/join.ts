@@ -10,14 +10,15 @@ import os from "node:os";
 
 import { givenName, isUnstartedMember, unusedName } from "@quorate/host";
 import { formatAddress, parseAddress } from "@quorate/net";
+import type { Member } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
 
-import { ServerError } from "../errors.ts";
-import { fetchStatus, type RequestOptions, callOperation } from "../http/requests.ts";
+import { catalogue, parseEngines } from "../catalogue.ts";
+import { callOperation, fetchStatus, type RequestOptions } from "../http/requests.ts";
 import { HTTP } from "../ports.ts";
-import { catalogue, KEYSPACE_PREFIX, keyspacesIn, parseEngines } from "../services/catalogue.ts";
-import type { KeptSettings } from "../settings/kept-settings.ts";
+import { keptOf, type KeptSettings } from "../settings/kept-settings.ts";
 import { type MemberReport, type NodeReport, STARTING } from "../status/report-schema.ts";
-import { addressOf, isAnyAddress, type Member } from "./members.ts";
+import { addressOf, isAnyAddress } from "./members.ts";
 import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 import type { SavedCluster } from "./saved-cluster.ts";
 
@@ -133,7 +134,9 @@ async function reaches(host: string, listen: string): Promise<boolean> {
 /** @throws ServerError if this release does not support the cluster's protocols. */
 function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   const engines = report.groups
-    .filter(({ name, engine }) => engine !== "" && !name.startsWith(KEYSPACE_PREFIX))
+    .filter(
+      ({ name, engine }) => engine !== "" && catalogue.some((service) => service.name === name),
+    )
     .map(({ name, engine }) => `${name}=${engine}`)
     .join(",");
   const consensus = engines === "" ? new Map() : parseEngines(engines);
@@ -155,7 +158,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
       .map((member) => memberOf(member, report)),
     services: rows.map(({ name }) => name),
     consensus,
-    kept: { keyspaces: keyspacesIn(report.groups), accessFlags: report.accessFlags },
+    kept: keptOf(report.groups, report.accessFlags),
   };
 }
 

@@ -2,16 +2,10 @@
 
 import { givenName, type Ports } from "@quorate/host";
 import { formatAddress, parseAddress } from "@quorate/net";
+import { type Member, type NamedPort } from "@quorate/service";
+import type { Parsed } from "@quorate/service/settings";
 
-import { PEER, portBaseOf, portIn, type PortRow } from "../ports.ts";
-import type { Parsed } from "../settings/setting.ts";
-
-export interface Member {
-  readonly name: string;
-  readonly host: string;
-  /** The peer port; 0 if it is unknown until the member announces it. */
-  readonly port: number;
-}
+import { PEER, portBaseOf, portIn } from "../ports.ts";
 
 /** Whether a node with this host listens on all addresses. Other machines cannot connect to it by this one. */
 export function isAnyAddress(host: string): boolean {
@@ -21,7 +15,7 @@ export function isAnyAddress(host: string): boolean {
 export const NODE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 
 /** `host:port` of one of a member's ports, given the ports that it has announced. */
-export function addressOf(member: Member, row: PortRow, announced: Ports = {}): string {
+export function addressOf(member: Member, row: NamedPort, announced: Ports = {}): string {
   const { host, port: peer } = member;
   if (row.name === PEER.name && peer !== 0) return formatAddress(member);
   const inBlock = peer === 0 ? 0 : portIn(peer - PEER.offset, row);

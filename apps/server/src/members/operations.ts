@@ -3,12 +3,19 @@
 import type { MembershipChange } from "@quorate/consensus";
 import { givenName, isUnstartedMember } from "@quorate/host";
 import { formatAddress, parseAddress } from "@quorate/net";
+import {
+  done,
+  type Member,
+  type Operation,
+  operation,
+  type OperationOutcome,
+  refused,
+} from "@quorate/service";
 import * as v from "valibot";
 
-import { done, type Operation, operation, type Outcome, refused } from "../http/operations.ts";
 import { PEER } from "../ports.ts";
 import type { ClusterMembers, Refusal } from "./cluster-members.ts";
-import { isAnyAddress, type Member, NODE_NAME } from "./members.ts";
+import { isAnyAddress, NODE_NAME } from "./members.ts";
 
 const name = v.pipe(v.string(), v.regex(NODE_NAME, "must be a node's name"));
 /** The name of a node in the log. */
@@ -48,10 +55,10 @@ export function memberOperations(
   members: ClusterMembers,
   isClaimOpen: boolean = false,
 ): readonly Operation[] {
-  const change = async (...changes: readonly MembershipChange[]): Promise<Outcome> => {
+  const change = async (...changes: readonly MembershipChange[]): Promise<OperationOutcome> => {
     return result(await members.change(changes));
   };
-  const result = (refusal: Refusal | undefined): Outcome => {
+  const result = (refusal: Refusal | undefined): OperationOutcome => {
     if (refusal !== undefined) return refused(409, refusal.problem, refusal.reason);
     const list = members.list().map((member) => {
       return { name: member.name, peer: members.addressOf(member, PEER) };
@@ -59,7 +66,7 @@ export function memberOperations(
     return done({ members: list });
   };
   /** Returns an error if another member than `node` has this address. */
-  const taken = (at: string, node: string): Outcome | undefined => {
+  const taken = (at: string, node: string): OperationOutcome | undefined => {
     const found = members.list().find((member) => {
       return member.name !== node && member.port !== 0 && formatAddress(member) === at;
     });
@@ -111,7 +118,7 @@ export function memberOperations(
 /** An operation by which a node takes the place of a member at its own address. That node may request it, too. */
 function succession<T extends { readonly name: string }>(
   members: ClusterMembers,
-  change: (...changes: readonly MembershipChange[]) => Promise<Outcome>,
+  change: (...changes: readonly MembershipChange[]) => Promise<OperationOutcome>,
   path: string,
   schema: v.GenericSchema<unknown, T>,
   formerIn: (body: T) => string,
@@ -141,7 +148,7 @@ function succession<T extends { readonly name: string }>(
 }
 
 /** @param leaders - The new leaders, by group. */
-function steppedDown(node: string, leaders: ReadonlyMap<string, string>): Outcome {
+function steppedDown(node: string, leaders: ReadonlyMap<string, string>): OperationOutcome {
   if (leaders.size > 0) return done({ leaders: Object.fromEntries(leaders) });
   return refused(409, "notLeader", `${node} leads no group`);
 }

@@ -1,6 +1,6 @@
 /** Repeats the steps of a node that joins a cluster until they succeed. */
 
-import { pause } from "../pause.ts";
+import { pause } from "@quorate/service";
 
 export interface WaitOptions {
   /** Called with a description of what the node waits for, whenever that changes. */

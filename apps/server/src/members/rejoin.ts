@@ -10,12 +10,12 @@ import fs from "node:fs";
 import path from "node:path";
 
 import { formatAddress } from "@quorate/net";
+import type { Member } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
 
-import { ServerError } from "../errors.ts";
 import { callOperation, fetchStatus, type RequestOptions } from "../http/requests.ts";
 import { type NodeReport, STARTING } from "../status/report-schema.ts";
 import { httpOf } from "./join.ts";
-import type { Member } from "./members.ts";
 import { type Attempt, persist, waiting, type WaitOptions } from "./persist.ts";
 
 /**

@@ -8,11 +8,12 @@
 import path from "node:path";
 
 import type { EngineName } from "@quorate/consensus";
+import type { Member } from "@quorate/service";
 import * as v from "valibot";
 
+import { parseEngines } from "../catalogue.ts";
 import { readJsonFile, writeJsonFile } from "../json-file.ts";
-import { parseEngines } from "../services/catalogue.ts";
-import { formatCluster, type Member, parseCluster } from "./members.ts";
+import { formatCluster, parseCluster } from "./members.ts";
 
 export interface SavedCluster {
   readonly clusterToken: string;

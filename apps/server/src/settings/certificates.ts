@@ -8,8 +8,8 @@ import { createSecureContext } from "node:tls";
 
 import { isIssuedTo } from "@quorate/net";
 import { RevocationLists } from "@quorate/net/revocation-lists";
+import { reasonOf, ServerError } from "@quorate/service/settings";
 
-import { ServerError, reasonOf } from "../errors.ts";
 import { readText } from "./resolve.ts";
 
 /** A file, and the name of the setting that contains its path. */

@@ -2,11 +2,11 @@
 
 import type { PeerTls } from "@quorate/host";
 import { isLoopback } from "@quorate/net";
+import type { Member } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
 
-import { ServerError } from "../errors.ts";
-import type { Member } from "../members/members.ts";
-import type { ClientTls } from "../service.ts";
-import { rowsOf } from "../services/catalogue.ts";
+import { servicesNamed } from "../catalogue.ts";
+import type { ClientTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
 export interface Exposure extends Pick<
@@ -32,7 +32,9 @@ export function checkExposure(exposure: Exposure, source: string): void {
   const missing = [
     missingForClients(exposure),
     needsPeerTls(exposure) ? "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file" : "",
-    ...rowsOf(services).map((row) => row.missingForExposure?.(ofService.get(row.name)!) ?? ""),
+    ...servicesNamed(services).map(
+      (row) => row.missingForExposure?.(ofService.get(row.name)!) ?? "",
+    ),
   ].filter((flags) => flags !== "");
   if (missing.length === 0) return;
   const reason =

@@ -1,12 +1,13 @@
-export { reasonOf, ServerError, type ServerErrorData } from "../errors.ts";
+export { reasonOf, ServerError, type ServerErrorData } from "@quorate/service/settings";
 export { formatCluster, localMembers } from "../members/members.ts";
 export { readSavedCluster } from "../members/saved-cluster.ts";
-export { HTTP, LAST_PORT_BASE, PEER, portBaseOf, portIn, type PortRow } from "../ports.ts";
-export { catalogue, engineChoices, needMajority } from "../services/catalogue.ts";
+export { HTTP, LAST_PORT_BASE, PEER, portBaseOf, portIn } from "../ports.ts";
+export { catalogue, engineChoices, needMajority } from "../catalogue.ts";
 export { version } from "../version.ts";
 export { readAuthorities, readIdentity } from "./certificates.ts";
 export { servicesForOneNode } from "./node-settings.ts";
 export { checkTimes, readText, resolveSettings } from "./resolve.ts";
-export { type Setting, wholeNumber } from "./setting.ts";
+export { type Setting, wholeNumber } from "@quorate/service/settings";
 export { didYouMean, suggestion } from "./suggest.ts";
 export { kebab, nodeTable, portSetting, settingTable } from "./table.ts";
+export type { NamedPort } from "@quorate/service";

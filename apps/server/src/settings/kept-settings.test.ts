@@ -13,7 +13,7 @@ test("a node without transactions neither adds key spaces nor forgets any", (t) 
   const start = (services: string, keyspaces: string): readonly string[] => {
     const { kept } = nodeSettings({ flags: { name: "n1", dataDir, services, keyspaces } });
     saveKept(dataDir, kept);
-    return kept.keyspaces;
+    return kept["keyspaces"]!;
   };
   assert.deepEqual(start("etcd", "x"), []);
   assert.deepEqual(start("transactions", "a"), ["a"]);

@@ -6,21 +6,21 @@
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 
+import { ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
 
-import { ServerError } from "../errors.ts";
+import { catalogue, servicesNamed } from "../catalogue.ts";
 import { readJsonFile, writeJsonFile } from "../json-file.ts";
-import { rowsOf, type TransactionsSettings } from "../services/catalogue.ts";
 import { kebab } from "./table.ts";
 
 export interface KeptSettings {
-  /** The key spaces of transactions. The position of a name selects the group with its data. */
-  readonly keyspaces: readonly string[];
+  /** The lists of named groups. The position of a name selects the group with its data. */
+  readonly [setting: string]: readonly string[];
   /** Flags with files that restrict the clients of a service. */
   readonly accessFlags: readonly string[];
 }
 
-export const NOTHING_KEPT: KeptSettings = { keyspaces: [], accessFlags: [] };
+export const NOTHING_KEPT: KeptSettings = keptOf([], []);
 
 interface ServiceSettings {
   readonly services: readonly string[];
@@ -29,7 +29,21 @@ interface ServiceSettings {
 }
 
 const FILE = "kept-settings.json";
-const schema = v.object({ keyspaces: v.array(v.string()), accessFlags: v.array(v.string()) });
+const schema = v.objectWithRest({ accessFlags: v.array(v.string()) }, v.array(v.string()));
+
+/** The kept settings of a node with these groups, which must be in the order of their ids. */
+export function keptOf(
+  groups: readonly { readonly name: string }[],
+  accessFlags: readonly string[],
+): KeptSettings {
+  const lists = catalogue
+    .flatMap(({ namedGroups }) => namedGroups ?? [])
+    .map(({ setting, prefix }) => {
+      const own = groups.filter(({ name }) => name.startsWith(prefix));
+      return [setting, own.map(({ name }) => name.slice(prefix.length))] as const;
+    });
+  return { ...Object.fromEntries(lists), accessFlags };
+}
 
 export function keptFile(dataDir: string): string {
   return path.join(dataDir, FILE);
@@ -47,7 +61,7 @@ export function saveKept(dataDir: string, kept: KeptSettings): void {
 }
 
 /**
- * Merges the settings of a node with the kept ones. Its own may append key spaces and add access flags.
+ * Merges the settings of a node with the kept ones. Its own may append named groups and add access flags.
  *
  * @param source - Of `kept`, for messages.
  * @throws ServerError if they contradict each other.
@@ -58,20 +72,24 @@ export function withKept<S extends ServiceSettings>(
   source: string,
 ): S {
   const accessFlags = accessFlagsOf(settings, kept, source);
-  // These are the values of the table of that service.
-  const own = settings.ofService.get("transactions") as TransactionsSettings;
-  // Without that service the node's own key spaces get no data.
-  const hasOwn = settings.services.includes("transactions") && own.keyspaces.length > 0;
-  const keyspaces = hasOwn ? own.keyspaces : kept.keyspaces;
-  if (kept.keyspaces.some((name, index) => keyspaces[index] !== name)) {
-    const reason = `--keyspaces is ${keyspaces.join(",")}, but must begin with those of ${source}: ${kept.keyspaces.join(",")}`;
-    throw new ServerError({ code: "settings", reason });
+  const ofService = new Map(settings.ofService);
+  const lists: Record<string, readonly string[]> = {};
+  for (const { name, namedGroups } of catalogue) {
+    if (namedGroups === undefined) continue;
+    const { setting } = namedGroups;
+    const former = kept[setting] ?? [];
+    // The setting of named groups is a list of names.
+    const own = Reflect.get(ofService.get(name)!, setting) as readonly string[];
+    // Without the service the node's own names get no data.
+    const list = settings.services.includes(name) && own.length > 0 ? own : former;
+    if (former.some((each, index) => list[index] !== each)) {
+      const reason = `--${kebab(setting)} is ${list.join(",")}, but must begin with those of ${source}: ${former.join(",")}`;
+      throw new ServerError({ code: "settings", reason });
+    }
+    lists[setting] = list;
+    ofService.set(name, { ...ofService.get(name), [setting]: list });
   }
-  return {
-    ...settings,
-    ofService: new Map(settings.ofService).set("transactions", { ...own, keyspaces }),
-    kept: { keyspaces, accessFlags },
-  };
+  return { ...settings, ofService, kept: { ...lists, accessFlags } };
 }
 
 /** The kept flags and those of the node. @throws ServerError if a service of the node lacks its kept flag. */
@@ -81,7 +99,7 @@ function accessFlagsOf(
   source: string,
 ): readonly string[] {
   const flags = new Set(kept.accessFlags);
-  for (const { name, accessSetting } of rowsOf(services)) {
+  for (const { name, accessSetting } of servicesNamed(services)) {
     if (accessSetting === undefined) continue;
     const flag = `--${kebab(accessSetting)}`;
     if (Reflect.get(ofService.get(name)!, accessSetting) !== "") flags.add(flag);

@@ -4,15 +4,16 @@ import { isIP } from "node:net";
 
 import { givenName, type PeerTls } from "@quorate/host";
 import { formatAddress, isLoopback } from "@quorate/net";
+import type { Member, NamedPort } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
 
 import { refuseIncomplete } from "../backup/directory-swap.ts";
-import { ServerError } from "../errors.ts";
-import { isAnyAddress, type Member } from "../members/members.ts";
+import { catalogue, servicesNamed } from "../catalogue.ts";
+import { isAnyAddress } from "../members/members.ts";
 import { latestMember } from "../members/rejoin.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
-import { LAST_PORT_BASE, PEER, portIn, type PortRow } from "../ports.ts";
-import { catalogue, rowsOf } from "../services/catalogue.ts";
-import type { ClientTls } from "../service.ts";
+import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
+import type { ClientTls } from "../tls.ts";
 import {
   type NamedFile,
   readAuthorities,
@@ -36,7 +37,7 @@ export interface CompleteSettings extends NodeSettings {
     Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">
   >;
   /** Returns the port to listen on, or 0. */
-  readonly portOf: (row: PortRow) => number;
+  readonly portOf: (row: NamedPort) => number;
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
@@ -171,7 +172,7 @@ function nameIn({ members }: SavedCluster, name: string): string {
  * The explicitly configured ports, or those of the block that begins at `--port-base` or the peer
  * address.
  */
-function readPorts({ values, given }: ResolvedNode, sources: Sources): (row: PortRow) => number {
+function readPorts({ values, given }: ResolvedNode, sources: Sources): (row: NamedPort) => number {
   const { values: own } = resolveSettings(portTable, sources);
   const listed = values.cluster.find(({ name }) => name === values.name)?.port ?? 0;
   const derived = listed - PEER.offset;
@@ -182,7 +183,7 @@ function readPorts({ values, given }: ResolvedNode, sources: Sources): (row: Por
 
 /** The chosen services that run on a single node only, with their settings. */
 export function servicesForOneNode(names: readonly string[], sources: Sources): readonly string[] {
-  return rowsOf(names)
+  return servicesNamed(names)
     .filter((row) => row.isForOneNode?.(resolveSettings(row.settings, sources).values) === true)
     .map(({ name }) => name);
 }

@@ -4,15 +4,15 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
+import { ServerError, type SettingTable } from "@quorate/service/settings";
+
+import { catalogue } from "../catalogue.ts";
 import { CERTIFICATES } from "../certificates.fixture.ts";
-import { ServerError } from "../errors.ts";
 import { saveCluster } from "../members/saved-cluster.ts";
 import { HTTP, PEER } from "../ports.ts";
-import { catalogue } from "../services/catalogue.ts";
 import { openDoors } from "./exposure.ts";
 import { nodeSettings } from "./node-settings.ts";
 import { resolveSettings, type Sources } from "./resolve.ts";
-import type { SettingTable } from "./setting.ts";
 import { kebab, type NodeSettings, nodeTable, variableOf } from "./table.ts";
 
 const nowhere = { flags: {} };

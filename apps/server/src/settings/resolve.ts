@@ -5,8 +5,8 @@
 
 import fs from "node:fs";
 
-import { reasonOf, ServerError } from "../errors.ts";
-import type { Setting, SettingTable } from "./setting.ts";
+import { reasonOf, ServerError, type Setting, type SettingTable } from "@quorate/service/settings";
+
 import { didYouMean } from "./suggest.ts";
 import { kebab, settingTable, variableOf } from "./table.ts";
 

@@ -5,17 +5,7 @@
 
 import type { EngineName } from "@quorate/consensus";
 import { parseAddress } from "@quorate/net";
-
-import { type Member, NODE_NAME, parseCluster } from "../members/members.ts";
-import { LAST_PORT_BASE, NODE_PORTS, type PortRow } from "../ports.ts";
-import {
-  catalogue,
-  engineChoices,
-  parseEngines,
-  parseServices,
-  serviceChoices,
-  USUAL_SERVICES,
-} from "../services/catalogue.ts";
+import type { Member, NamedPort } from "@quorate/service";
 import {
   file,
   oneOf,
@@ -25,7 +15,18 @@ import {
   text,
   toggle,
   wholeNumber,
-} from "./setting.ts";
+} from "@quorate/service/settings";
+
+import {
+  catalogue,
+  engineChoices,
+  parseEngines,
+  parseServices,
+  serviceChoices,
+  USUAL_SERVICES,
+} from "../catalogue.ts";
+import { NODE_NAME, parseCluster } from "../members/members.ts";
+import { LAST_PORT_BASE, NODE_PORTS } from "../ports.ts";
 
 const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
 
@@ -61,7 +62,7 @@ export interface NodeSettings {
   readonly logLevel: (typeof LOG_LEVELS)[number];
 }
 
-const ports: readonly PortRow[] = [...NODE_PORTS, ...catalogue.flatMap((row) => row.ports)];
+const ports: readonly NamedPort[] = [...NODE_PORTS, ...catalogue.flatMap((row) => row.ports)];
 const layout = ports.map(({ name, offset }) => `+${offset} ${name}`).join(", ");
 
 const names = parsedText("a list of host names with commas", (list) => {
@@ -76,12 +77,12 @@ export const nodeTable: SettingTable<NodeSettings> = {
     ...text("a name of letters, digits, dots, dashes and underscores, at most 63", (name) =>
       NODE_NAME.test(name),
     ),
+    isPerNode: true,
   },
   dataDir: {
     argument: "<dir>",
     description: "directory for the data; created if missing, never deleted",
     ...text("the path of a directory", (path) => path !== ""),
-    shared: true,
   },
   host: {
     argument: "<host>",
@@ -92,13 +93,13 @@ export const nodeTable: SettingTable<NodeSettings> = {
       (host) => /^[A-Za-z0-9.:_%-]+$/.test(host) && host.split(":").length !== 2,
     ),
     fallback: "127.0.0.1",
+    isPerNode: true,
   },
   portBase: {
     argument: "<port>",
     description: `first port of the node's block: ${layout}; 0 selects free ports`,
     ...wholeNumber("a port number", 0, LAST_PORT_BASE),
     fallback: 7000,
-    shared: true,
   },
   cluster: {
     argument: "<members>",
@@ -107,6 +108,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
     // Replaced by this node alone, see `nodeSettings`.
     fallback: [],
     parse: (value) => parseCluster(String(value)),
+    isPerNode: true,
   },
   join: {
     argument: "<members>",
@@ -120,10 +122,14 @@ export const nodeTable: SettingTable<NodeSettings> = {
       return areAddresses ? contacts : undefined;
     }),
     fallback: [],
+    isPerNode: true,
   },
-  rejoin: toggle(
-    "after the loss of its data, take part again as a new member; its data is in <dir>/<name>",
-  ),
+  rejoin: {
+    ...toggle(
+      "after the loss of its data, take part again as a new member; its data is in <dir>/<name>",
+    ),
+    isPerNode: true,
+  },
   clusterToken: {
     argument: "<text>",
     description: "distinguishes clusters with the same member names",
@@ -135,7 +141,6 @@ export const nodeTable: SettingTable<NodeSettings> = {
     description: `services to run: ${serviceChoices()}, or all (default: ${USUAL_SERVICES.join(",")})`,
     allowed: `all, or a comma-separated list of ${serviceChoices()} without duplicates`,
     fallback: USUAL_SERVICES,
-    shared: true,
     parse: (value) => {
       const services = parseServices(Array.isArray(value) ? value : split(String(value)));
       return services === undefined ? { reason: "" } : { value: services };
@@ -146,7 +151,6 @@ export const nodeTable: SettingTable<NodeSettings> = {
     description: "protocol that replicates a service of a new cluster: etcd=raft",
     ...parsedText(`a comma-separated list of SERVICE=PROTOCOL: ${engineChoices()}`, parseEngines),
     fallback: new Map(),
-    shared: true,
   },
   certFile: file("certificate for clients (PEM); turns TLS on"),
   keyFile: file("private key of --cert-file (PEM)"),
@@ -160,10 +164,9 @@ export const nodeTable: SettingTable<NodeSettings> = {
     ...names,
     fallback: ["operator"],
   },
-  operatorTokenFile: {
-    ...file("token of operators; created if missing (default: ~/.config/quorate/operator-token)"),
-    shared: true,
-  },
+  operatorTokenFile: file(
+    "token of operators; created if missing (default: ~/.config/quorate/operator-token)",
+  ),
   hostNames: {
     argument: "<names>",
     description: "names of this node for browsers and other HTTP clients, besides its own address",
@@ -180,14 +183,12 @@ export const nodeTable: SettingTable<NodeSettings> = {
     description: "time without a heartbeat after which a new leader is elected",
     ...wholeNumber("a whole number of milliseconds", 50, 60_000),
     fallback: 500,
-    shared: true,
   },
   heartbeatMs: {
     argument: "<ms>",
     description: "interval between heartbeats of an idle leader",
     ...wholeNumber("a whole number of milliseconds", 5, 20_000),
     fallback: 100,
-    shared: true,
   },
   checkpointBytes: {
     argument: "<bytes>",
@@ -195,14 +196,12 @@ export const nodeTable: SettingTable<NodeSettings> = {
       "size of the log at which a small state is checkpointed; a larger one has a longer log",
     ...wholeNumber("a whole number of bytes", 65_536, 68_719_476_736),
     fallback: 64 << 20,
-    shared: true,
   },
   logLevel: {
     argument: "<level>",
     description: "minimum level of log messages, which are JSON lines on standard error",
     ...oneOf(LOG_LEVELS),
     fallback: "info",
-    shared: true,
   },
 };
 
@@ -218,6 +217,7 @@ export const portTable: SettingTable<PortSettings> = Object.fromEntries(
       description: `port for ${description} (default: port base + ${offset})`,
       ...wholeNumber("a port number", 0, 65_535),
       fallback: undefined,
+      isPerNode: true,
     },
   ]),
 );

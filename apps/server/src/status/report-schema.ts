@@ -1,15 +1,10 @@
 /** The report of a node at `/status`, and the schema with which others read it. */
 
-import type { HeldLock } from "@quorate/etcd";
+import type { HeldLock, StateSize } from "@quorate/service";
 import * as v from "valibot";
-
-import type { StateSize } from "../service.ts";
 
 /** The reason of a node that still reads its log. Its report may lack entries and members. */
 export const STARTING = "the node is starting";
-
-/** Validators make a block every few seconds. A chain without one for this long has stopped. */
-export const STALLED_SECONDS = 60;
 
 const count = v.pipe(v.number(), v.finite());
 const text = v.pipe(v.string(), v.maxLength(1000));

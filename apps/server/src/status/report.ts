@@ -2,12 +2,10 @@
 
 import type { Node } from "@quorate/host";
 import { formatAddress } from "@quorate/net";
+import type { Member, PreparedService, Service } from "@quorate/service";
 
 import type { ClusterMembers } from "../members/cluster-members.ts";
-import type { Member } from "../members/members.ts";
 import { HTTP, PEER } from "../ports.ts";
-import type { PreparedService } from "../service.ts";
-import type { ServiceRow } from "../services/catalogue.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { version } from "../version.ts";
 import { memoryBytes } from "./memory.ts";
@@ -34,7 +32,7 @@ export class Reporter {
   private readonly node: Node;
   private readonly settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept">;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
-  private readonly rows: readonly ServiceRow[];
+  private readonly rows: readonly Service[];
   private readonly services: ReadonlyMap<string, PreparedService>;
   private readonly startedMs = performance.now();
 
@@ -42,7 +40,7 @@ export class Reporter {
     node: Node,
     settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept">,
     members: Pick<ClusterMembers, "list" | "addressOf">,
-    rows: readonly ServiceRow[],
+    rows: readonly Service[],
     services: ReadonlyMap<string, PreparedService>,
   ) {
     this.node = node;

@@ -187,17 +187,17 @@ test("the last row of a database has the raised revision, also if a key changes 
   run(store, put("b", "2"));
   const file = sourceOf(fileOf(writer));
   writer.close();
-  const rowsOf = (source: BoltSource): readonly string[] =>
+  const servicesNamed = (source: BoltSource): readonly string[] =>
     Array.from(new BoltReader(source).rows("key"), ({ key }) => {
       const bytes = Buffer.from(key);
       return `${bytes.readBigUInt64BE()}${bytes.toString("latin1", 17)}`;
     });
-  assert.deepEqual(rowsOf(file), ["2", "1002t"]);
-  assert.deepEqual(rowsOf(sourceOf(databaseOf(store))), ["2", "1003"]);
+  assert.deepEqual(servicesNamed(file), ["2", "1002t"]);
+  assert.deepEqual(servicesNamed(sourceOf(databaseOf(store))), ["2", "1003"]);
   const copy = new EtcdStore();
   copy.load(file, "secret");
   assert.deepEqual([listed(copy), copy.hashKv()], [["a=1"], hash]);
-  assert.deepEqual(rowsOf(sourceOf(databaseOf(copy))), ["2", "1002t"]);
+  assert.deepEqual(servicesNamed(sourceOf(databaseOf(copy))), ["2", "1002t"]);
 });
 
 test("a damaged database is rejected, and never read forever", () => {

@@ -1,0 +1,34 @@
+/** The state machines of all services, for data that no running service has loaded. */
+
+import type { GroupKind } from "@quorate/host";
+import { type ServiceMachine } from "@quorate/service";
+
+import { catalogue, load } from "../catalogue.ts";
+import { type KeptSettings, NOTHING_KEPT } from "../settings/kept-settings.ts";
+
+interface ServiceGroup extends GroupKind {
+  readonly machine: ServiceMachine;
+}
+
+/** Returns a function with the name and an empty state machine of a group, by its id. */
+export async function groupKinds(
+  kept: KeptSettings = NOTHING_KEPT,
+): Promise<(id: number) => ServiceGroup | undefined> {
+  const services = catalogue.filter(({ engines }) => engines.length > 0);
+  const modules = await Promise.all(services.map(load));
+  return (id) => {
+    const at = services.findIndex(
+      ({ groupId, groupCount = 1 }) => id >= groupId && id < groupId + groupCount,
+    );
+    if (at < 0) return undefined;
+    const { name, groupId, namedGroups } = services[at]!;
+    const index = id - groupId;
+    const machine = modules[at]!.machine?.(index);
+    if (machine === undefined) return undefined;
+    if (index === 0 || namedGroups === undefined) return { name, machine };
+    return {
+      name: `${namedGroups.prefix}${kept[namedGroups.setting]?.[index - 1] ?? index}`,
+      machine,
+    };
+  };
+}

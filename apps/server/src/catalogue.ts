@@ -1,0 +1,96 @@
+/** Finds services in the list of `services.ts`. */
+
+import type { EngineName } from "@quorate/consensus";
+import type { Service, ServiceModule } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
+
+import * as listed from "./services.ts";
+
+// The functions of a service get only the settings from its own table.
+const all = Object.values(listed) as readonly unknown[] as readonly Service[];
+
+/** All services, in the order in which they start: by `groupId`, those without a group last. */
+export const catalogue: readonly Service[] = [
+  ...all.filter(({ groupId }) => groupId > 0).toSorted((a, b) => a.groupId - b.groupId),
+  ...all.filter(({ groupId }) => groupId === 0),
+];
+
+/** Services that a node runs by default. */
+export const USUAL_SERVICES: readonly string[] = catalogue
+  .filter(({ isDefault }) => isDefault)
+  .map(({ name }) => name);
+
+/** Undefined for a group of an application. */
+export function serviceOfGroup(group: string): Service | undefined {
+  return catalogue.find(({ name, namedGroups }) => {
+    return group === name || (namedGroups !== undefined && group.startsWith(namedGroups.prefix));
+  });
+}
+
+/** @throws ServerError if optional packages of the service are not installed */
+export async function load(service: Service): Promise<ServiceModule> {
+  try {
+    return await service.load();
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === "ERR_MODULE_NOT_FOUND";
+    if (!isMissing || service.packages === undefined) throw error;
+    const reason = `${service.name} needs packages that are not installed: npm install ${service.packages.join(" ")}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
+}
+
+/** The services with these names, in the order of the catalogue. */
+export function servicesNamed(names: readonly string[]): readonly Service[] {
+  return catalogue.filter(({ name }) => names.includes(name));
+}
+
+/** Whether one of these services has a replicated log, which needs a majority of the nodes. */
+export function needMajority(names: readonly string[]): boolean {
+  return servicesNamed(names).some(({ engines }) => engines.length > 0);
+}
+
+/** The protocol that replicates a service; "" without replication. */
+export function engineOf(
+  { name, engines }: Service,
+  chosen: ReadonlyMap<string, EngineName>,
+): EngineName | "" {
+  return chosen.get(name) ?? engines[0] ?? "";
+}
+
+/** For messages: `etcd, serf`. */
+export function serviceChoices(): string {
+  return catalogue.map(({ name }) => name).join(", ");
+}
+
+/** For messages: `etcd on raft or paxos`. */
+export function engineChoices(): string {
+  return catalogue
+    .filter(({ engines }) => engines.length > 0)
+    .map(({ name, engines }) => `${name} on ${engines.join(" or ")}`)
+    .join(", ");
+}
+
+/**
+ * Validates a list of services; `all` selects all. Undefined for unknown, duplicate or missing
+ * names.
+ */
+export function parseServices(names: readonly unknown[]): readonly string[] | undefined {
+  if (names.length === 1 && names[0] === "all") return catalogue.map(({ name }) => name);
+  const known = names.filter((name) => catalogue.some((row) => row.name === name));
+  const isValid = known.length === names.length && new Set(names).size === names.length;
+  // All names were found in the catalogue.
+  return isValid && names.length > 0 ? (known as readonly string[]) : undefined;
+}
+
+/** Reads `etcd=raft,…`; undefined for an unknown service or protocol, or a service listed twice. */
+export function parseEngines(text: string): ReadonlyMap<string, EngineName> | undefined {
+  const engines = new Map<string, EngineName>();
+  for (const part of text.split(",")) {
+    const [name = "", asked = "", ...rest] = part.split("=").map((each) => each.trim());
+    const row = catalogue.find((each) => each.name === name);
+    const engine = row?.engines.find((each) => each === asked);
+    if (engine === undefined || rest.length > 0 || engines.has(name)) return undefined;
+    engines.set(name, engine);
+  }
+  return engines;
+}

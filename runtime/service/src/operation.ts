@@ -1,0 +1,81 @@
+/** Requests of operators to a node: `POST PATH` with a JSON body, at its HTTP port. */
+
+import { HostError } from "@quorate/host";
+import * as v from "valibot";
+
+export type OperationOutcome =
+  | { readonly type: "done"; readonly value: unknown }
+  | { readonly type: "stream"; readonly body: AsyncIterable<Uint8Array> }
+  /** `code` is for programs, `reason` for people. */
+  | {
+      readonly type: "refused";
+      readonly status: 400 | 404 | 409 | 503 | 504;
+      readonly code: string;
+      readonly reason: string;
+    };
+
+export interface Operation {
+  readonly path: string;
+  /**
+   * Name and host of the node that may request it as well as operators, since it concerns no other.
+   * Empty if the body names none.
+   */
+  readonly ownerIn?: (body: unknown) => readonly string[];
+  /** Whether every client may request it. Default: false. */
+  readonly isOpen?: boolean;
+  /** Checks the body and carries the operation out. */
+  readonly run: (body: unknown) => Promise<OperationOutcome>;
+}
+
+/** Creates an operation with a schema of its body. A `HostError` becomes an error response; other errors are bugs. */
+export function operation<T>(
+  path: string,
+  schema: v.GenericSchema<unknown, T>,
+  run: (body: T) => Promise<OperationOutcome>,
+): Operation {
+  return {
+    path,
+    run: async (body) => {
+      const parsed = v.safeParse(schema, body);
+      if (!parsed.success) return refused(400, "badRequest", describe(parsed.issues[0]));
+      try {
+        return await run(parsed.output);
+      } catch (error) {
+        if (error instanceof HostError) return failed(error);
+        throw error;
+      }
+    },
+  };
+}
+
+export function done(value: unknown): OperationOutcome {
+  return { type: "done", value };
+}
+
+export function refused(
+  status: Extract<OperationOutcome, { type: "refused" }>["status"],
+  code: string,
+  reason: string,
+): OperationOutcome {
+  return { type: "refused", status, code, reason };
+}
+
+function describe(issue: v.BaseIssue<unknown>): string {
+  const path = v.getDotPath(issue);
+  return path === null ? issue.message : `"${path}": ${issue.message}`;
+}
+
+/** Status 503 means that there was no effect, 504 that the outcome is unknown. */
+function failed({ data, message }: HostError): OperationOutcome {
+  switch (data.code) {
+    case "changeRefused":
+      return refused(409, data.problem, message);
+    case "timeout":
+    case "sessionLost":
+      return refused(504, data.code, message);
+    case "rejected":
+      return refused(data.definite ? 503 : 504, data.reason, message);
+    default:
+      return refused(503, data.code, message);
+  }
+}

@@ -1,0 +1,97 @@
+/** The interface between a node and a service that runs on it. */
+
+import type { ChangeMembers, GroupOptions, Node } from "@quorate/host";
+import type { AcceptUpgrade, Route } from "@quorate/http";
+import type { Address, OperatorDenial, PortTls } from "@quorate/net";
+import type { Logger } from "@quorate/net/logging";
+
+import { type HeldLock } from "./lock-queues.ts";
+import type { Operation } from "./operation.ts";
+import { type SettingTable } from "./settings/setting.ts";
+
+/** A node of the cluster. */
+export interface Member {
+  readonly name: string;
+  readonly host: string;
+  /** The peer port; 0 if it is unknown until the member announces it. */
+  readonly port: number;
+}
+
+/** The node's settings and functions for a service. */
+export interface ServiceHost {
+  readonly node: Node;
+  readonly logger: Logger;
+  /** Returns the address for one of the service's ports, by the port's name. */
+  readonly listenAt: (port: string) => Address;
+  /** For the service's ports; undefined for unencrypted ones. */
+  readonly tls: PortTls | undefined;
+  /** `ignored` without `--trusted-ca-file`, `required` with `--client-cert-auth`. */
+  readonly clientCertificates: "ignored" | "optional" | "required";
+  /** The members that the node was configured with, itself included. */
+  readonly members: readonly Member[];
+  /** The founders of the cluster, with their initial addresses. */
+  readonly founders: readonly Member[];
+  /** `host:port` of a member's port, by the name of the port. */
+  readonly addressOf: (member: Member, port: string) => string;
+  /** Why a client must not change the cluster; undefined if it may. */
+  readonly denialOf: OperatorDenial;
+  /** Changes the members of the whole cluster. */
+  readonly changeMembers: ChangeMembers;
+  readonly clusterToken: string;
+  /** The node's directory. A service may have one of its own in it. */
+  readonly dataDir: string;
+  /** Options for the group that replicates the service's state. */
+  readonly group: Pick<GroupOptions<unknown>, "id" | "name" | "engine" | "log" | "replica">;
+  readonly peersUseTls: boolean;
+  /** The release of Quorate. */
+  readonly version: string;
+  /** The settings of another service, also of one that this node does not run. */
+  readonly settingsOf: <S>(service: {
+    readonly name: string;
+    readonly settings: SettingTable<S>;
+  }) => S;
+  /** The services of this node with a lower `groupId`, by name. */
+  readonly prepared: ReadonlyMap<string, PreparedService>;
+}
+
+/** The memory that the state of a service takes on a node. Beyond the maximum, calls that add data are refused. */
+export interface StateSize {
+  readonly bytes: number;
+  readonly maxBytes: number;
+}
+
+/** A service and its group, before and after the node has started. */
+export interface PreparedService {
+  /** Serves clients, after the node has started. Resolves to the address of each port, by name. */
+  readonly listen: () => Promise<Readonly<Record<string, Address>>>;
+  /**
+   * Rejects new calls, waits up to `graceMs` for running ones, and closes. Also called if the
+   * service never listened.
+   */
+  readonly close: (graceMs: number) => Promise<void>;
+  /** For etcd's list of members: where clients reach this node, if not at its address for peers. */
+  readonly clientUrls?: readonly string[];
+  /** Metrics of the service for the node's status. */
+  readonly stats: () => Readonly<Record<string, number>>;
+  /**
+   * For a service without a group: the reason why the cluster makes no progress, or "". It fails `/health`, but does not
+   * prevent changes of the members.
+   */
+  readonly stall?: () => string;
+  /**
+   * The alarms because of which this node rejects writes, such as `NOSPACE`, by the name of the group. They fail `/health`, but
+   * the node still votes, and they do not prevent changes of the members.
+   */
+  readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
+  readonly size?: () => StateSize;
+  /** Some of the held locks. */
+  readonly locks?: () => readonly HeldLock[];
+  /** The members' states, if the service knows them: name → status. */
+  readonly membership?: () => Readonly<Record<string, string>>;
+  /** Additional routes of the service on the node's HTTP port. */
+  readonly routes?: ReadonlyMap<string, Route>;
+  /** WebSocket connections to the node's HTTP port that the service takes over, by the beginning of their path. */
+  readonly upgrades?: ReadonlyMap<string, AcceptUpgrade>;
+  /** Operations of the service on the node's HTTP port. */
+  readonly operations?: readonly Operation[];
+}

@@ -1,0 +1,47 @@
+/** The lock service on a node: the replicated cell, its calls on the HTTP port, and its names over DNS. */
+
+import { readFileSync } from "node:fs";
+
+import { Cell } from "@quorate/locks";
+import { done, operation, type PreparedService, refused, type ServiceHost } from "@quorate/service";
+import * as v from "valibot";
+
+import { Identities } from "./gateway/identities.ts";
+import { NameServer } from "./gateway/name-server.ts";
+import { ChubbyServer } from "./gateway/server.ts";
+import type { ChubbySettings } from "./settings.ts";
+
+export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings): PreparedService {
+  const { node, logger } = host;
+  const cell = new Cell();
+  const group = node.replicate({ ...host.group, machine: cell });
+  const tokens = chubbyTokensFile === "" ? "" : readFileSync(chubbyTokensFile, "utf8");
+  const onError = (error: unknown): void => logger.error({ err: error }, "a call has failed");
+  const server = new ChubbyServer({ group, cell, identities: new Identities(tokens), onError });
+  const names = new NameServer(cell);
+  return {
+    listen: async () => ({ dns: await names.listen(host.listenAt("dns")) }),
+    close: async () => {
+      server.close();
+      await names.close();
+    },
+    stats: () => server.stats(),
+    size: () => server.size,
+    locks: () => server.locks(),
+    routes: server.port.routes,
+    upgrades: server.port.upgrades,
+    operations: [
+      operation("/chubby/break", v.strictObject({ path: v.string() }), async ({ path }) => {
+        const answer = await server.breakLock(path);
+        if (answer.type === "done") return done({});
+        if (answer.type === "refused") return refused(409, answer.code, answer.reason);
+        const status = answer.type === "unknown" ? 504 : 503;
+        return refused(status, answer.type, "this node is not the master of the cell");
+      }),
+    ],
+  };
+}
+
+export function machine(): Cell {
+  return new Cell();
+}

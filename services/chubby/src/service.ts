@@ -1,0 +1,14 @@
+import type { Service } from "@quorate/service";
+
+import { type ChubbySettings, settings } from "./settings.ts";
+
+/** A lock service with small files, as Chubby. */
+export const chubby: Service<ChubbySettings> = {
+  name: "chubby",
+  groupId: 3,
+  engines: ["paxos", "raft", "zab"],
+  ports: [{ name: "dns", offset: 9, description: "names in the lock service, over DNS (UDP)" }],
+  settings,
+  accessSetting: "chubbyTokensFile",
+  load: () => import("./prepare.ts"),
+};

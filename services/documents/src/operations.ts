@@ -1,0 +1,52 @@
+/** What operators can ask of documents, for `quorate documents`. */
+
+import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
+import * as v from "valibot";
+
+import type { Administration, Answer } from "./gateway/administration.ts";
+
+const MOST_LISTED = 1000;
+
+const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const name = v.string();
+
+export function documentOperations(documents: Administration): readonly Operation[] {
+  return [
+    operation(
+      "/documents/list",
+      v.strictObject({ after: v.optional(name, "") }),
+      async ({ after }) => {
+        return outcomeOf(await documents.list(after, MOST_LISTED), (all) => ({ documents: all }));
+      },
+    ),
+    operation("/documents/versions", v.strictObject({ name }), async (body) => {
+      const answer = await documents.versions(body.name);
+      if (answer.type === "done" && answer.value === undefined) {
+        return refused(404, "notFound", `there is no document ${body.name}`);
+      }
+      return outcomeOf(answer, (versions) => ({ versions }));
+    }),
+    operation("/documents/keep", v.strictObject({ name, label: v.string() }), async (body) => {
+      return outcomeOf(await documents.keep(body.name, body.label), () => ({}));
+    }),
+    operation("/documents/restore", v.strictObject({ name, timeMs: whole }), async (body) => {
+      return outcomeOf(await documents.restore(body.name, body.timeMs), () => ({}));
+    }),
+    operation("/documents/delete", v.strictObject({ name }), async (body) => {
+      return outcomeOf(await documents.delete(body.name), () => ({}));
+    }),
+  ];
+}
+
+function outcomeOf<T>(answer: Answer<T>, valueOf: (value: T) => object): OperationOutcome {
+  switch (answer.type) {
+    case "done":
+      return done(valueOf(answer.value));
+    case "refused":
+      return refused(409, "refused", answer.reason);
+    case "unavailable":
+      return refused(503, "unavailable", "this node does not reach a majority");
+    case "unknown":
+      return refused(504, "unknown", "it is unknown whether the change was made: look again");
+  }
+}

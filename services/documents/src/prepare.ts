@@ -1,0 +1,52 @@
+/** Shared documents on a node: the replicated store, and WebSocket clients at the node's HTTP port. */
+
+import { readFileSync } from "node:fs";
+
+import type { PreparedService, ServiceHost } from "@quorate/service";
+import { reasonOf, ServerError } from "@quorate/service/settings";
+
+import { type Access, tokenAccess } from "./gateway/access.ts";
+import { DocumentServer } from "./gateway/server.ts";
+import { documentOperations } from "./operations.ts";
+import type { DocumentsSettings } from "./settings.ts";
+import { DocumentStore } from "./state/document-store.ts";
+
+export function prepare(host: ServiceHost, settings: DocumentsSettings): PreparedService {
+  const { node, logger, group } = host;
+  const { documentsKeyFile, documentsOrigins: origins, documentsBytes: quotaBytes } = settings;
+  const { documentsRate: rate } = settings;
+  const documents = new DocumentStore();
+  const server = new DocumentServer({
+    node,
+    group: node.replicate({ ...group, machine: documents }),
+    documents,
+    presenceId: group.id + 1,
+    ...(documentsKeyFile !== "" && { access: accessWith(documentsKeyFile) }),
+    origins,
+    quotaBytes,
+    rate,
+    onError: (error) => logger.error({ err: error }, "a call has failed"),
+  });
+  return {
+    listen: () => Promise.resolve({}),
+    close: (graceMs) => server.close(graceMs),
+    stats: () => server.stats(),
+    size: () => ({ bytes: server.stats().bytes, maxBytes: quotaBytes }),
+    upgrades: server.upgrades,
+    operations: documentOperations(server.administration),
+  };
+}
+
+/** @throws ServerError if the file cannot be used. */
+function accessWith(file: string): Access {
+  try {
+    return tokenAccess(Buffer.from(readFileSync(file, "utf8").trim()));
+  } catch (error) {
+    const reason = `--documents-key-file: ${file} cannot be used: ${reasonOf(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
+}
+
+export function machine(index: number): DocumentStore | undefined {
+  return index === 0 ? new DocumentStore() : undefined;
+}

@@ -1,0 +1,167 @@
+/** The etcd service on a node: the replicated store and its gateway. */
+
+import { memberAddress } from "@quorate/host";
+import { type Address, formatAddress, formatUrl, isTrusted } from "@quorate/net";
+import type { Member, PreparedService, ServiceHost } from "@quorate/service";
+import { reasonOf, ServerError } from "@quorate/service/settings";
+import { type Registry } from "prom-client";
+
+import { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
+import { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
+import type { Retention } from "./gateway/auto-compaction.ts";
+import type { MemberUrls } from "./gateway/members.ts";
+import type { Denials } from "./gateway/operations.ts";
+import { EtcdServer } from "./gateway/server.ts";
+import type { EtcdSettings } from "./settings.ts";
+import { EtcdStore } from "./state/store.ts";
+
+export { importSnapshot } from "./snapshot/import.ts";
+
+export interface EtcdService extends PreparedService {
+  readonly keyspace: AtomicKeyspace;
+  readonly alarms: NonNullable<PreparedService["alarms"]>;
+}
+
+/** @param registry - For metrics; the node's takes those of one store only. */
+export function prepare(
+  host: ServiceHost,
+  settings: EtcdSettings,
+  registry: Registry = host.node.metrics.registry,
+): EtcdService {
+  const { quotaBytes, etcdClientsAreOperators } = settings;
+  const { node, clusterToken, changeMembers, founders, peersUseTls } = host;
+  const store = new EtcdStore();
+  const group = node.replicate({ ...host.group, machine: store });
+  const peerScheme = peersUseTls ? "https" : "http";
+  const server = new EtcdServer({
+    node,
+    group,
+    store,
+    // Ids of founders are computed from these URLs, which must be unique and never change.
+    members: new Map(
+      founders.map((founder) => {
+        const { name, port } = founder;
+        const url = `${peerScheme}://${port === 0 ? name : formatAddress(founder)}`;
+        return [name, { peerUrls: [url], clientUrls: [] }];
+      }),
+    ),
+    urlsOf: (name, address) => {
+      const place = memberAddress(address);
+      const member = place ? { name, ...place } : founders.find((each) => each.name === name);
+      return member && urlsOf(member, host);
+    },
+    change: changeMembers,
+    denials: denialsOf(host, etcdClientsAreOperators),
+    clusterToken,
+    quotaBytes,
+    requestBytes: settings.maxRequestBytes,
+    txnOperations: settings.maxTxnOps,
+    progressMs: settings.watchProgressMs,
+    retention: retentionOf(settings.autoCompactionRetention),
+    tokens: tokensOf(settings.authToken),
+    registry,
+  });
+  const onError = (error: unknown): void => {
+    host.logger.error({ err: error }, "a call of a distributed transaction failed");
+  };
+  const keyspace = new AtomicKeyspace(store, group, (bytes) => server.isFull(bytes), onError);
+  return {
+    listen: () => listen(server, host, settings),
+    close: async (graceMs) => {
+      await server.close(graceMs);
+      keyspace.close();
+    },
+    keyspace,
+    clientUrls: settings.etcdAdvertiseUrls.map(formatUrl),
+    alarms: () => [[group.name, server.alarms]],
+    size: () => ({ bytes: store.sizes().total, maxBytes: quotaBytes }),
+    locks: () => store.locks(),
+    stats: () => {
+      const { keys, leases, live } = store.sizes();
+      const { watchers, pending } = server.load;
+      return { revision: store.revision, keys, leases, liveBytes: live, watchers, pending };
+    },
+  };
+}
+
+/**
+ * Clients of etcd cannot send the operator token. So without certificates a store is protected as in etcd, by its users.
+ * The members belong to all services, so that rule applies to them only by a setting.
+ */
+function denialsOf(
+  { clientCertificates, denialOf }: ServiceHost,
+  clientsAreOperators: boolean,
+): Denials {
+  if (clientCertificates !== "ignored") {
+    const byCertificate: typeof denialOf = (client, header) => {
+      return clientsAreOperators && isTrusted(client) ? undefined : denialOf(client, header);
+    };
+    return { store: byCertificate, members: byCertificate };
+  }
+  if (clientsAreOperators) return {};
+  const remedy = "use quorate members, or start the nodes with --etcd-clients-are-operators";
+  return {
+    members: (client, header) =>
+      denialOf(client, header) && `only with the operator token: ${remedy}`,
+  };
+}
+
+function urlsOf(
+  member: Member,
+  { node, group, tls, peersUseTls, addressOf }: ServiceHost,
+): MemberUrls {
+  const url = (port: string, isSecure: boolean): string => {
+    return `${isSecure ? "https" : "http"}://${addressOf(member, port)}`;
+  };
+  // Members announce URLs for the etcd service, not for other key spaces.
+  const announced = group.name === "etcd" ? (node.announced.clientUrls.get(member.name) ?? []) : [];
+  return {
+    clientUrls: announced.length > 0 ? announced : [url("etcd", tls !== undefined)],
+    peerUrls: [url("peer", peersUseTls)],
+  };
+}
+
+/** @throws ListenError, ServerError */
+async function listen(
+  server: EtcdServer,
+  { listenAt, tls }: ServiceHost,
+  { etcdAddresses, etcdMetricsUrls }: EtcdSettings,
+): Promise<Readonly<Record<string, Address>>> {
+  const [first = listenAt("etcd"), ...others] = etcdAddresses;
+  const bound: Record<string, Address> = { etcd: await server.listen(first, tls) };
+  for (const address of others) await server.listen(address, tls);
+  for (const url of etcdMetricsUrls) {
+    if (url.isSecure && tls === undefined) {
+      const reason = `metrics at ${formatUrl(url)} need TLS for clients: --cert-file and --key-file`;
+      throw new ServerError({ code: "settings", reason });
+    }
+    const address = await server.listenForMetrics(url, url.isSecure ? tls : undefined);
+    bound["etcd-metrics"] ??= address;
+  }
+  return bound;
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
+
+/** `12h` is a time, `1000` a number of revisions, and `0` keeps all history. */
+function retentionOf(text: string): Retention | undefined {
+  const amount = Number.parseInt(text, 10);
+  const unitMs = UNIT_MS[text.at(-1)!];
+  if (amount === 0) return undefined;
+  return unitMs === undefined
+    ? { type: "revision", revisions: amount }
+    : { type: "periodic", ms: amount * unitMs };
+}
+
+/** @throws ServerError */
+function tokensOf(authToken: string): TokenOptions {
+  try {
+    return readTokenOptions(authToken);
+  } catch (error) {
+    throw new ServerError({ code: "settings", reason: `--auth-token: ${reasonOf(error)}` });
+  }
+}
+
+export function machine(): EtcdStore {
+  return new EtcdStore();
+}

@@ -1,0 +1,98 @@
+import { type Address, parseAddress, parseUrl, type ServerUrl } from "@quorate/net";
+import {
+  parsedText,
+  type SettingTable,
+  text,
+  toggle,
+  wholeNumber,
+} from "@quorate/service/settings";
+
+const urls = parsedText(
+  "a comma-separated list of http://HOST:PORT or https://HOST:PORT",
+  (list) => {
+    const all = list.split(",").map((each) => parseUrl(each.trim()));
+    return all.every((each) => each !== undefined) ? all : undefined;
+  },
+);
+
+export interface EtcdSettings {
+  readonly quotaBytes: number;
+  readonly authToken: string;
+  readonly etcdAddresses: readonly Address[];
+  readonly etcdAdvertiseUrls: readonly ServerUrl[];
+  readonly etcdMetricsUrls: readonly ServerUrl[];
+  readonly etcdClientsAreOperators: boolean;
+  readonly watchProgressMs: number;
+  readonly maxTxnOps: number;
+  readonly maxRequestBytes: number;
+  readonly autoCompactionRetention: string;
+}
+
+export const settings: SettingTable<EtcdSettings> = {
+  quotaBytes: {
+    argument: "<bytes>",
+    description: "size of the etcd state, history included, above which writes are rejected",
+    ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
+    fallback: 2 ** 31,
+  },
+  etcdAddresses: {
+    argument: "<list>",
+    description: "addresses for etcd clients instead of --host with --etcd-port: HOST:PORT,…",
+    ...parsedText("a comma-separated list of HOST:PORT", (list) => {
+      const addresses = list.split(",").map((each) => parseAddress(each.trim()));
+      return addresses.every((each) => each !== undefined) ? addresses : undefined;
+    }),
+    fallback: [],
+    isPerNode: true,
+  },
+  etcdAdvertiseUrls: {
+    argument: "<list>",
+    description: "this node's URLs in etcd's list of members, if clients use another host or port",
+    ...urls,
+    fallback: [],
+    isPerNode: true,
+  },
+  etcdMetricsUrls: {
+    argument: "<list>",
+    description: "further ports with only etcd's metrics and health checks: http://HOST:PORT,…",
+    ...urls,
+    fallback: [],
+    isPerNode: true,
+  },
+  etcdClientsAreOperators: toggle(
+    "clients of etcd may change the members, as in etcd: limited only by its users and --trusted-ca-file",
+  ),
+  watchProgressMs: {
+    argument: "<ms>",
+    description: "interval of progress notifications to idle etcd watchers that request them",
+    ...wholeNumber("a whole number of milliseconds", 100, 86_400_000),
+    fallback: 600_000,
+  },
+  authToken: {
+    argument: "<options>",
+    description:
+      "what users of etcd get for their password: simple, or jwt,sign-method=RS256,priv-key=FILE",
+    ...text("simple, or jwt with options", (options) => /^(?:simple$|jwt,)/.test(options)),
+    fallback: "simple",
+  },
+  maxTxnOps: {
+    argument: "<count>",
+    description: "operations that an etcd transaction may have",
+    ...wholeNumber("a whole number", 1, 100_000),
+    fallback: 128,
+  },
+  maxRequestBytes: {
+    argument: "<bytes>",
+    description: "maximum size of a request of etcd clients",
+    ...wholeNumber("a whole number of bytes", 1024, 15 << 20),
+    fallback: 3 << 19,
+  },
+  autoCompactionRetention: {
+    argument: "<history>",
+    description: "history that etcd keeps: a time such as 12h, or a number of revisions; 0 for all",
+    ...text("a time such as 12h or 30m, a number of revisions, or 0", (retention) =>
+      /^\d{1,12}[smh]?$/.test(retention),
+    ),
+    fallback: "0",
+  },
+};

@@ -1,0 +1,73 @@
+/** What operators can ask of an Ethereum chain, for `quorate chain`. */
+
+import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
+import { reasonOf } from "@quorate/service/settings";
+import * as v from "valibot";
+
+import type { ChainInspection } from "./consensus/inspection.ts";
+
+const address = v.pipe(v.string(), v.regex(/^0x[0-9a-fA-F]{40}$/, "must be an address, 0x…"));
+const block = v.pipe(
+  v.string(),
+  v.regex(/^(\d{1,15}|0x[0-9a-f]{64})$/, "must be a height or hash"),
+);
+const stakeChange = v.strictObject({
+  change: v.picklist(["deposit", "exit", "withdraw"]),
+  wei: v.pipe(v.string(), v.regex(/^\d{1,40}$/, "must be a number of wei")),
+});
+
+/** @param opened - Returns the chain once it is open. */
+export function ethereumOperations(
+  opened: () => ChainInspection | undefined,
+): readonly Operation[] {
+  const onChain = <T>(
+    path: string,
+    schema: v.GenericSchema<unknown, T>,
+    run: (chain: ChainInspection, body: T) => Promise<OperationOutcome>,
+  ): Operation =>
+    operation(path, schema, async (body) => {
+      const chain = opened();
+      if (chain !== undefined) return run(chain, body);
+      return refused(503, "starting", "this node is opening its chain; try again later");
+    });
+  return [
+    onChain("/ethereum/blocks", v.strictObject({ count: v.number() }), async (chain, { count }) => {
+      return done({ blocks: await chain.blocks(Math.min(count, 1000)) });
+    }),
+    onChain("/ethereum/block", v.strictObject({ block }), async (chain, body) => {
+      const found = await chain.block(body.block);
+      return found === undefined
+        ? refused(404, "unknown", `this chain has no block ${body.block}`)
+        : done(found);
+    }),
+    onChain("/ethereum/account", v.strictObject({ address }), async (chain, body) => {
+      return done(await chain.account(body.address));
+    }),
+    onChain("/ethereum/proof", v.strictObject({ address }), async (chain, body) => {
+      return done(await chain.prove(body.address));
+    }),
+    onChain("/ethereum/validators", v.strictObject({}), async (chain) => {
+      return done({ validators: await chain.validators() });
+    }),
+    onChain("/ethereum/stake", stakeChange, async (chain, { change, wei }) => {
+      try {
+        const transaction = await chain.stake(change, BigInt(wei));
+        if (transaction !== undefined) return done({ transaction });
+      } catch (error) {
+        return refused(409, "refused", reasonOf(error));
+      }
+      return refused(409, "refused", "this node has no validator's key, or its chain no stakes");
+    }),
+    onChain(
+      "/ethereum/vote",
+      v.strictObject({ address, authorize: v.boolean() }),
+      async (chain, body) => {
+        if (await chain.vote(body.address, body.authorize)) {
+          const { length } = await chain.validators();
+          return done({ votesNeeded: Math.floor(length / 2) + 1 });
+        }
+        return refused(409, "refused", "this node is no validator, or its chain has no votes");
+      },
+    ),
+  ];
+}

@@ -1,0 +1,122 @@
+/** An Ethereum chain on a node, with its JSON-RPC port: one for development, or one with validators. */
+
+import { readFileSync } from "node:fs";
+import path from "node:path";
+
+import { isLoopback } from "@quorate/net";
+import type { PreparedService, ServiceHost } from "@quorate/service";
+import { reasonOf, ServerError } from "@quorate/service/settings";
+
+import type { EngineKind } from "./consensus/engines.ts";
+import { addressOf, derivedKey } from "./consensus/identity.ts";
+import { readKeystore } from "./consensus/keystore.ts";
+import { networkChain, NetworkNode } from "./consensus/network-node.ts";
+import { DevelopmentNode } from "./development/development-node.ts";
+import { ethereumOperations } from "./operations.ts";
+import { chainKindOf, type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
+import { LEAST_HISTORY } from "./storage/state-history.ts";
+
+export function prepare(host: ServiceHost, settings: EthereumSettings): PreparedService {
+  const kind = chainKindOf(settings, host.founders.length);
+  return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
+}
+
+function prepareDevelopment(
+  { node, logger, tls, listenAt }: ServiceHost,
+  { chainId, ethereumOrigins: origins }: EthereumSettings,
+): PreparedService {
+  let chain: DevelopmentNode | undefined;
+  return {
+    listen: async () => {
+      chain = await DevelopmentNode.create({
+        chainId,
+        origins,
+        tls,
+        warnings: node.warnings,
+        registry: node.metrics.registry,
+        onBug: (context, error) => logger.error({ err: error, context }, "a call has failed"),
+      });
+      return { ethereum: await chain.listen(listenAt("ethereum")) };
+    },
+    close: async () => chain?.close(),
+    stats: () => chain?.stats() ?? {},
+    operations: ethereumOperations(() => chain?.inspection),
+  };
+}
+
+function prepareNetwork(
+  host: ServiceHost,
+  settings: EthereumSettings,
+  kind: EngineKind,
+): PreparedService {
+  const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
+  const { ethereumOrigins: origins, validators } = settings;
+  const isDerived = validators.length === 0;
+  if (isDerived && !isLoopback(listenAt("ethereum").host)) {
+    const reason =
+      "an Ethereum chain that other machines can reach needs --validators and --validator-key-file: " +
+      "without them, the cluster's token is enough to sign blocks";
+    throw new ServerError({ code: "settings", reason });
+  }
+  const names = founders.map(({ name }) => name);
+  const chain = new NetworkNode({
+    node,
+    ids: [group.id, group.id + 1],
+    dataDir: path.join(dataDir, "ethereum"),
+    kind,
+    chain: genesisOf(settings),
+    stateHistory: historyOf(settings),
+    validators: isDerived
+      ? names.map((name) => addressOf(derivedKey(clusterToken, name)))
+      : validators,
+    key:
+      isDerived && names.includes(node.name)
+        ? derivedKey(clusterToken, node.name)
+        : keyOf(settings),
+    origins,
+    tls,
+    version: `quorate/${host.version}`,
+  });
+  return {
+    listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
+    close: () => chain.close(),
+    stats: () => chain.stats(),
+    stall: () => {
+      const { secondsSinceBlock: seconds = 0 } = chain.stats();
+      return seconds > STALLED_SECONDS ? `ethereum has had no new block for ${seconds} s` : "";
+    },
+    operations: ethereumOperations(() => chain.inspection),
+  };
+}
+
+/** @throws ServerError for fewer blocks than a restart may need. */
+function historyOf({ stateHistory: blocks }: EthereumSettings): number {
+  if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
+  const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
+  throw new ServerError({ code: "settings", reason });
+}
+
+/** @throws ServerError if the file is wrong. */
+function genesisOf({ chainId, genesisFile }: EthereumSettings): ReturnType<typeof networkChain> {
+  if (genesisFile === "") return networkChain(chainId);
+  try {
+    return networkChain(chainId, readFileSync(genesisFile, "utf8"));
+  } catch (error) {
+    const reason = `--genesis-file: ${genesisFile} cannot be used: ${reasonOf(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
+}
+
+/** @throws ServerError if the file or the password is wrong. */
+function keyOf(settings: EthereumSettings): Uint8Array | undefined {
+  const { validatorKeyFile: file, validatorPasswordFile } = settings;
+  if (file === "") return undefined;
+  try {
+    const password =
+      validatorPasswordFile === "" ? "" : readFileSync(validatorPasswordFile, "utf8").trimEnd();
+    return readKeystore(readFileSync(file, "utf8"), password);
+  } catch (error) {
+    const reason = `--validator-key-file: ${file} cannot be read: ${reasonOf(error)}`;
+    throw new ServerError({ code: "settings", reason }, error);
+  }
+}

@@ -1,0 +1,21 @@
+import type { Service } from "@quorate/service";
+
+import { type EthereumSettings, settings } from "./settings.ts";
+
+/** An Ethereum chain with JSON-RPC. */
+export const ethereum: Service<EthereumSettings> = {
+  name: "ethereum",
+  // The engine; the exchange of transactions has the next id.
+  groupId: 30,
+  groupCount: 2,
+  engines: [],
+  ports: [
+    { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
+  ],
+  settings,
+  packages: ["@ethereumjs/vm@10", "classic-level@3"],
+  isForOneNode: ({ chain }) => chain === "dev",
+  load: () => import("./prepare.ts"),
+};
+
+export { STALLED_SECONDS } from "./settings.ts";

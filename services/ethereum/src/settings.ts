@@ -1,0 +1,81 @@
+import {
+  file,
+  oneOf,
+  origins,
+  parsedText,
+  type SettingTable,
+  wholeNumber,
+} from "@quorate/service/settings";
+
+/** The protocols that produce the blocks of an Ethereum chain. `dev`: a single node without consensus. */
+const CHAINS = ["dev", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
+
+export interface EthereumSettings {
+  /** Empty: see {@link chainKindOf}. */
+  readonly chain: "" | (typeof CHAINS)[number];
+  readonly chainId: number;
+  readonly ethereumOrigins: "*" | readonly string[];
+  /** Addresses of the first validators; empty: derived from the names of the founders. */
+  readonly validators: readonly string[];
+  readonly genesisFile: string;
+  /** 0: all. */
+  readonly stateHistory: number;
+  readonly validatorKeyFile: string;
+  readonly validatorPasswordFile: string;
+}
+
+export const settings: SettingTable<EthereumSettings> = {
+  chain: {
+    argument: "<kind>",
+    description:
+      "kind of the Ethereum chain: dev (for tests; default of a single node), proof-of-authority, proof-of-stake or proof-of-work",
+    ...oneOf(CHAINS),
+    fallback: "",
+  },
+  chainId: {
+    argument: "<number>",
+    description: "id of the Ethereum chain, which wallets show and signatures contain",
+    ...wholeNumber("a whole number", 1, 2 ** 32),
+    fallback: 31_337,
+  },
+  ethereumOrigins: {
+    argument: "<list>",
+    description: "web pages that may use the Ethereum port: https://app.example.com,… or *",
+    ...origins,
+    fallback: "*",
+  },
+  validators: {
+    argument: "<list>",
+    description: "addresses of the Ethereum chain's first validators, the same on every node",
+    ...parsedText("a comma-separated list of addresses, 0x… with 40 digits", (list) => {
+      const addresses = list.toLowerCase().split(",");
+      return addresses.every((each) => /^0x[0-9a-f]{40}$/.test(each)) ? addresses : undefined;
+    }),
+    fallback: [],
+  },
+  genesisFile: file("first accounts of an Ethereum chain with validators, in go-ethereum's format"),
+  stateHistory: {
+    argument: "<blocks>",
+    description:
+      "for how many blocks an Ethereum chain with validators keeps the state, at least 128; 0: all",
+    ...wholeNumber("0 or a whole number from 128 on", 0, 2 ** 32),
+    fallback: 0,
+  },
+  validatorKeyFile: {
+    ...file("key with which this node signs Ethereum blocks: an encrypted keystore"),
+    isPerNode: true,
+  },
+  validatorPasswordFile: { ...file("password of --validator-key-file"), isPerNode: true },
+};
+
+/** A recovered cluster has one founder, too. With its validators it must not become a chain on which clients set balances. */
+export function chainKindOf(
+  { chain, validators }: Pick<EthereumSettings, "chain" | "validators">,
+  founderCount: number,
+): (typeof CHAINS)[number] {
+  if (chain !== "") return chain;
+  return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
+}
+
+/** Validators make a block every few seconds. A chain without one for this long has stopped. */
+export const STALLED_SECONDS = 60;

@@ -1,0 +1,132 @@
+/**
+ * A serf agent on a node. It joins the agents of the other nodes, and other serf agents can join it. The node does
+ * not depend on it, and continues if the agent stops.
+ */
+
+import { lookup } from "node:dns/promises";
+
+import { type Address, isLoopback } from "@quorate/net";
+import type { LogLevel } from "@quorate/net/logging";
+import { pause, type PreparedService, type ServiceHost } from "@quorate/service";
+
+import { agentConfig } from "./agent/config.ts";
+import { readKeyring } from "./agent/files.ts";
+import { joinAll } from "./join-nodes.ts";
+import { SerfService } from "./server.ts";
+import type { SerfSettings } from "./settings.ts";
+
+/** For nodes of one site. */
+const PROTOCOL = {
+  // With these values leaving takes about 0.4 s, so that nodes stop quickly.
+  gossipIntervalMs: 100,
+  leaveBroadcastMs: 200,
+  leavePropagationMs: 30,
+  // Names are unique by configuration, so a node at a new address must not stop its agent.
+  resolveConflicts: false,
+  deadNodeReclaimMs: 1000,
+};
+/** An agent that has not left after this time is stopped; the others detect its failure. */
+const LEAVE_MS = 1000;
+
+export function prepare(host: ServiceHost, settings: SerfSettings): PreparedService {
+  const agent = new NodeAgent(host, settings);
+  return {
+    listen: () => agent.start(),
+    close: (graceMs) => agent.stop(graceMs),
+    stats: () => {
+      const stats = Object.entries(agent.service?.agent.stats() ?? {});
+      return Object.fromEntries(stats.filter(([name]) => MEMBER_COUNTS.has(name)));
+    },
+    membership: () => agent.membership(),
+  };
+}
+
+/** The stats of an agent for the status of the node. `serf info` prints all of them. */
+const MEMBER_COUNTS: ReadonlySet<string> = new Set(["members", "failed", "left"]);
+
+class NodeAgent {
+  service: SerfService | undefined;
+  private readonly host: ServiceHost;
+  private readonly settings: SerfSettings;
+  private readonly stopping = new AbortController();
+
+  constructor(host: ServiceHost, settings: SerfSettings) {
+    this.host = host;
+    this.settings = settings;
+  }
+
+  async start(): Promise<Readonly<Record<string, Address>>> {
+    const { host, settings } = this;
+    const { logger, node, members } = host;
+    const listen = host.listenAt("serf");
+    const own = members.find(({ name }) => name === node.name)!;
+    // Gossip messages contain IP addresses.
+    const advertised = await ipOf(own.host);
+    const bind = { host: await ipOf(listen.host), port: listen.port };
+    const keyringFile = settings.gossipKeyFile === "" ? undefined : settings.gossipKeyFile;
+    const service = new SerfService({
+      config: agentConfig(node.name, {
+        bind,
+        advertise: { host: advertised, port: bind.port },
+        tags: { role: "quorate", http: host.addressOf({ ...own, host: advertised }, "http") },
+        keyring: keyringFile === undefined ? undefined : readKeyring(keyringFile),
+        keyringFile,
+        protocol: PROTOCOL,
+      }),
+      // Serf's RPC protocol has no TLS and no users. So the port is accessible from this machine only, and is
+      // disabled on a node with a gossip key, since each local user could read the key.
+      rpc:
+        keyringFile !== undefined
+          ? undefined
+          : {
+              host: isLoopback(bind.host) ? bind.host : "127.0.0.1",
+              port: host.listenAt("serf-rpc").port,
+            },
+      // The logger was created with one of these levels.
+      logLevel: logger.level as LogLevel,
+      onStopped: (reason) => {
+        logger.error({ reason: reason?.message ?? "a client has made it leave" }, "agent stopped");
+      },
+    });
+    const { gossip, rpc } = await service.start();
+    service.registerMetrics(node.metrics.registry);
+    this.service = service;
+    void this.joinOthers(service);
+    const serf = { host: listen.host, port: gossip.port };
+    return rpc === undefined ? { serf } : { serf, "serf-rpc": rpc };
+  }
+
+  private joinOthers({ agent }: SerfService): Promise<void> {
+    const { members, node, addressOf } = this.host;
+    const { signal } = this.stopping;
+    const others = members.filter(({ name }) => name !== node.name);
+    return joinAll(agent, {
+      addresses: new Map(others.map((other) => [other.name, () => addressOf(other, "serf")])),
+      signal,
+      pause: (ms) => pause(ms, signal),
+      warn: (reason) => node.warnings.warn("serf", reason),
+    });
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    const { service, stopping } = this;
+    if (service === undefined || stopping.signal.aborted) return;
+    stopping.abort();
+    if (graceMs > 0) {
+      // A pending timer would delay the exit of the process.
+      const left = new AbortController();
+      await Promise.race([service.leave().catch(() => {}), pause(LEAVE_MS, left.signal)]);
+      left.abort();
+    }
+    service.stop();
+  }
+
+  membership(): Readonly<Record<string, string>> {
+    const members = this.service?.agent.members() ?? [];
+    return Object.fromEntries(members.map(({ name, status }) => [name, status]));
+  }
+}
+
+async function ipOf(host: string): Promise<string> {
+  return (await lookup(host)).address;
+}

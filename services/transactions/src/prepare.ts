@@ -1,0 +1,109 @@
+/** The transaction manager on a node, and the key spaces that it brings, each a group of its own. */
+
+import { once } from "node:events";
+import net from "node:net";
+
+import { type EtcdService, EtcdStore, prepareEtcd } from "@quorate/etcd";
+import { etcd } from "@quorate/etcd/service";
+import { type Address, formatAddress, parseAddress } from "@quorate/net";
+import type { PreparedService, ServiceHost } from "@quorate/service";
+import { defaultsOf } from "@quorate/service/settings";
+import { Registry } from "prom-client";
+
+import { Ledger } from "./ledger/ledger.ts";
+import { transactionOperations } from "./operations.ts";
+import { TransactionServer } from "./server.ts";
+import { KEYSPACE_PREFIX, type TransactionsSettings } from "./settings.ts";
+
+const BLOCK_ATTEMPTS = 20;
+
+export function prepare(
+  host: ServiceHost,
+  { keyspaces: names }: TransactionsSettings,
+): PreparedService {
+  const { node } = host;
+  const ledger = new Ledger();
+  const group = node.replicate({ ...host.group, machine: ledger });
+  let first = host.listenAt("keyspaces");
+  const shared: ServiceHost = { ...host, listenAt: () => first };
+  const spaces = new Map(names.map((name, index) => [name, prepareKeyspace(shared, name, index)]));
+  const own = Array.from(spaces, ([name, { keyspace }]) => [name, keyspace] as const);
+  // The result of etcd's `prepare`.
+  const main = host.prepared.get(etcd.name) as EtcdService | undefined;
+  const keyspaces = new Map(main === undefined ? own : [[etcd.name, main.keyspace], ...own]);
+  const { denialOf } = host;
+  const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf });
+  return {
+    listen: async () => {
+      if (first.port === 0 && names.length > 1) first = await freeBlock(first.host, names.length);
+      const addresses = Array.from(spaces, async ([name, space]) => {
+        return [`keyspace-${name}`, (await space.listen())["etcd"]!] as const;
+      });
+      const ports = await Promise.all(addresses);
+      const bound = ports[0]?.[1];
+      // Other members derive the ports of all key spaces from the first.
+      return { ...(bound && { keyspaces: bound }), ...Object.fromEntries(ports) };
+    },
+    close: async (graceMs) => {
+      await server.close();
+      await Promise.all(Array.from(spaces.values(), (space) => space.close(graceMs)));
+    },
+    stats: () => server.stats(),
+    alarms: () => [...spaces.values()].flatMap((space) => space.alarms()),
+    routes: server.routes,
+    operations: transactionOperations(server),
+  };
+}
+
+export function machine(index: number): Ledger | EtcdStore {
+  return index === 0 ? new Ledger() : new EtcdStore();
+}
+
+/** A store that etcd clients use at a port of its own. */
+function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdService {
+  const shift = (port: number): number => (port === 0 ? 0 : port + index);
+  const own: ServiceHost = {
+    ...host,
+    listenAt: () => {
+      const first = host.listenAt("keyspaces");
+      return { ...first, port: shift(first.port) };
+    },
+    addressOf: (member, port) => {
+      if (port !== "etcd") return host.addressOf(member, port);
+      const first = parseAddress(host.addressOf(member, "keyspaces"))!;
+      return formatAddress({ ...first, port: shift(first.port) });
+    },
+    group: { ...host.group, id: host.group.id + 1 + index, name: KEYSPACE_PREFIX + name },
+  };
+  const settings = {
+    ...host.settingsOf(etcd),
+    etcdAddresses: [],
+    etcdAdvertiseUrls: [],
+    etcdMetricsUrls: [],
+    // A key space has its own users. They must neither get tokens that etcd accepts, nor change the members.
+    authToken: defaultsOf(etcd.settings).authToken,
+    etcdClientsAreOperators: false,
+  };
+  return prepareEtcd(own, settings, new Registry());
+}
+
+/** The first of `count` consecutive ports that are free now; port 0 if none were found. */
+async function freeBlock(host: string, count: number): Promise<Address> {
+  for (let attempt = 0; attempt < BLOCK_ATTEMPTS; attempt++) {
+    const probes = Array.from({ length: count }, () => net.createServer((peer) => peer.destroy()));
+    try {
+      let port = 0;
+      for (const [index, probe] of probes.entries()) {
+        await once(probe.listen({ host, port: port + index }), "listening");
+        // The address of a TCP server that listens is never a string.
+        port ||= (probe.address() as net.AddressInfo).port;
+      }
+      return { host, port };
+    } catch {
+      // One of the ports is in use. The key spaces report other errors when they listen.
+    } finally {
+      await Promise.all(probes.map((probe) => once(probe.close(), "close")));
+    }
+  }
+  return { host, port: 0 };
+}

@@ -1,0 +1,23 @@
+import type { Service } from "@quorate/service";
+
+import { KEYSPACE_PREFIX, MAX_KEYSPACES, settings, type TransactionsSettings } from "./settings.ts";
+
+/** Atomic transactions across databases and key spaces. */
+export const transactions: Service<TransactionsSettings> = {
+  name: "transactions",
+  groupId: 20,
+  groupCount: 1 + MAX_KEYSPACES,
+  namedGroups: { setting: "keyspaces", prefix: KEYSPACE_PREFIX },
+  // The decisions must cover all transactions that have ended in a key space.
+  isSavedLast: true,
+  engines: ["raft", "paxos", "zab"],
+  ports: [
+    {
+      name: "keyspaces",
+      offset: 12,
+      description: "etcd clients of the first of --keyspaces; the others follow",
+    },
+  ],
+  settings,
+  load: () => import("./prepare.ts"),
+};

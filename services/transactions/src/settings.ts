@@ -1,0 +1,28 @@
+import { parsedText, type SettingTable } from "@quorate/service/settings";
+
+export const MAX_KEYSPACES = 8;
+
+export interface TransactionsSettings {
+  readonly keyspaces: readonly string[];
+}
+
+export const settings: SettingTable<TransactionsSettings> = {
+  keyspaces: {
+    argument: "<list>",
+    description:
+      "key spaces for transactions beside that of etcd, with its limits; the same on every node",
+    ...parsedText(
+      `up to ${MAX_KEYSPACES} names of lower-case letters, digits, - and _, with commas`,
+      (list) => {
+        const names = list.split(",").map((name) => name.trim());
+        const areNames = names.every((name) => /^[a-z0-9][a-z0-9_-]{0,31}$/.test(name));
+        const areNew = new Set([...names, "etcd"]).size === names.length + 1;
+        return areNames && areNew && names.length <= MAX_KEYSPACES ? names : undefined;
+      },
+    ),
+    fallback: [],
+  },
+};
+
+/** The group of a key space has this prefix before its name. */
+export const KEYSPACE_PREFIX = "keyspace-";
