@@ -56,7 +56,7 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly placeholderOf?: (record: V["Record"]) => V["Record"] | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
-  readonly turn: Turn;
+  readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly onOutput: (value: V["Output"]) => void;
   readonly onNote: (note: V["Note"]) => void;
   /** Receives errors thrown by callbacks of requests. They are faults of the caller and do not end the process. */

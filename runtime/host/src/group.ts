@@ -142,6 +142,9 @@ export class Group<Result> {
   /**
    * Executes a command once. The hot path: no promise, and no deadline. The command's bytes must
    * not be changed afterwards. Returns an id for {@link withdraw}.
+   *
+   * Commands of this node are executed in the order of the calls. During `onResponse`, {@link machine} contains no
+   * later command, unless a snapshot has replaced it (replica-S13).
    */
   submit(command: Uint8Array, onResponse: (response: ReplicaResponse<Result>) => void): RequestId {
     const timeMs = this.nowMs;

@@ -58,7 +58,7 @@ export interface Surroundings {
   readonly founders: readonly NodeId[];
   readonly log: SharedLog;
   readonly transport: SharedTransport;
-  readonly turn: Turn;
+  readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly metrics: NodeMetrics;
   readonly logger: Logger;
   readonly onEvent: (event: NodeEvent) => void;

@@ -20,9 +20,10 @@ const MIN_DONE = 4_096;
 export interface Executed<R> {
   readonly batch: Batch;
   readonly admission: Admission<Outcome<R>>["type"];
-  /** The outcomes of the commands, if the batch was executed now. */
-  readonly outcomes: readonly Outcome<R>[];
 }
+
+/** Receives the outcome of the command at `offset` of a batch, before the next command is applied. */
+export type OnOutcome<R> = (batch: Batch, offset: number, outcome: Outcome<R>) => void;
 
 export class Execution<R> {
   readonly machine: StateMachine<R>;
@@ -61,7 +62,7 @@ export class Execution<R> {
   }
 
   /** Applies {@link next}. Returns the batch in the entry, if there is one. */
-  applyNext(): Executed<R> | undefined {
+  applyNext(onOutcome?: OnOutcome<R>): Executed<R> | undefined {
     const entry = this.committed[this.done]!;
     const { length } = this.committed;
     if (++this.done === length || (this.done >= MIN_DONE && 2 * this.done >= length)) {
@@ -74,7 +75,7 @@ export class Execution<R> {
     if (entry.kind !== "command") return undefined;
     // An entry that is not a batch has no effect on any replica.
     const batch = readBatch(entry.data);
-    return batch && this.execute(batch);
+    return batch && this.execute(batch, onOutcome);
   }
 
   /**
@@ -86,19 +87,23 @@ export class Execution<R> {
     while (this.next !== undefined) this.applyNext();
   }
 
-  private execute(batch: Batch): Executed<R> {
+  private execute(batch: Batch, onOutcome: OnOutcome<R> | undefined): Executed<R> {
     const { client, epoch, sequence, acknowledged, timeMs, items } = batch;
     const { nodes } = this.state;
     this.state.timeMs = Math.max(this.state.timeMs, timeMs);
     // Only the first batch of an epoch opens its session (replica-S2); later ones wait for it.
     const isNew = epoch > nodes.epochOf(client);
-    if (isNew && sequence > 1) return { batch, admission: "early", outcomes: [] };
+    if (isNew && sequence > 1) return { batch, admission: "early" };
     if (isNew) nodes.open(client, epoch);
     const admission = nodes.admit(client, epoch, sequence).type;
-    if (admission !== "next") return { batch, admission, outcomes: [] };
-    const outcomes = items.map((item, i) => this.run(item, i));
+    if (admission !== "next") return { batch, admission };
+    const outcomes = items.map((item, i) => {
+      const outcome = this.run(item, i);
+      onOutcome?.(batch, i, outcome);
+      return outcome;
+    });
     nodes.record(client, sequence, acknowledged, outcomes);
-    return { batch, admission, outcomes };
+    return { batch, admission };
   }
 
   private run({ session, sequence, command }: Item, offset: number): Outcome<R> {

@@ -6,7 +6,7 @@
 
 import { decode, encode, type RequestId } from "@quorate/kernel";
 
-import { batchCodec, type Item, WITHDRAWN } from "./batch.ts";
+import { type Batch, batchCodec, type Item, WITHDRAWN } from "./batch.ts";
 import type { ReplicaConfig } from "./config.ts";
 
 /** An encoded batch, and the request behind each of its commands. */
@@ -105,6 +105,12 @@ export class Outbox {
     this.gapAt = -1;
   }
 
+  /** The request behind the command at `offset` of a batch, if that is an unsettled one of this node. */
+  requestOf(self: string, { client, epoch, sequence }: Batch, offset: number): RequestId | undefined {
+    if (client !== self || epoch !== this.epoch) return undefined;
+    return this.batches.get(sequence)?.ids[offset];
+  }
+
   /** The outcomes of a batch are known. Returns the batch on the first call. */
   settle(sequence: number): OwnBatch | undefined {
     const batch = this.batches.get(sequence);
@@ -116,6 +122,12 @@ export class Outbox {
     if (sequence <= this.sent) this.inflightBytes -= batch.data.length;
     else this.sent = sequence;
     return batch;
+  }
+
+  /** Removes all commands, and returns their requests. */
+  clear(client: string): readonly RequestId[] {
+    this.close(client);
+    return this.unsettled().flatMap(({ sequence }) => this.settle(sequence)!.ids);
   }
 
   /** The batches that are not settled, in order. */

@@ -1,6 +1,6 @@
 /**
  * A replicated state machine on any ordered log: batching, forwarding to the leader, exactly-once execution, reads at
- * three levels, checkpoints and snapshots. Rules replica-S1–replica-S12 of PROTOCOL.md.
+ * three levels, checkpoints and snapshots. Rules replica-S1–replica-S13 of PROTOCOL.md.
  *
  * The log is embedded as a process of its own (kernel K8). Each other class in this folder has one task.
  */
@@ -402,7 +402,11 @@ export class Replica<L extends LogVocabulary, R>
       budget -= entry.data.length + 1;
       this.checkpoints.logged(entry.data.length);
       const wasOpen = this.seal === undefined;
-      const executed = this.execution.applyNext();
+      const executed = this.execution.applyNext((batch, offset, outcome) => {
+        const id = this.outbox.requestOf(ctx.self, batch, offset);
+        // Before the next command (replica-S13). Eagerly, because the entry is durable on a quorum.
+        if (id !== undefined) ctx.replyEagerly(id, outcome);
+      });
       if (executed !== undefined) this.onExecuted(ctx, executed);
       if (wasOpen) this.endIfSealed(ctx);
     }
@@ -411,16 +415,16 @@ export class Replica<L extends LogVocabulary, R>
     ctx.outputEagerly({ type: "applied", index: this.applied });
   }
 
-  private onExecuted(ctx: Ctx<L, R>, { batch, admission, outcomes }: Executed<R>): void {
+  private onExecuted(ctx: Ctx<L, R>, { batch, admission }: Executed<R>): void {
     const { client, epoch, sequence } = batch;
     if (client !== ctx.self || epoch !== this.epoch) return;
-    if (admission === "next") this.settle(ctx, sequence, outcomes);
+    if (admission === "next") this.outbox.settle(sequence);
     else if (admission === "outlived") this.settle(ctx, sequence, []);
     // An earlier batch was lost: all are sent again from there, in order (replica-S3).
     else if (admission === "early") this.outbox.reportGap();
   }
 
-  /** Answers the requests behind an executed batch of this node. */
+  /** Answers the requests behind a batch of this node that it has not applied itself. */
   private settle(ctx: Ctx<L, R>, sequence: number, outcomes: readonly Outcome<R>[]): void {
     const ids = this.outbox.settle(sequence)?.ids ?? [];
     // Eagerly, because the entry is durable on a quorum.
@@ -431,11 +435,7 @@ export class Replica<L extends LogVocabulary, R>
   private endIfSealed(ctx: Ctx<L, R>): void {
     const { seal } = this;
     if (seal === undefined) return;
-    this.outbox.close(ctx.self);
-    for (const { sequence, ids } of this.outbox.unsettled()) {
-      this.outbox.settle(sequence);
-      for (const id of ids) this.reject(ctx, id, "sealed");
-    }
+    for (const id of this.outbox.clear(ctx.self)) this.reject(ctx, id, "sealed");
     ctx.outputEagerly({ type: "sealed", ...seal });
   }
 

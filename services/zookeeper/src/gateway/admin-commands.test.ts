@@ -27,7 +27,7 @@ test("every command of the AdminServer answers with its usual name and without a
 
 test("a server without a leader that serves nothing answers only commands about itself", async (t) => {
   const { server, group } = await serve(t, { allowsReadOnly: false });
-  group.leader = undefined;
+  group.report({ leader: undefined });
   assert.match(String(run(server, "ruok")["error"]), /not currently serving requests$/);
   assert.equal(run(server, "monitor")["error"], null);
 });
@@ -37,7 +37,7 @@ const CONFIG =
 
 test("commands report the ensemble as /zookeeper/config names it", async (t) => {
   const { server, store, group } = await serve(t);
-  Object.assign(group, { voters: ["1", "2.3"], leader: "2.3" });
+  group.report({ voters: ["1", "2.3"], leader: "2.3" });
   assert.equal(run(server, "leader")["leader_id"], undefined);
   assert.deepEqual(run(server, "zabstate")["zabstate"], "");
   const { zxid } = new TestClient(store).serve({ type: "configure", config: CONFIG });
@@ -85,7 +85,7 @@ test("commands report the ensemble as /zookeeper/config names it", async (t) => 
 test("a reset of the statistics of observers applies to their connections", async (t) => {
   const link = { address: { host: "h", port: 1 }, sentMessages: 5 };
   const { server, group } = await serve(t, { links: () => new Map([["3", link]]) });
-  group.peers = [{ node: "3", match: 0, active: true, slow: false, state: "" }];
+  group.report({ peers: [{ node: "3", match: 0, active: true, slow: false, state: "" }] });
   const observer = { remote_socket_address: "h:1", sid: 3, packets_sent: 5 };
   assert.deepEqual(run(server, "observers")["observers"], [observer]);
   run(server, "observer_connection_stat_reset");
@@ -143,8 +143,7 @@ test("the statistics contain the sizes of replies, and list connections with TLS
 
 test("an observer reports the size of the quorum and the server that it follows", async (t) => {
   const { server, group } = await serve(t);
-  const status = { role: "follower", leader: "2.3", voters: ["1", "2.3"], learners: ["n1"] };
-  group.status = () => status as never;
+  group.report({ role: "follower", leader: "2.3", voters: ["1", "2.3"], learners: ["n1"] });
   const { quorum_size: size, observer_master_id: master } = run(server, "monitor");
   assert.deepEqual([size, master], [2, 2]);
 });
@@ -152,7 +151,7 @@ test("an observer reports the size of the quorum and the server that it follows"
 test("a read-only server reports its mode in srvr and stat, and rejects a reconfig", async (t) => {
   const { server, group, port } = await serve(t, { tickMs: 1 });
   const before = await RawClient.connect(t, port);
-  group.leader = undefined;
+  group.report({ leader: undefined });
   await before.closed;
   for (const word of ["srvr", "stat"]) {
     const answer = answerWord({ type: "word", word, mask: 0 }, new Set("*"), server.view)!;

@@ -67,7 +67,7 @@ test("a write is not executed if an earlier one of its client was given up", asy
 test("a server without a leader refuses a client that has seen a later zxid", async (t) => {
   const { port, store, group } = await serve(t, { tickMs: 100 });
   const client = await RawClient.connect(t, port);
-  group.leader = undefined;
+  group.report({ leader: undefined });
   await client.closed;
   const { zxid } = store;
   const ahead = new RawClient(t, port);
@@ -96,6 +96,6 @@ test("a snapshot from another server ends connections, so that clients ask for t
   const image = store.receive();
   for (let piece = source.next(); piece !== undefined; piece = source.next()) image.write(piece);
   store.install(image);
-  group.emit({ type: "restored", index: 1 });
+  group.group.emit({ type: "restored", index: 1 });
   await client.closed;
 });

@@ -1,7 +1,4 @@
-/**
- * One client's connection: the handshake, then requests. Replies are sent in the order of the
- * requests. Reads are served from the local tree once it contains all earlier writes of the client.
- */
+/** One client's connection: the handshake, then requests, which {@link RequestOrder} keeps in order. */
 
 import { MalformedInput } from "@quorate/kernel";
 
@@ -29,6 +26,7 @@ import {
 import type { Identification } from "./identification.ts";
 import { AUTH_XID, CLOSE, NOTIFICATION_XID, PING_XID, Read, RECONFIG } from "./opcodes.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
+import { type PendingRequest, RequestOrder } from "./request-order.ts";
 import { Reads } from "./reads.ts";
 import { type ServerTraffic, Traffic } from "./traffic.ts";
 import { writeOutcome, writeParts } from "./replies.ts";
@@ -58,24 +56,6 @@ export interface ConnectionSettings extends SessionSettings {
   /** Changes the members, or reports why that is impossible. */
   readonly reconfigure: (change: Reconfiguration, by: readonly Identity[]) => Promise<Code>;
   readonly enforcesQuotas: boolean;
-}
-
-/** A request without a reply so far. */
-interface PendingRequest {
-  readonly xid: number;
-  type: number;
-  /** The record of a read, which is served after all earlier requests. */
-  record: JuteReader | undefined;
-  readonly done: () => void;
-  /** Monotonic time of arrival, in milliseconds. */
-  readonly since: number;
-  /**
-   * The reply can be sent after those before it. Reads are ready at once, all others after their
-   * command was applied.
-   */
-  isReady: boolean;
-  /** The result of a command that went through the log. */
-  result: StoreResult | undefined;
 }
 
 const WRITES: ReadonlySet<number> = new Set(Object.values(Op).filter((op) => op !== Op.check));
@@ -112,8 +92,7 @@ export class Connection {
   private readonly identification: Identification;
   /** Of all connections to this server. */
   private readonly total: ServerTraffic;
-  /** In the order of the requests. */
-  private readonly pending: PendingRequest[] = [];
+  private readonly order: RequestOrder;
   /** Requests that arrived before the handshake was complete. */
   private readonly early: { readonly packet: Uint8Array; readonly done: () => void }[] = [];
   private isClosed = false;
@@ -127,6 +106,7 @@ export class Connection {
   ) {
     this.tree = tree;
     this.reads = new Reads(tree.store, tree.watches);
+    this.order = new RequestOrder(tree, this);
     this.total = total;
     this.outlet = outlet;
     this.from = outlet.from;
@@ -140,19 +120,19 @@ export class Connection {
 
   /** Requests that wait for their replies. */
   get queued(): number {
-    return this.pending.length;
+    return this.order.size;
   }
 
-  /** The first packet opens a session or resumes one. `newPassword` is for a new one. */
-  connect(packet: Uint8Array, newPassword: string, done: () => void): void {
+  /** The first packet opens a session or resumes one. */
+  connect(packet: Uint8Array, done: () => void): void {
     const handshake = readHandshake(packet);
     this.total.handshakes++;
     if (handshake.session !== 0) this.total.resumptions++;
-    openSession(this.tree, this.settings, handshake, newPassword, (opened) => {
+    openSession(this.tree, this.settings, handshake, (opened) => {
       if (opened === undefined || this.isClosed) this.outlet.close();
       else this.onConnected(opened, handshake.isModern);
       for (const request of this.early.splice(0)) {
-        if (this.session === 0) request.done();
+        if (this.session === 0 || this.isClosed) request.done();
         else this.request(request.packet, request.done);
       }
       done();
@@ -173,7 +153,7 @@ export class Connection {
     this.session = session.id;
     this.connection = session.connection;
     this.timeoutMs = session.timeoutMs;
-    this.renewedAt = performance.now();
+    this.renewedAt = this.tree.clock.now();
     this.isLocal = this.tree.local.has(session.id);
     this.identify();
     this.tree.attach(this);
@@ -191,7 +171,7 @@ export class Connection {
     const record = new JuteReader(packet);
     const xid = record.int();
     const type = record.int();
-    this.activeAt = performance.now();
+    this.activeAt = this.tree.clock.now();
     if (!this.identification.isSufficient && type !== Read.auth && type !== Read.sasl) {
       this.reply(xid, 0, Code.saslRequired);
       this.refuse();
@@ -214,6 +194,7 @@ export class Connection {
       since,
       isReady: false,
       result: undefined,
+      start: undefined,
     };
     if (type === Read.sasl) {
       this.logIn(xid, record);
@@ -243,9 +224,20 @@ export class Connection {
     }
     if (type === Read.sync) return this.synchronize(request);
     if (type === RECONFIG) return this.reconfigure(request);
-    request.isReady = true;
-    this.pending.push(request);
-    this.advance();
+    this.order.read(request);
+  }
+
+  /** Sends the reply to the oldest request. Its zxid is the present one, so that those of a connection never decrease. */
+  answer({ xid, type, result, record, since }: PendingRequest): void {
+    if (result === undefined) this.read(xid, type, record);
+    else this.reply(xid, this.tree.store.zxid, result.parts === undefined ? result.code : Code.ok, result);
+    if (type === CLOSE) this.outlet.close();
+    const now = this.tree.clock.now();
+    const ms = now - since;
+    this.last = { type, xid, at: now };
+    this.traffic.latency.observe(ms);
+    this.total.latency.observe(ms);
+    (result === undefined ? this.total.reads : this.total.updates).observe(ms);
   }
 
   notify(type: EventType, path: string, zxid: number): void {
@@ -270,15 +262,16 @@ export class Connection {
 
   /** Closes the connection without the pending replies. */
   abort(): void {
+    this.isClosed = true;
     this.outlet.close();
-    for (const { done } of this.pending.splice(0)) done();
+    for (const { done } of this.order.clear()) done();
   }
 
   /** The connection has ended. */
   onClose(): void {
     this.isClosed = true;
     // Reads among them would add watches.
-    this.pending.length = 0;
+    this.order.clear();
     this.tree.detach(this);
     this.tree.watches.removeAll(this);
   }
@@ -293,14 +286,7 @@ export class Connection {
   }
 
   private write(request: PendingRequest, op: number, record: Uint8Array): void {
-    this.pending.push(request);
-    this.tree.execute(requestCommand(this.origin, op, record), (result) => {
-      // The outcome is unknown: the client finds it out with its next connection.
-      if (result === undefined) return this.abort();
-      request.result = result;
-      request.isReady = true;
-      this.advance();
-    });
+    this.order.write(request, requestCommand(this.origin, op, record));
   }
 
   /**
@@ -320,56 +306,32 @@ export class Connection {
   }
 
   private synchronize(request: PendingRequest): void {
-    const path = request.record!.text();
-    this.pending.push(request);
+    const path = request.record.text();
+    this.order.barrier(request);
     this.tree.synchronize((isCurrent) => {
       if (!isCurrent) return this.abort();
       // The reply contains the path, like that to a create request.
       request.result = { zxid: this.tree.store.zxid, code: Code.ok, op: Op.create, path };
-      request.isReady = true;
-      this.advance();
+      this.order.finish(request);
     });
   }
 
   /** Changes the members of the ensemble. The reply is the new configuration. */
   private reconfigure(request: PendingRequest): void {
-    const record = request.record!;
+    const { record } = request;
     const [joining, leaving, members] = [record.text(), record.text(), record.text()];
     const change = { joining, leaving, members, version: record.long() };
-    this.pending.push(request);
+    const { identities } = this;
     const finish = (code: Code): void => {
       request.type = Read.getData;
       request.record = configRequest();
       if (code !== Code.ok) request.result = { zxid: this.tree.store.zxid, code };
-      request.isReady = true;
-      this.advance();
+      this.order.finish(request);
     };
-    this.settings.reconfigure(change, this.identities).then(finish, () => this.abort());
-  }
-
-  /** Sends all replies that are ready, in order. */
-  private advance(): void {
-    const { pending } = this;
-    for (let next = pending[0]; next !== undefined; next = pending[0]) {
-      if (!next.isReady) return;
-      const { xid, type, result, record, done, since } = next;
-      if (result === undefined) this.read(xid, type, record!);
-      else this.answer(xid, result);
-      pending.shift();
-      if (type === CLOSE) this.outlet.close();
-      const now = performance.now();
-      const ms = now - since;
-      this.last = { type, xid, at: now };
-      this.traffic.latency.observe(ms);
-      this.total.latency.observe(ms);
-      (result === undefined ? this.total.reads : this.total.updates).observe(ms);
-      done();
-    }
-  }
-
-  private answer(xid: number, result: StoreResult): void {
-    if (result.parts === undefined) this.reply(xid, result.zxid, result.code, result);
-    else this.reply(xid, result.zxid, Code.ok, result);
+    request.start = () => {
+      this.settings.reconfigure(change, identities).then(finish, () => this.abort());
+    };
+    this.order.barrier(request);
   }
 
   private reply(xid: number, zxid: number, code: Code, result?: StoreResult): void {
@@ -444,6 +406,7 @@ export class Connection {
   /** Ends a connection that has failed to authenticate. */
   private refuse(): void {
     this.total.authenticationFailures++;
+    this.isClosed = true;
     this.outlet.close();
   }
 

@@ -68,7 +68,7 @@ decision("a server loses the quorum, and a client accepts read-only connections"
   const { port, group } = await serve(t, { tickMs: 100 });
   const client = await RawClient.connect(t, port);
   await ask(client, create("/a"));
-  group.leader = undefined;
+  group.report({ leader: undefined });
   group.hold();
   await client.closed;
   const refused = new RawClient(t, port);
@@ -82,7 +82,7 @@ decision("a server loses the quorum, and a client accepts read-only connections"
   const leaving = await RawClient.connect(t, port, { readOnly: true });
   assert.equal((await leaving.request(CLOSE, new Uint8Array(0))).code, Code.ok);
   await leaving.closed;
-  group.leader = "n1";
+  group.report({ leader: "n1" });
   group.release();
   await reader.closed;
   assert.equal((await RawClient.connect(t, port, { session, password })).session, session);
@@ -218,7 +218,7 @@ decision("four-letter words without a whitelist", async (t) => {
 
 decision("a four-letter word arrives while the server does not serve yet", async (t) => {
   const { port, group } = await serve(t, { allowsReadOnly: false });
-  group.leader = undefined;
+  group.report({ leader: undefined });
   assert.match(
     await answerTo(port, "srvr"),
     /^This ZooKeeper instance is not currently serving req/,
@@ -253,7 +253,7 @@ decision(
       timeoutMs: 9000,
       server: "n2",
     });
-    group.emit({ type: "applied" } as never);
+    group.group.emit({ type: "applied" } as never);
     await closed;
   },
 );

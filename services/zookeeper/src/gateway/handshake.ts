@@ -10,6 +10,8 @@ import type { ReplicatedTree } from "./replicated-tree.ts";
 export interface SessionSettings {
   /** This server's name. */
   readonly server: string;
+  /** The source of passwords, and of the ids of sessions that are not in the log. */
+  readonly randomBytes: (count: number) => Buffer;
   readonly minSessionMs: number;
   readonly maxSessionMs: number;
   /** Whether clients that permit it can read while this server has no leader. */
@@ -32,8 +34,6 @@ export interface Handshake {
 /** The outcome: no session if it has expired, undefined if another server may accept the client. */
 export type Opened = { readonly session?: Session; readonly isReadOnly: boolean } | undefined;
 
-/** Sessions of the log have greater numbers. */
-const UNKNOWN_SESSIONS = 2 ** 32;
 const PASSWORD_BYTES = 16;
 export const NO_PASSWORD: string = "\0".repeat(PASSWORD_BYTES);
 
@@ -50,22 +50,22 @@ export function readHandshake(packet: Uint8Array): Handshake {
   return { lastZxid, timeoutMs, session, password, isModern, acceptsReadOnly };
 }
 
-/** @param newPassword - For a new session. */
 export function openSession(
   tree: ReplicatedTree,
   settings: SessionSettings,
   handshake: Handshake,
-  newPassword: string,
   onOpened: (opened: Opened) => void,
 ): void {
-  const { server, minSessionMs, maxSessionMs, localSessions } = settings;
+  const { server, minSessionMs, maxSessionMs, localSessions, randomBytes } = settings;
   const { lastZxid, session, password, acceptsReadOnly } = handshake;
   const timeoutMs = Math.min(Math.max(handshake.timeoutMs, minSessionMs), maxSessionMs);
+  // A leader may have been elected since the last check.
+  if (tree.isCutOff) tree.checkLeader();
   if (tree.isCutOff) {
     // The client would read older data than before.
     const isBehind = lastZxid > tree.store.zxid;
     if (!acceptsReadOnly || !settings.allowsReadOnly || isBehind) return onOpened(undefined);
-    const readable = readOnlySession(tree, { ...handshake, timeoutMs });
+    const readable = readOnlySession(tree, settings, { ...handshake, timeoutMs });
     return onOpened({ session: readable, isReadOnly: true });
   }
   const finish = (result: StoreResult | undefined): void => {
@@ -74,10 +74,11 @@ export function openSession(
     onOpened(opened === undefined ? { isReadOnly: false } : { session: opened, isReadOnly: false });
   };
   const open = (): void => {
-    const now = performance.now();
+    const now = tree.clock.now();
     if (session === 0) {
+      const newPassword = randomBytes(PASSWORD_BYTES).toString("latin1");
       if (localSessions !== "off") {
-        const local = tree.local.open(server, timeoutMs, newPassword, now);
+        const local = tree.local.open(randomBytes(6).readUIntBE(0, 6), { server, timeoutMs, password: newPassword }, now);
         return onOpened({ session: local, isReadOnly: false });
       }
       const command = { type: "open", timeoutMs, password: newPassword, server } as const;
@@ -103,11 +104,13 @@ export function openSession(
 /** The client's own session if this server has it; otherwise a new local one. */
 function readOnlySession(
   tree: ReplicatedTree,
+  { randomBytes }: SessionSettings,
   { session: id, password, timeoutMs }: Handshake,
 ): Session {
-  const known = tree.local.resume(id, password, performance.now()) ?? tree.store.sessions.get(id);
+  const known = tree.local.resume(id, password, tree.clock.now()) ?? tree.store.sessions.get(id);
   if (known?.password === password) return known;
-  const unknown = Math.floor(Math.random() * UNKNOWN_SESSIONS) + 1;
+  // Sessions of the log have greater numbers.
+  const unknown = randomBytes(4).readUInt32BE() + 1;
   const times = { timeoutMs, renewals: 0, renewedMs: 0 };
   return { id: unknown, password, connection: 0, server: "", ...times };
 }

@@ -15,9 +15,12 @@ export class LocalSessions {
     return this.sessions.size;
   }
 
-  /** @param now - Monotonic time in milliseconds, as below. */
-  open(server: string, timeoutMs: number, password: string, now: number): Session {
-    const id = FIRST_ID + Math.floor(Math.random() * FIRST_ID);
+  /**
+   * @param random - A whole number below 2 ** 52.
+   * @param now - Monotonic time in milliseconds, as below.
+   */
+  open(random: number, { server, timeoutMs, password }: Pick<Session, "server" | "timeoutMs" | "password">, now: number): Session {
+    const id = FIRST_ID + random;
     const times = { timeoutMs, renewals: 0, renewedMs: 0 };
     const session = { id, password, server, connection: 0, ...times };
     this.sessions.set(id, { session, activeAt: now });

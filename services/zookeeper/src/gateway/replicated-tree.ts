@@ -3,7 +3,7 @@
  * to any request that could show the change.
  */
 
-import { type Clock, GroupCalls, Quota, systemClock } from "@quorate/service";
+import { type Clock, GroupCalls, Quota } from "@quorate/service";
 import type { Group } from "@quorate/host";
 import type { PeerWarnings } from "@quorate/net";
 
@@ -30,9 +30,12 @@ export type TreeGroup = Pick<
 >;
 
 export interface CallLimits {
+  readonly clock: Clock;
+  /** The unit of ZooKeeper's time limits, in milliseconds. */
+  readonly tickMs: number;
   /** Timeout of a request that waits for the log; its connection is closed then. */
   readonly requestMs: number;
-  /** Measures that timeout. Tests supply their own. */
+  /** Measures that timeout, if not `clock`. */
   readonly requestClock?: Clock;
   /** The largest packet that a client may send, in bytes. */
   readonly maxPacketBytes: number;
@@ -55,11 +58,13 @@ export class ReplicatedTree {
   readonly store: ZooKeeperStore;
   readonly watches: Watches = new Watches();
   readonly local: LocalSessions = new LocalSessions();
+  readonly clock: Clock;
   readonly quota: Quota;
   readonly trace: Trace;
   /** There has been no leader for some time: writes are impossible, and reads may be stale. */
   isCutOff = false;
-  private leaderAt: number = performance.now();
+  private leaderAt: number;
+  private readonly tickMs: number;
   private readonly group: TreeGroup;
   private readonly calls: GroupCalls<StoreResult>;
   /** Connections to this server by session. */
@@ -69,9 +74,12 @@ export class ReplicatedTree {
 
   constructor(group: TreeGroup, store: ZooKeeperStore, limits: CallLimits) {
     this.group = group;
+    this.clock = limits.clock;
+    this.tickMs = limits.tickMs;
+    this.leaderAt = this.clock.now();
     this.calls = new GroupCalls(group, {
       timeoutMs: limits.requestMs,
-      clock: limits.requestClock ?? systemClock,
+      clock: limits.requestClock ?? limits.clock,
       commandBytes: limits.maxPacketBytes + ORIGIN_BYTES,
       onError: (error) => limits.warnings?.warn("zookeeper", "a reply failed", error),
     });
@@ -146,12 +154,13 @@ export class ReplicatedTree {
   }
 
   /**
-   * Checks for a leader. After `limitMs` without one, this server becomes read-only. Each change of
+   * Checks for a leader. After a tick without one, this server becomes read-only. Each change of
    * the mode closes all connections, so that clients that need to write try another server.
    */
-  checkLeader(now: number, limitMs: number): void {
+  checkLeader(): void {
+    const now = this.clock.now();
     if (this.group.status().leader !== undefined) this.leaderAt = now;
-    const isCutOff = now - this.leaderAt > limitMs;
+    const isCutOff = now - this.leaderAt > this.tickMs;
     if (isCutOff === this.isCutOff) return;
     this.isCutOff = isCutOff;
     for (const holder of this.holders.values()) holder.abort();

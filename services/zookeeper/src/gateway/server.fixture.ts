@@ -1,87 +1,20 @@
-/** A server with a store of its own and no log, and clients that send raw packets. */
+/** A server in a group of one member, and clients that send raw packets. */
 
 import net from "node:net";
 import type { TestContext } from "node:test";
 
-import type { ReplicaOutput } from "@quorate/consensus";
+import { TestGroup } from "@quorate/host/testing";
 
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import type { StoreResult } from "../state/store.ts";
 import { ZooKeeperStore } from "../state/store.ts";
-import type { TreeGroup } from "./replicated-tree.ts";
 import { type ServerSettings, ZooKeeperServer } from "./server.ts";
-
-/** Executes commands in a later turn of the event loop, except while they are held. */
-class LocalGroup implements TreeGroup {
-  isLeader = true;
-  leader: string | undefined = "n1";
-  voters: readonly string[] = ["n1"];
-  peers: TreeGroup["peers"] = [];
-  private readonly store: ZooKeeperStore;
-  private readonly listeners = new Set<(output: ReplicaOutput) => void>();
-  private held: (() => void)[] | undefined;
-  private submitted = 0;
-  private readonly withdrawn = new Set<number>();
-
-  constructor(store: ZooKeeperStore) {
-    this.store = store;
-  }
-
-  get nowMs(): number {
-    return Date.now();
-  }
-
-  /** Commands wait until {@link release}. */
-  hold(): void {
-    this.held = [];
-  }
-
-  release(): void {
-    const held = this.held ?? [];
-    this.held = undefined;
-    for (const run of held) run();
-  }
-
-  emit(output: ReplicaOutput): void {
-    for (const listener of this.listeners) listener(output);
-  }
-
-  submit: TreeGroup["submit"] = (command, onResponse) => {
-    const id = ++this.submitted;
-    this.later(() => {
-      if (this.withdrawn.delete(id)) return;
-      const at = { index: 1, timeMs: this.nowMs };
-      const result: StoreResult = this.store.apply(command, at);
-      onResponse({ type: "executed", result });
-    });
-    return id;
-  };
-
-  withdraw: TreeGroup["withdraw"] = (id) => void this.withdrawn.add(id);
-
-  whenReadable: TreeGroup["whenReadable"] = (_level, onResponse) => {
-    this.later(() => onResponse({ type: "readable" } as never));
-  };
-
-  listen: TreeGroup["listen"] = (listener) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
-
-  status: TreeGroup["status"] = () =>
-    ({ role: "leader", leader: this.leader, voters: this.voters, learners: [] }) as never;
-
-  private later(run: () => void): void {
-    if (this.held === undefined) setImmediate(run);
-    else this.held.push(run);
-  }
-}
 
 export interface Served {
   readonly server: ZooKeeperServer;
   readonly store: ZooKeeperStore;
-  readonly group: LocalGroup;
+  readonly group: TestGroup<StoreResult>;
   readonly port: number;
 }
 
@@ -90,10 +23,11 @@ export async function serve(
   settings: Partial<ServerSettings> = {},
 ): Promise<Served> {
   const store = new ZooKeeperStore();
-  const group = new LocalGroup(store);
-  const server = new ZooKeeperServer("n1", group, store, settings);
+  const group = new TestGroup(t, store);
+  const server = new ZooKeeperServer("n1", group.group, store, settings);
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());
+  group.settle();
   return { server, store, group, port };
 }
 

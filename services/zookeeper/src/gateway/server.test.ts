@@ -158,12 +158,12 @@ test("a session is resumed with its password, and its earlier connection ends", 
 test("a local session survives the time without a leader", async (t) => {
   const { port, group } = await serve(t, { tickMs: 100, localSessions: "on" });
   const client = await RawClient.connect(t, port);
-  group.leader = undefined;
+  group.report({ leader: undefined });
   await client.closed;
   const { session, password } = client;
   const reader = await RawClient.connect(t, port, { session, password, readOnly: true });
   assert.deepEqual([reader.isReadOnly, reader.session], [true, session]);
-  group.leader = "n1";
+  group.report({ leader: "n1" });
   await reader.closed;
   assert.equal((await resume(t, port, client)).session, session);
 });

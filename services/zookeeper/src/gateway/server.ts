@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
 
-import { type ExpiringSet, Expiry, systemClock } from "@quorate/service";
+import { systemClock } from "@quorate/service";
 import { OneAtATime } from "@quorate/kernel";
 import {
   type Address,
@@ -21,35 +21,23 @@ import {
 import type { Registry } from "prom-client";
 
 import { exportTree, importTree } from "../migration/transfer.ts";
-import { encodeServerCommand } from "../state/commands.ts";
 import type { FullRecord } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import type { Session } from "../state/sessions.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import { Connection, type ConnectionSettings } from "./connection.ts";
 import { connectionIdentities } from "./credentials.ts";
 import { diskUse } from "./disk-use.ts";
 import { Elections } from "./elections.ts";
-import { Identification, type IdentitySettings } from "./identification.ts";
+import { Gateway, type GatewaySettings } from "./gateway.ts";
 import { registerMetrics } from "./metrics.ts";
 import { ObserverTraffic } from "./observer-traffic.ts";
 import { type Packet, readPacket } from "./packets.ts";
-import { Reaper } from "./reaper.ts";
-import { type CallLimits, ReplicatedTree, type TreeGroup } from "./replicated-tree.ts";
-import { ServerTraffic } from "./traffic.ts";
+import type { ReplicatedTree, TreeGroup } from "./replicated-tree.ts";
 import type { Configuration, LogCounts, PeerLink, Role, ServerView } from "./view.ts";
 import { answerWord } from "./words.ts";
 
-export interface ServerSettings extends ConnectionSettings, IdentitySettings, CallLimits {
+export interface ServerSettings extends GatewaySettings {
   /** Limits of each client port. */
   readonly limits: Partial<PortLimits>;
-  /** The unit of ZooKeeper's time limits, in milliseconds. */
-  readonly tickMs: number;
-  /**
-   * Time until an empty container is deleted. Much longer than in ZooKeeper, where an idle lock
-   * loses its node: clients that return to it fail, and its sequence numbers restart.
-   */
-  readonly containerMs: number;
   /** Maximum number of requests of one connection that wait for the log. */
   readonly maxPending: number;
   /** If more requests of all connections wait for the log, each connection has at most one more. */
@@ -70,6 +58,8 @@ export interface ServerSettings extends ConnectionSettings, IdentitySettings, Ca
 }
 
 const DEFAULT_SETTINGS: Omit<ServerSettings, "server"> = {
+  clock: systemClock,
+  randomBytes,
   tickMs: 2000,
   minSessionMs: 4000,
   maxSessionMs: 40_000,
@@ -101,30 +91,20 @@ const DEFAULT_SETTINGS: Omit<ServerSettings, "server"> = {
   links: () => undefined,
 };
 
-/** If its client has sent anything, a session is renewed in the log this many times per timeout. */
-const RENEWALS_PER_TIMEOUT = 4;
-const RENEW_MS = 250;
-const REAP_MS = 1000;
-const PASSWORD_BYTES = 16;
 
 export class ZooKeeperServer {
+  private readonly gateway: Gateway;
   private readonly tree: ReplicatedTree;
   private readonly settings: ServerSettings;
   private readonly ports: Port[] = [];
   /** The port of {@link listenAlso}, which is also in `ports`. */
   private further: Port | undefined;
   private readonly group: TreeGroup;
-  private readonly clients = new Set<Connection>();
-  private readonly traffic = new ServerTraffic();
   private readonly elections: Elections;
   private readonly observers: ObserverTraffic;
   private readonly metrics: (() => void)[] = [];
   private startedAt = 0;
   private address: Address = { host: "", port: 0 };
-  private renewing: NodeJS.Timeout | undefined;
-  private reaping: NodeJS.Timeout | undefined;
-  private readonly reaper: Reaper;
-  private readonly expiry: Expiry<Session>;
   private readonly imports = new OneAtATime();
 
   /** @param name - The name of this node in the group. */
@@ -136,11 +116,10 @@ export class ZooKeeperServer {
   ) {
     this.settings = { ...DEFAULT_SETTINGS, ...settings, server: name };
     this.group = group;
-    this.tree = new ReplicatedTree(group, store, this.settings);
+    this.gateway = new Gateway(group, store, this.settings);
+    this.tree = this.gateway.tree;
     this.elections = new Elections(group);
     this.observers = new ObserverTraffic(this.settings.links);
-    this.reaper = new Reaper(this.settings.containerMs);
-    this.expiry = new Expiry(sessionsOf(store), group, systemClock);
   }
 
   /**
@@ -209,33 +188,20 @@ export class ZooKeeperServer {
 
   /** Ends all connections; sessions continue and can be resumed at another server. */
   async close(graceMs: number = 0): Promise<void> {
-    clearInterval(this.renewing);
-    clearInterval(this.reaping);
-    this.expiry.close();
     for (const unregister of this.metrics.splice(0)) unregister();
-    this.tree.close();
+    this.gateway.close();
     await Promise.all(this.ports.map((port) => port.close(graceMs)));
   }
 
   private start(): void {
-    const start = encodeServerCommand({ type: "start", server: this.settings.server });
-    // This command precedes all requests of this server's clients in the log, so it has no timeout.
-    this.group.submit(start, () => {});
-    this.renewing = setInterval(() => this.renew(), RENEW_MS);
-    this.reaping = setInterval(() => this.reap(), REAP_MS);
+    this.gateway.start();
     this.startedAt = performance.now();
-  }
-
-  /** Only the leader deletes expired nodes. */
-  private reap(): void {
-    const paths = this.reaper.due(this.tree.store.tree, performance.now(), this.group.nowMs);
-    if (paths.length === 0 || !this.group.isLeader) return;
-    this.tree.execute(encodeServerCommand({ type: "reap", paths }), () => {});
   }
 
   /** State and metrics for operators' commands. */
   get view(): ServerView {
-    const { traffic, clients, tree, settings, elections, observers } = this;
+    const { traffic, connections: clients } = this.gateway;
+    const { tree, settings, elections, observers } = this;
     const role = roleOf(settings.server, this.group);
     const describe = (): Configuration => this.describe();
     return {
@@ -295,54 +261,17 @@ export class ZooKeeperServer {
         if (!isFirst) return client.request(packet.bytes, done);
         if (!settings.isMember()) return connection.destroy();
         isFirst = false;
-        // A leader may have been elected since the last check.
-        if (tree.isCutOff) tree.checkLeader(performance.now(), settings.tickMs);
-        client.connect(packet.bytes, randomBytes(PASSWORD_BYTES).toString("latin1"), done);
+        client.connect(packet.bytes, done);
       },
       frameBytes: maxPacketBytes,
       get inFlight() {
         return tree.isBusy(maxOutstanding) ? 1 : maxPending;
       },
-      onClose: () => {
-        this.clients.delete(client);
-        client.onClose();
-      },
+      onClose: () => this.gateway.onClose(client),
     });
-    const identification = new Identification(settings, connectionIdentities(incoming.socket));
-    const client = new Connection(tree, this.traffic, connection, identification, settings);
+    const client = this.gateway.accept(connection, connectionIdentities(incoming.socket));
     client.isSecure = incoming.socket instanceof TLSSocket;
-    this.clients.add(client);
   }
-
-  /** Renews the sessions of active clients, many in one command. */
-  private renew(): void {
-    const now = performance.now();
-    this.tree.checkLeader(now, this.settings.tickMs);
-    const sessions: number[] = [];
-    for (const client of this.clients) {
-      const isDue = now - client.renewedAt >= client.timeoutMs / RENEWALS_PER_TIMEOUT;
-      if (client.session === 0 || !isDue || client.activeAt <= client.renewedAt) continue;
-      client.renewedAt = now;
-      if (client.isLocal) this.tree.local.renew(client.session, client.activeAt);
-      else sessions.push(client.session);
-    }
-    this.tree.expireLocal(now);
-    if (sessions.length === 0) return;
-    this.tree.execute(
-      encodeServerCommand({ type: "renew", server: this.settings.server, sessions }),
-      () => {},
-    );
-  }
-}
-
-/** Sessions for the expiry: each renewal replaces the session object. */
-function sessionsOf(store: ZooKeeperStore): ExpiringSet<Session> {
-  return {
-    all: () => store.sessions.all(),
-    has: (id) => store.sessions.get(id) !== undefined,
-    ttlMs: ({ timeoutMs }) => timeoutMs,
-    expireCommand: (sessions) => encodeServerCommand({ type: "expire", sessions }),
-  };
 }
 
 function roleOf(name: string, group: TreeGroup): Role {

@@ -1,0 +1,118 @@
+/**
+ * The connections of one server, and the renewal and expiry of their sessions. It uses no socket, and only the clock
+ * and the random bytes of its settings, so it runs unchanged behind the client port and in the simulator.
+ */
+
+import { type ExpiringSet, Expiry } from "@quorate/service";
+
+import type { Identity } from "../state/acl.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import type { Session } from "../state/sessions.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
+import { Connection, type ConnectionSettings, type Outlet } from "./connection.ts";
+import { Identification, type IdentitySettings } from "./identification.ts";
+import { Reaper } from "./reaper.ts";
+import { type CallLimits, ReplicatedTree, type TreeGroup } from "./replicated-tree.ts";
+import { ServerTraffic } from "./traffic.ts";
+
+export interface GatewaySettings extends ConnectionSettings, IdentitySettings, CallLimits {
+  /**
+   * Time until an empty container is deleted. Much longer than in ZooKeeper, where an idle lock
+   * loses its node: clients that return to it fail, and its sequence numbers restart.
+   */
+  readonly containerMs: number;
+}
+
+/** If its client has sent anything, a session is renewed in the log this many times per timeout. */
+const RENEWALS_PER_TIMEOUT = 4;
+const RENEW_MS = 250;
+const REAP_MS = 1000;
+
+export class Gateway {
+  readonly tree: ReplicatedTree;
+  readonly connections: Set<Connection> = new Set();
+  readonly traffic: ServerTraffic = new ServerTraffic();
+  private readonly group: TreeGroup;
+  private readonly settings: GatewaySettings;
+  private readonly reaper: Reaper;
+  private readonly expiry: Expiry<Session>;
+  /** Each function stops a timer. */
+  private timers: readonly (() => void)[] = [];
+
+  constructor(group: TreeGroup, store: ZooKeeperStore, settings: GatewaySettings) {
+    this.group = group;
+    this.settings = settings;
+    this.tree = new ReplicatedTree(group, store, settings);
+    this.reaper = new Reaper(settings.containerMs);
+    this.expiry = new Expiry(sessionsOf(store), group, settings.clock);
+  }
+
+  /** Call it once the group runs, before the first connection. */
+  start(): void {
+    const { server, clock } = this.settings;
+    // This command precedes all requests of this server's clients in the log, so it has no timeout.
+    this.group.submit(encodeServerCommand({ type: "start", server }), () => {});
+    this.timers = [clock.every(RENEW_MS, () => this.renew()), clock.every(REAP_MS, () => this.reap())];
+  }
+
+  /** @param identities - The client's address, and the subject of its certificate. */
+  accept(outlet: Outlet, identities: readonly Identity[]): Connection {
+    const { tree, traffic, settings } = this;
+    const identification = new Identification(settings, identities);
+    const connection = new Connection(tree, traffic, outlet, identification, settings);
+    this.connections.add(connection);
+    return connection;
+  }
+
+  /** A connection has ended. */
+  onClose(connection: Connection): void {
+    this.connections.delete(connection);
+    connection.onClose();
+  }
+
+  /** Ends all pending requests. */
+  close(): void {
+    for (const stop of this.timers) stop();
+    this.expiry.close();
+    this.tree.close();
+  }
+
+  /** Only the leader deletes expired nodes. */
+  private reap(): void {
+    const paths = this.reaper.due(this.tree.store.tree, this.settings.clock.now(), this.group.nowMs);
+    if (paths.length === 0 || !this.group.isLeader) return;
+    this.tree.execute(encodeServerCommand({ type: "reap", paths }), () => {});
+  }
+
+
+  /** Renews the sessions of active clients, many in one command. */
+  private renew(): void {
+    const now = this.settings.clock.now();
+    this.tree.checkLeader();
+    const sessions: number[] = [];
+    for (const client of this.connections) {
+      const isDue = now - client.renewedAt >= client.timeoutMs / RENEWALS_PER_TIMEOUT;
+      if (client.session === 0 || !isDue || client.activeAt <= client.renewedAt) continue;
+      client.renewedAt = now;
+      if (client.isLocal) this.tree.local.renew(client.session, client.activeAt);
+      else sessions.push(client.session);
+    }
+    this.tree.expireLocal(now);
+    if (sessions.length === 0) return;
+    this.tree.execute(
+      encodeServerCommand({ type: "renew", server: this.settings.server, sessions }),
+      () => {},
+    );
+  }
+}
+
+/** Sessions for the expiry: each renewal replaces the session object. */
+function sessionsOf(store: ZooKeeperStore): ExpiringSet<Session> {
+  return {
+    all: () => store.sessions.all(),
+    has: (id) => store.sessions.get(id) !== undefined,
+    ttlMs: ({ timeoutMs }) => timeoutMs,
+    expireCommand: (sessions) => encodeServerCommand({ type: "expire", sessions }),
+  };
+}
+

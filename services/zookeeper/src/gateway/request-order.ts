@@ -1,0 +1,121 @@
+/**
+ * FIFO client order: the requests of a connection take effect, and are answered, in the order of their arrival.
+ *
+ * Writes go to the log at once, many at a time, and the log keeps their order. A read is served as soon as the request
+ * before it is answered. If that is a write, the tree contains no later command at that moment (replica-S13). A
+ * barrier, `sync` or `reconfig`, does not end at a position in the log, so later writes are held back until it is ready.
+ */
+
+import type { StoreResult } from "../state/store.ts";
+import type { JuteReader } from "../wire/reader.ts";
+import type { ReplicatedTree } from "./replicated-tree.ts";
+
+/** A request without a reply so far. */
+export interface PendingRequest {
+  readonly xid: number;
+  type: number;
+  /** The record of a read, which is served after all earlier requests. */
+  record: JuteReader;
+  readonly done: () => void;
+  /** Monotonic time of arrival, in milliseconds. */
+  readonly since: number;
+  /** The reply can be sent after those before it. */
+  isReady: boolean;
+  /** The outcome of anything but a read. */
+  result: StoreResult | undefined;
+  /** Starts a barrier that depends on all earlier requests, once these are answered. */
+  start: (() => void) | undefined;
+}
+
+interface Replier {
+  /** Sends the reply to a request, for a read from the present tree. */
+  answer(request: PendingRequest): void;
+  /** A write has an unknown outcome. */
+  abort(): void;
+}
+
+export class RequestOrder {
+  private readonly tree: ReplicatedTree;
+  private readonly replier: Replier;
+  private readonly pending: PendingRequest[] = [];
+  /** The first barrier that is not ready, and the barriers and writes after it. */
+  private readonly held: { readonly request: PendingRequest; readonly command?: Uint8Array }[] = [];
+
+  constructor(tree: ReplicatedTree, replier: Replier) {
+    this.tree = tree;
+    this.replier = replier;
+  }
+
+  get size(): number {
+    return this.pending.length;
+  }
+
+  /** Adds a request that this server answers by itself. */
+  read(request: PendingRequest): void {
+    this.pending.push(request);
+    this.finish(request);
+  }
+
+  write(request: PendingRequest, command: Uint8Array): void {
+    this.pending.push(request);
+    if (this.held.length === 0) return this.execute(request, command);
+    this.tree.quota.reserve(command.length);
+    this.held.push({ request, command });
+  }
+
+  /** Adds a request that later ones wait for, until {@link finish}. */
+  barrier(request: PendingRequest): void {
+    this.pending.push(request);
+    this.held.push({ request });
+    this.advance();
+  }
+
+  /** A request is ready for its reply. */
+  finish(request: PendingRequest): void {
+    request.isReady = true;
+    this.advance();
+    if (this.held.length > 0) this.release();
+  }
+
+  /** Removes all requests and returns them. Writes that are held back are never executed. */
+  clear(): readonly PendingRequest[] {
+    for (const { command } of this.held.splice(0)) this.tree.quota.release(command?.length ?? 0);
+    return this.pending.splice(0);
+  }
+
+  private execute(request: PendingRequest, command: Uint8Array): void {
+    this.tree.execute(command, (result) => {
+      if (result === undefined) return this.replier.abort();
+      request.result = result;
+      this.finish(request);
+    });
+  }
+
+  /** Sends all replies that are ready. */
+  private advance(): void {
+    const { pending } = this;
+    for (let next = pending[0]; next !== undefined; next = pending[0]) {
+      if (!next.isReady) {
+        const { start } = next;
+        next.start = undefined;
+        return start?.();
+      }
+      this.replier.answer(next);
+      pending.shift();
+      next.done();
+    }
+  }
+
+  /** Submits the writes before the first barrier that is not ready. */
+  private release(): void {
+    const { held } = this;
+    for (let next = held[0]; next !== undefined; next = held[0]) {
+      const { request, command } = next;
+      if (command === undefined && !request.isReady) return;
+      held.shift();
+      if (command === undefined) continue;
+      this.tree.quota.release(command.length);
+      this.execute(request, command);
+    }
+  }
+}
