@@ -12,7 +12,6 @@ import type { Hosted } from "./hosted-process.ts";
 import { NodeMetrics } from "./metrics.ts";
 
 export class TestGroup<Result> {
-  /** Its member `n1` leads from the start. */
   readonly group: Group<Result>;
   private readonly hosted: Hosted;
   /** Work for the end of the turn. */
@@ -20,8 +19,21 @@ export class TestGroup<Result> {
   private records = 0;
   private isHeld = false;
 
-  /** @param test - The group stops with it. */
-  constructor(test: { after(stop: () => void): void }, machine: StateMachine<Result>) {
+  /**
+   * Resolves when the member, `n1`, leads.
+   * @param test - The group stops with it.
+   */
+  static async start<Result>(
+    test: { after(stop: () => void): void },
+    machine: StateMachine<Result>,
+  ): Promise<TestGroup<Result>> {
+    const started = new TestGroup(machine);
+    test.after(() => started.hosted.stop());
+    await started.group.read("linearizable");
+    return started;
+  }
+
+  private constructor(machine: StateMachine<Result>) {
     const defer = (work: () => void): void => {
       if (this.due.push(work) === 1) setImmediate(() => this.isHeld || this.step());
     };
@@ -48,9 +60,7 @@ export class TestGroup<Result> {
     );
     this.group = group;
     this.hosted = hosted;
-    test.after(() => hosted.stop());
     hosted.start();
-    this.settle();
   }
 
   /** Commands and linearizable reads wait from now on, as without a quorum, until the test ends a turn. */
@@ -62,6 +72,12 @@ export class TestGroup<Result> {
   release(): void {
     this.isHeld = false;
     this.settle();
+  }
+
+  /** Executes the waiting commands, but not those that their responses cause. */
+  commit(): void {
+    const { appliedIndex } = this.group;
+    while (this.due.length > 0 && this.group.appliedIndex === appliedIndex) this.step();
   }
 
   /** Executes all waiting commands, and those that their responses cause. */

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
+
+import { Journal } from "@quorate/consensus/conformance";
+import { TestGroup } from "@quorate/host/testing";
 
 import { type Clock, systemClock } from "./clock.ts";
 import { FakeClock } from "./conformance/fake-clock.ts";
@@ -32,7 +35,7 @@ class Sessions implements ExpiringSet<Session> {
   }
 
   apply(command: Uint8Array): void {
-    for (const { id, renewals } of JSON.parse(String(command)) as Session[]) {
+    for (const { id, renewals } of JSON.parse(Buffer.from(command).toString()) as Session[]) {
       if (this.sessions.get(id)?.renewals === renewals) this.sessions.delete(id);
     }
   }
@@ -55,49 +58,37 @@ class Sessions implements ExpiringSet<Session> {
   }
 }
 
-/** Commits commands on request. */
-class FakeGroup {
-  isLeader = true;
-  leader: string | undefined = "n1";
-  private readonly submitted: (() => void)[] = [];
-  private readonly sessions: Sessions;
-
-  constructor(sessions: Sessions) {
-    this.sessions = sessions;
-  }
-
-  submit(command: Uint8Array, onResponse: () => void): void {
-    this.submitted.push(() => {
-      this.sessions.apply(command);
-      onResponse();
-    });
-  }
-
-  status(): { readonly leader: string | undefined } {
-    return { leader: this.leader };
-  }
-
-  get waiting(): number {
-    return this.submitted.length;
-  }
-
-  commit(): void {
-    for (const run of this.submitted.splice(0)) run();
-  }
+/** A group that applies its commands to `sessions` when the test commits them. */
+async function groupOf(t: TestContext, sessions: Sessions) {
+  const machine = new Journal();
+  const applied = t.mock.method(machine, "apply", (command: Uint8Array) => {
+    sessions.apply(command);
+    return 0;
+  });
+  const member = await TestGroup.start(t, machine);
+  member.hold();
+  const submitted = t.mock.method(member.group, "submit");
+  return {
+    member,
+    commit: () => member.commit(),
+    get waiting() {
+      return submitted.mock.callCount() - applied.mock.callCount();
+    },
+  };
 }
 
-function setUp() {
+async function setUp(t: TestContext) {
   const clock = new FakeClock();
   const sessions = new Sessions();
-  const group = new FakeGroup(sessions);
-  const expiry = new Expiry(sessions, group, clock);
+  const group = await groupOf(t, sessions);
+  const expiry = new Expiry(sessions, group.member.group, clock);
   // Longer than the grace period of a new leader.
   clock.pass(3000);
   return { clock, group, expiry, sessions };
 }
 
-test("an item expires at most a second after its time to live", () => {
-  const { clock, group, sessions } = setUp();
+test("an item expires at most a second after its time to live", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
   sessions.open("a", 10_000);
   clock.pass(10_000);
   group.commit();
@@ -107,8 +98,8 @@ test("an item expires at most a second after its time to live", () => {
   assert.ok(!sessions.has("a"));
 });
 
-test("a renewal restarts the time to live", () => {
-  const { clock, group, sessions } = setUp();
+test("a renewal restarts the time to live", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
   sessions.open("a", 10_000);
   for (let i = 0; i < 5; i++) {
     clock.pass(9000);
@@ -123,8 +114,8 @@ test("a renewal restarts the time to live", () => {
   assert.ok(!sessions.has("a"));
 });
 
-test("a renewal that precedes the expiry in the log prevents it", () => {
-  const { clock, group, sessions } = setUp();
+test("a renewal that precedes the expiry in the log prevents it", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
   sessions.open("a", 10_000);
   clock.pass(11_500);
   assert.equal(group.waiting, 1);
@@ -136,8 +127,8 @@ test("a renewal that precedes the expiry in the log prevents it", () => {
   assert.ok(sessions.has("a"));
 });
 
-test("many items expire at once, by one command after the other", () => {
-  const { clock, group, sessions } = setUp();
+test("many items expire at once, by one command after the other", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
   for (let i = 0; i < 1200; i++) sessions.open(`${i}`, 5000);
   clock.pass(20_000);
   for (let command = 0; command < 3; command++) {
@@ -147,7 +138,7 @@ test("many items expire at once, by one command after the other", () => {
   assert.equal(sessions.all().length, 0);
 });
 
-test("a check of many items takes several steps", () => {
+test("a check of many items takes several steps", async (t) => {
   let time = 0;
   let tick = (): void => {};
   const clock: Clock = {
@@ -161,13 +152,13 @@ test("a check of many items takes several steps", () => {
   };
   const sessions = new Sessions();
   for (let i = 0; i < 50_000; i++) sessions.open(`${i}`, 5000);
-  const group = new FakeGroup(sessions);
+  const group = await groupOf(t, sessions);
   let checked = 0;
   sessions.ttlMs = ({ ttlMs }) => {
     checked++;
     return ttlMs;
   };
-  const expiry = new Expiry(sessions, group, clock);
+  const expiry = new Expiry(sessions, group.member.group, clock);
   while (group.waiting === 0) {
     const before = checked;
     time += 50;
@@ -178,13 +169,13 @@ test("a check of many items takes several steps", () => {
   expiry.close();
 });
 
-test("a follower expires nothing, and its measurements continue when it becomes leader", () => {
-  const { clock, group, sessions } = setUp();
-  group.isLeader = false;
+test("a follower expires nothing, and its measurements continue when it becomes leader", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
+  group.member.report({ role: "follower" });
   sessions.open("a", 10_000);
   clock.pass(60_000);
   assert.equal(group.waiting, 0);
-  group.isLeader = true;
+  group.member.report({ role: "leader" });
   clock.pass(2000);
   assert.equal(group.waiting, 0, "a new leader expires nothing during its grace period");
   clock.pass(1001);
@@ -192,13 +183,13 @@ test("a follower expires nothing, and its measurements continue when it becomes 
   assert.ok(!sessions.has("a"));
 });
 
-test("time without a leader does not count", () => {
-  const { clock, group, sessions, expiry } = setUp();
+test("time without a leader does not count", async (t) => {
+  const { clock, group, sessions, expiry } = await setUp(t);
   sessions.open("a", 10_000);
   clock.pass(5000);
-  Object.assign(group, { isLeader: false, leader: undefined });
+  group.member.report({ role: "follower", leader: undefined });
   clock.pass(60_000);
-  Object.assign(group, { isLeader: true, leader: "n1" });
+  group.member.report({ role: "leader", leader: "n1" });
   const left = expiry.remainingMs(sessions.get("a"));
   assert.ok(left >= 4000 && left <= 6000, String(left));
   clock.pass(4000);
@@ -207,8 +198,8 @@ test("time without a leader does not count", () => {
   assert.equal(group.waiting, 1);
 });
 
-test("an item created again with the id of a removed one has its full time to live", () => {
-  const { clock, group, sessions } = setUp();
+test("an item created again with the id of a removed one has its full time to live", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
   sessions.open("a", 10_000);
   clock.pass(9900);
   sessions.close("a");
@@ -221,8 +212,8 @@ test("an item created again with the id of a removed one has its full time to li
   assert.ok(!sessions.has("a"));
 });
 
-test("a leader that was suspended cannot expire an item that was renewed meanwhile", () => {
-  const { clock, group, sessions } = setUp();
+test("a leader that was suspended cannot expire an item that was renewed meanwhile", async (t) => {
+  const { clock, group, sessions } = await setUp(t);
   sessions.open("a", 10_000);
   clock.pass(1000);
   clock.jump(60_000);
@@ -233,8 +224,8 @@ test("a leader that was suspended cannot expire an item that was renewed meanwhi
   assert.ok(sessions.has("a"));
 });
 
-test("the remaining time decreases, and is reset by a renewal", () => {
-  const { clock, expiry, sessions } = setUp();
+test("the remaining time decreases, and is reset by a renewal", async (t) => {
+  const { clock, expiry, sessions } = await setUp(t);
   sessions.open("a", 10_000);
   assert.equal(expiry.remainingMs(sessions.get("a")), 10_000);
   clock.pass(4500);
@@ -246,8 +237,8 @@ test("the remaining time decreases, and is reset by a renewal", () => {
   assert.equal(expiry.remainingMs(sessions.get("a")), 0);
 });
 
-test("closing stops the timer", () => {
-  const { clock, expiry } = setUp();
+test("closing stops the timer", async (t) => {
+  const { clock, expiry } = await setUp(t);
   expiry.close();
   assert.equal(clock.running, 0);
 });

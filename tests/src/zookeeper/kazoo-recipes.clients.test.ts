@@ -13,6 +13,7 @@ import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
 const RECIPES = fileURLToPath(new URL("../../python/kazoo_recipes.py", import.meta.url));
+const ORDER = fileURLToPath(new URL("../../python/kazoo_order.py", import.meta.url));
 const DEADLINE_MS = 280_000;
 
 test("kazoo's recipes work while servers fail", { skip: missingKazoo }, async (t) => {
@@ -53,5 +54,20 @@ test(
     await ensemble.serves();
     const { status, stdout, stderr } = await lock;
     assert.deepEqual([status, stdout], [0, "ok lock\n"], stderr.slice(-2000));
+  },
+);
+
+test(
+  "kazoo's pipelined reads see no later write, at any server",
+  { skip: missingKazoo },
+  async (t) => {
+    const ensemble = new Ensemble();
+    t.after(() => ensemble.stop());
+    await ensemble.start();
+    for (const server of ensemble.servers.split(",")) {
+      const { status, stdout, stderr } = await run(PYTHON, [ORDER, server], "", DEADLINE_MS);
+      assert.equal(status, 0, stderr);
+      assert.deepEqual(JSON.parse(stdout), { get: 0, exists: 0, watch: 0, sync: 0 });
+    }
   },
 );

@@ -106,7 +106,11 @@ export class Outbox {
   }
 
   /** The request behind the command at `offset` of a batch, if that is an unsettled one of this node. */
-  requestOf(self: string, { client, epoch, sequence }: Batch, offset: number): RequestId | undefined {
+  requestOf(
+    self: string,
+    { client, epoch, sequence }: Batch,
+    offset: number,
+  ): RequestId | undefined {
     if (client !== self || epoch !== this.epoch) return undefined;
     return this.batches.get(sequence)?.ids[offset];
   }

@@ -18,7 +18,8 @@ import { LOG_SETTINGS } from "../log-settings.ts";
 import type { Identity } from "../state/acl.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import type { Code } from "../state/errors.ts";
-import { type StoreResult, ZooKeeperStore } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
+import { ZooKeeperStore } from "../state/store.ts";
 import { ZooConfigError } from "./config-error.ts";
 import { writeDynamicConfig } from "./dynamic-config.ts";
 import {

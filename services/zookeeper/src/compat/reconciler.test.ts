@@ -4,7 +4,8 @@ import { setImmediate } from "node:timers/promises";
 
 import type { Group } from "@quorate/host";
 
-import type { StoreResult, ZooKeeperStore } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
 import { Reconciler } from "./reconciler.ts";
 
 test("a leader that cannot complete a change retries less and less often, and at once after an event", async (t) => {

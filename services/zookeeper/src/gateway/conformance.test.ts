@@ -8,7 +8,8 @@ import {
 
 import { Code } from "../state/errors.ts";
 import { create, setData } from "../state/requests.fixture.ts";
-import { type StoreResult, ZooKeeperStore } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
+import { ZooKeeperStore } from "../state/store.ts";
 import { Read } from "./opcodes.ts";
 import { ConnectionClosed, RawClient } from "./server.fixture.ts";
 import { ZooKeeperServer } from "./server.ts";

@@ -14,7 +14,8 @@ import {
 import type { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
 import { contentOf, Op } from "../state/operations.ts";
-import { CLOSE_SESSION, CONFIG_NODE, type StoreResult } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
+import { CLOSE_SESSION, CONFIG_NODE } from "../state/store.ts";
 import { withCorrectIds } from "./acl-ids.ts";
 import {
   NO_PASSWORD,
@@ -230,7 +231,13 @@ export class Connection {
   /** Sends the reply to the oldest request. Its zxid is the present one, so that those of a connection never decrease. */
   answer({ xid, type, result, record, since }: PendingRequest): void {
     if (result === undefined) this.read(xid, type, record);
-    else this.reply(xid, this.tree.store.zxid, result.parts === undefined ? result.code : Code.ok, result);
+    else
+      this.reply(
+        xid,
+        this.tree.store.zxid,
+        result.parts === undefined ? result.code : Code.ok,
+        result,
+      );
     if (type === CLOSE) this.outlet.close();
     const now = this.tree.clock.now();
     const ms = now - since;

@@ -52,7 +52,10 @@ export class Gateway {
     const { server, clock } = this.settings;
     // This command precedes all requests of this server's clients in the log, so it has no timeout.
     this.group.submit(encodeServerCommand({ type: "start", server }), () => {});
-    this.timers = [clock.every(RENEW_MS, () => this.renew()), clock.every(REAP_MS, () => this.reap())];
+    this.timers = [
+      clock.every(RENEW_MS, () => this.renew()),
+      clock.every(REAP_MS, () => this.reap()),
+    ];
   }
 
   /** @param identities - The client's address, and the subject of its certificate. */
@@ -79,11 +82,14 @@ export class Gateway {
 
   /** Only the leader deletes expired nodes. */
   private reap(): void {
-    const paths = this.reaper.due(this.tree.store.tree, this.settings.clock.now(), this.group.nowMs);
+    const paths = this.reaper.due(
+      this.tree.store.tree,
+      this.settings.clock.now(),
+      this.group.nowMs,
+    );
     if (paths.length === 0 || !this.group.isLeader) return;
     this.tree.execute(encodeServerCommand({ type: "reap", paths }), () => {});
   }
-
 
   /** Renews the sessions of active clients, many in one command. */
   private renew(): void {
@@ -115,4 +121,3 @@ function sessionsOf(store: ZooKeeperStore): ExpiringSet<Session> {
     expireCommand: (sessions) => encodeServerCommand({ type: "expire", sessions }),
   };
 }
-

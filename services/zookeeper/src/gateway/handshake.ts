@@ -4,7 +4,7 @@ import { JuteReader } from "../wire/reader.ts";
 import { encodeServerCommand } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";
 import type { Session } from "../state/sessions.ts";
-import type { StoreResult } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
 
 export interface SessionSettings {
@@ -78,7 +78,11 @@ export function openSession(
     if (session === 0) {
       const newPassword = randomBytes(PASSWORD_BYTES).toString("latin1");
       if (localSessions !== "off") {
-        const local = tree.local.open(randomBytes(6).readUIntBE(0, 6), { server, timeoutMs, password: newPassword }, now);
+        const local = tree.local.open(
+          randomBytes(6).readUIntBE(0, 6),
+          { server, timeoutMs, password: newPassword },
+          now,
+        );
         return onOpened({ session: local, isReadOnly: false });
       }
       const command = { type: "open", timeoutMs, password: newPassword, server } as const;

@@ -19,7 +19,11 @@ export class LocalSessions {
    * @param random - A whole number below 2 ** 52.
    * @param now - Monotonic time in milliseconds, as below.
    */
-  open(random: number, { server, timeoutMs, password }: Pick<Session, "server" | "timeoutMs" | "password">, now: number): Session {
+  open(
+    random: number,
+    { server, timeoutMs, password }: Pick<Session, "server" | "timeoutMs" | "password">,
+    now: number,
+  ): Session {
     const id = FIRST_ID + random;
     const times = { timeoutMs, renewals: 0, renewedMs: 0 };
     const session = { id, password, server, connection: 0, ...times };

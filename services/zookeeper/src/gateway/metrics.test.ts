@@ -46,11 +46,13 @@ test("a leader counts the followers that answer, and all voters", async (t) => {
   const { server, group } = await serve(t);
   group.report({ voters: ["n1", "n2", "n3"] });
   const peer = { match: 0, slow: false, state: "" };
-  group.report({ peers: [
-    { ...peer, node: "n2", active: true },
-    { ...peer, node: "n3", active: false },
-    { ...peer, node: "observer", active: true },
-  ] });
+  group.report({
+    peers: [
+      { ...peer, node: "n2", active: true },
+      { ...peer, node: "n3", active: false },
+      { ...peer, node: "observer", active: true },
+    ],
+  });
   const keys = stats(server.view);
   const names = ["synced_followers", "synced_observers", "learners", "quorum_size"];
   assert.deepEqual(

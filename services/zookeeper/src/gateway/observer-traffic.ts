@@ -2,7 +2,13 @@
 
 import { formatAddress } from "@quorate/net";
 
-import type { PeerLink } from "./view.ts";
+import type { Address } from "@quorate/net";
+
+/** The connection to another server, with counters since its beginning. */
+export interface PeerLink {
+  readonly address: Address;
+  readonly sentMessages: number;
+}
 
 export class ObserverTraffic {
   private readonly links: () => ReadonlyMap<string, PeerLink> | undefined;

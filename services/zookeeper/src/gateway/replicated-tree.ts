@@ -7,7 +7,8 @@ import { type Clock, GroupCalls, Quota } from "@quorate/service";
 import type { Group } from "@quorate/host";
 import type { PeerWarnings } from "@quorate/net";
 
-import type { StoreResult, ZooKeeperStore } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
 import { LocalSessions } from "./local-sessions.ts";
 import { Trace, type TraceLog } from "./trace.ts";
 import { Watches } from "./watches.ts";

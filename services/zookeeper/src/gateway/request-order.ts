@@ -6,7 +6,7 @@
  * barrier, `sync` or `reconfig`, does not end at a position in the log, so later writes are held back until it is ready.
  */
 
-import type { StoreResult } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
 import type { JuteReader } from "../wire/reader.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
 

@@ -7,7 +7,7 @@ import { TestGroup } from "@quorate/host/testing";
 
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
-import type { StoreResult } from "../state/store.ts";
+import type { StoreResult } from "../state/results.ts";
 import { ZooKeeperStore } from "../state/store.ts";
 import { type ServerSettings, ZooKeeperServer } from "./server.ts";
 
@@ -23,7 +23,7 @@ export async function serve(
   settings: Partial<ServerSettings> = {},
 ): Promise<Served> {
   const store = new ZooKeeperStore();
-  const group = new TestGroup(t, store);
+  const group = await TestGroup.start(t, store);
   const server = new ZooKeeperServer("n1", group.group, store, settings);
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());

@@ -29,10 +29,10 @@ import { diskUse } from "./disk-use.ts";
 import { Elections } from "./elections.ts";
 import { Gateway, type GatewaySettings } from "./gateway.ts";
 import { registerMetrics } from "./metrics.ts";
-import { ObserverTraffic } from "./observer-traffic.ts";
+import { ObserverTraffic, type PeerLink } from "./observer-traffic.ts";
 import { type Packet, readPacket } from "./packets.ts";
 import type { ReplicatedTree, TreeGroup } from "./replicated-tree.ts";
-import type { Configuration, LogCounts, PeerLink, Role, ServerView } from "./view.ts";
+import type { Configuration, LogCounts, Role, ServerView } from "./view.ts";
 import { answerWord } from "./words.ts";
 
 export interface ServerSettings extends GatewaySettings {
@@ -90,7 +90,6 @@ const DEFAULT_SETTINGS: Omit<ServerSettings, "server"> = {
   log: () => undefined,
   links: () => undefined,
 };
-
 
 export class ZooKeeperServer {
   private readonly gateway: Gateway;

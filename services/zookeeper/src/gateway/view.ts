@@ -1,7 +1,5 @@
 /** The state of a server for operators' commands and metrics. */
 
-import type { Address } from "@quorate/net";
-
 import type { ZooKeeperStore } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
 import type { Elections } from "./elections.ts";
@@ -34,12 +32,6 @@ export interface LogCounts {
   readonly syncMs: number;
   readonly checkpoints: number;
   readonly checkpointMs: number;
-}
-
-/** The connection to another server, with counters since its beginning. */
-export interface PeerLink {
-  readonly address: Address;
-  readonly sentMessages: number;
 }
 
 /** Settings as `conf` prints them, in this order. */

@@ -9,7 +9,8 @@ import {
   type ServerCommand,
 } from "./commands.ts";
 import { Op } from "./operations.ts";
-import { CLOSE_SESSION, type StoreResult, ZooKeeperStore } from "./store.ts";
+import type { StoreResult } from "./results.ts";
+import { CLOSE_SESSION, ZooKeeperStore } from "./store.ts";
 
 export { check, create, multi, type Operation, remove, setData } from "../client/requests.ts";
 

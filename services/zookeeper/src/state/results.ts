@@ -1,4 +1,4 @@
-/** Encoding of results, which replicas keep for clients that repeat a command. */
+/** Results and their encoding, since replicas keep them for clients that repeat a command. */
 
 import { type Codec, int, list, option, struct, text, uint } from "@quorate/kernel";
 
@@ -7,7 +7,13 @@ import type { Stat } from "./node-table.ts";
 import type { Outcome } from "./operations.ts";
 import { binary } from "./records.ts";
 import type { Session } from "./sessions.ts";
-import type { StoreResult } from "./store.ts";
+
+/** The result of a client's request or a server's command. */
+export interface StoreResult extends Outcome {
+  readonly zxid: number;
+  /** The session that was opened or resumed. */
+  readonly session?: Session | undefined;
+}
 
 const stat: Codec<Stat> = struct<Stat>({
   czxid: uint,

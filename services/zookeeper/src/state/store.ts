@@ -31,18 +31,11 @@ import { DigestLog } from "./digest-log.ts";
 import { Code } from "./errors.ts";
 import { type LoadingTree, StoreReader, StoreRows } from "./image.ts";
 import { Int } from "./node-table.ts";
-import { Operations, type Outcome } from "./operations.ts";
+import { Operations } from "./operations.ts";
 import { ROOT } from "./paths.ts";
 import { QUOTA_ROOT, Quotas } from "./quotas.ts";
-import { resultCodec } from "./results.ts";
-import { type Session, Sessions } from "./sessions.ts";
-
-/** The result of a client's request or a server's command. */
-export interface StoreResult extends Outcome {
-  readonly zxid: number;
-  /** The session that was opened or resumed. */
-  readonly session?: Session | undefined;
-}
+import { resultCodec, type StoreResult } from "./results.ts";
+import { Sessions } from "./sessions.ts";
 
 /** The type byte of a request that ends its session (-11 in the protocol). */
 export const CLOSE_SESSION = 245;
