@@ -1,6 +1,6 @@
 export { type HttpResponse, json, send } from "./response.ts";
 export { readJson, readText } from "./body.ts";
-export { FRAME_HEAD_BYTES, writeFrameHead } from "./frames.ts";
+export { type AllowedOrigins, type AllowedPages, pageRefusal } from "./allowed-pages.ts";
 export { HttpPort, type HttpPortOptions } from "./http-port.ts";
 export { type ClientTls, JsonClient, type TextResponse } from "./json-client.ts";
 export {
@@ -11,7 +11,7 @@ export {
   operatorHeaders,
   readOperatorToken,
 } from "./operator-token.ts";
-export { limitPartialMessages } from "./partial-messages.ts";
+export { framesOf, textFrame } from "./websocket/frames.ts";
 export { type Route, router } from "./router.ts";
 export { UnreadResponses } from "./unread-responses.ts";
 export { type AcceptUpgrade, upgradeRouter } from "./upgrades.ts";

@@ -1,4 +1,4 @@
-/** Limits the memory for responses and notifications that clients have not read. */
+/** Limits the memory for responses that clients have not read. */
 
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -8,14 +8,14 @@ import { SharedBudget } from "@quorate/net";
 type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: () => void): void };
 
 /** A connection may always have this much, so that short responses do not depend on other clients. */
-const SHORT_BYTES = 64 << 10;
+export const SHORT_BYTES: number = 64 << 10;
 /** Time for which a client of HTTP may read nothing of a response. */
 const STALLED_MS = 30_000;
 const TOTAL_BYTES = 512 << 20;
 
 /** The responses of one port. */
 export class UnreadResponses {
-  private readonly budget: SharedBudget;
+  readonly budget: SharedBudget;
   private readonly held = new WeakMap<Connection, { bytes: number }>();
 
   constructor(totalBytes: number = TOTAL_BYTES) {

@@ -17,14 +17,16 @@ export interface UpgradeOptions {
 
 export function upgradeRouter({ upgrades, hostNames }: UpgradeOptions): AcceptUpgrade {
   return (request, socket, head) => {
-    const refuse = (status: string, reason: string): void => {
-      socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n${reason}\n`);
-    };
     const [path = "/"] = (request.url ?? "/").split("?", 1);
     const found = upgrades().find(([start]) => path === start || path.startsWith(`${start}/`));
-    if (found === undefined) return refuse("404 Not Found", `${path} accepts no WebSocket`);
+    if (found === undefined)
+      return refuseUpgrade(socket, "404 Not Found", `${path} accepts no WebSocket`);
     const fault = foreignHost(request, hostNames);
-    if (fault !== undefined) return refuse("403 Forbidden", fault);
+    if (fault !== undefined) return refuseUpgrade(socket, "403 Forbidden", fault);
     found[1](request, socket, head);
   };
+}
+
+export function refuseUpgrade(socket: Socket, status: string, reason: string): void {
+  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n${reason}\n`);
 }

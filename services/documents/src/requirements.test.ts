@@ -11,7 +11,7 @@ import * as Y from "yjs";
 
 import { tokenAccess } from "./gateway/access.ts";
 import { type Editor, openWithYWebsocket, startService, until } from "./service.fixture.ts";
-import { CLOSE } from "./wire/client-socket.ts";
+import { CLOSE } from "./wire/close-codes.ts";
 import { addressOf, MESSAGE, SYNC, syncMessage } from "./wire/messages.ts";
 
 const limits = { timeout: 20_000 };

@@ -6,23 +6,20 @@
  *   one connection for all its calls, and a call costs the master a fraction of an HTTP request.
  */
 
-import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 
 import {
   type AcceptUpgrade,
-  FRAME_HEAD_BYTES,
   type HttpResponse,
   json,
-  limitPartialMessages,
   readJson,
   type Route,
   router,
+  textFrame,
   upgradeRouter,
-  writeFrameHead,
 } from "@quorate/http";
-import { type HttpOptions, SharedBudget } from "@quorate/net";
-import { WebSocket, WebSocketServer } from "ws";
+import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
+import type { HttpOptions } from "@quorate/net";
 
 import { responseTo } from "./calls.ts";
 
@@ -47,14 +44,8 @@ const SOCKET_PATH = "/chubby";
 const PENDING_BYTES = 16 << 20;
 /** Memory of a call besides its request. */
 const CALL_BYTES = 1 << 10;
-/** Unsent bytes beyond which a client reads too slowly. */
-const UNSENT_BYTES = 16 << 20;
 /** Answers are encoded up to this many bytes at a time: a short call may have a long answer. */
 const WRITE_BYTES = 256 << 10;
-/** Memory for the messages of all connections that have arrived in part. */
-const PARTIAL_BYTES = 256 << 20;
-/** Finds connections to machines that have failed. */
-const PROBE_MS = 30_000;
 /** The status code of WebSocket for a client that breaks a rule. */
 const REFUSED = 1008;
 
@@ -63,20 +54,24 @@ export class CallPort {
   readonly routes: ReadonlyMap<string, Route>;
   /** WebSocket requests, by path. */
   readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
-  private readonly handlers: ReadonlyMap<string, CallHandler>;
-  private readonly partial: SharedBudget;
-  private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: BODY_BYTES });
+  private readonly sockets: WebSocketPort;
 
   /** @param handlers - By the names of calls. */
-  constructor(handlers: ReadonlyMap<string, CallHandler>, partialBytes: number = PARTIAL_BYTES) {
-    this.handlers = handlers;
-    this.partial = new SharedBudget(partialBytes);
+  constructor(handlers: ReadonlyMap<string, CallHandler>, partialBytes?: number) {
+    this.sockets = new WebSocketPort({
+      pages: { origins: [], remedy: "web pages must use HTTP" },
+      forbiddenCode: REFUSED,
+      messageBytes: BODY_BYTES,
+      partialBytes,
+      onConnection: (client, { socket, headers: { authorization } }) => {
+        const served = new ServedConnection(handlers, client, { socket, authorization });
+        client.connection.on("message", (data: Buffer) => served.onMessage(data));
+      },
+    });
     this.routes = new Map(
       Array.from(handlers, ([name, handler]) => [`/chubby/${name}`, routeTo(handler)]),
     );
-    this.upgrades = new Map([
-      [SOCKET_PATH, (request, socket, head) => this.accept(request, socket, head)],
-    ]);
+    this.upgrades = new Map([[SOCKET_PATH, this.sockets.accept]]);
   }
 
   /** Serves these calls only. */
@@ -86,21 +81,7 @@ export class CallPort {
   }
 
   close(): void {
-    for (const connection of this.sockets.clients) connection.terminate();
-  }
-
-  private accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    this.sockets.handleUpgrade(request, socket, head, (connection) => {
-      limitPartialMessages(connection, socket, this.partial);
-      // It is closed then. Also a refused connection needs this: an error without a listener ends the process.
-      connection.on("error", () => {});
-      const { authorization, origin } = request.headers;
-      // Pages of any site can connect.
-      if (origin !== undefined) return connection.close(REFUSED, "web pages must use HTTP");
-      socket.setKeepAlive(true, PROBE_MS);
-      const served = new ServedConnection(this.handlers, connection, { socket, authorization });
-      connection.on("message", (data: Buffer) => served.onMessage(data));
-    });
+    this.sockets.terminate();
   }
 }
 
@@ -113,7 +94,7 @@ interface PendingAnswer {
 
 class ServedConnection {
   private readonly handlers: ReadonlyMap<string, CallHandler>;
-  private readonly connection: WebSocket;
+  private readonly connection: ClientSocket;
   private readonly caller: Caller;
   private pendingBytes = 0;
   /** Answers that are not encoded yet. Their calls count as pending. */
@@ -121,7 +102,11 @@ class ServedConnection {
   /** Whether a flush is due, at the end of the turn or after the last write. */
   private isFlushing = false;
 
-  constructor(handlers: ReadonlyMap<string, CallHandler>, connection: WebSocket, caller: Caller) {
+  constructor(
+    handlers: ReadonlyMap<string, CallHandler>,
+    connection: ClientSocket,
+    caller: Caller,
+  ) {
     this.handlers = handlers;
     this.connection = connection;
     this.caller = caller;
@@ -148,10 +133,7 @@ class ServedConnection {
   }
 
   private refuse(number: number, response: HttpResponse): void {
-    const { connection, caller } = this;
-    if (connection.readyState !== WebSocket.OPEN) return;
-    if (caller.socket.writableLength > UNSENT_BYTES) return connection.terminate();
-    caller.socket.write(frameOf(number, response));
+    this.connection.write(frameOf(number, response));
   }
 
   private send(answer: PendingAnswer): void {
@@ -166,7 +148,7 @@ class ServedConnection {
   private flush(): void {
     const { connection, answers } = this;
     const { socket } = this.caller;
-    if (connection.readyState !== WebSocket.OPEN) return;
+    if (!connection.isOpen) return;
     const frames: Buffer[] = [];
     let length = 0;
     for (const { number, bytes, response } of answers) {
@@ -178,8 +160,8 @@ class ServedConnection {
     answers.splice(0, frames.length);
     const data = frames.length === 1 ? frames[0]! : Buffer.concat(frames);
     this.isFlushing = socket.writableLength + length >= WRITE_BYTES;
-    if (this.isFlushing) socket.write(data, () => setImmediate(() => this.onWritten()));
-    else socket.write(data);
+    if (this.isFlushing) connection.write(data, () => setImmediate(() => this.onWritten()));
+    else connection.write(data);
   }
 
   private onWritten(): void {
@@ -188,15 +170,9 @@ class ServedConnection {
   }
 }
 
-/** An answer as a WebSocket frame. `ws` needs two writes for each. */
 function frameOf(number: number, { status, body }: HttpResponse): Buffer {
   // All answers are JSON.
-  const text = `[${number},${status},${body as string}]`;
-  const length = Buffer.byteLength(text);
-  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + length);
-  const start = writeFrameHead(frame, 0, "text", length);
-  frame.write(text, start);
-  return frame.subarray(0, start + length);
+  return textFrame(`[${number},${status},${body as string}]`);
 }
 
 function built(response: Parameters<Reply>[0]): HttpResponse {

@@ -3,13 +3,14 @@
  * token (hocuspocus).
  */
 
+import type { ClientSocket } from "@quorate/http/websocket";
 import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
 
 import type { Access, Granted } from "./access.ts";
 import type { Editing } from "../rooms/editing.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import { isInvalid, Session } from "../rooms/session.ts";
-import { CLOSE, type ClientSocket } from "../wire/client-socket.ts";
+import { CLOSE } from "../wire/close-codes.ts";
 import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
 import { Pace } from "../wire/pace.ts";
 

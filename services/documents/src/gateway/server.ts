@@ -4,26 +4,23 @@
  */
 
 import type { IncomingMessage } from "node:http";
-import type { Socket } from "node:net";
 
 import { GroupCalls, Quota, systemClock } from "@quorate/service";
 import type { Driver, Group, Node } from "@quorate/host";
-import type { AcceptUpgrade } from "@quorate/http";
+import type { AcceptUpgrade, AllowedOrigins } from "@quorate/http";
+import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
-import { SharedBudget } from "@quorate/net";
-import { WebSocketServer } from "ws";
 
 import { type Access, openAccess } from "./access.ts";
 import { Administration } from "./administration.ts";
 import { Connection, nameFault, Unavailable } from "./connection.ts";
 import { type DocumentStats, DocumentMetrics } from "./metrics.ts";
-import { type AllowedOrigins, allowsPage } from "./origins.ts";
 import { EDIT_BYTES, Editing } from "../rooms/editing.ts";
 import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { Rooms } from "../rooms/rooms.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { type Buffers, CLOSE, ClientSocket } from "../wire/client-socket.ts";
+import { CLOSE } from "../wire/close-codes.ts";
 
 export interface DocumentServerOptions {
   readonly node: Node;
@@ -59,8 +56,6 @@ const QUOTA_BYTES = 2 ** 30;
  */
 const STORING_MS = 20_000;
 const RATE = 500;
-const PARTIAL_BYTES = 256 << 20;
-const UNSENT_BYTES = 2 ** 30;
 const TICK_MS = 5000;
 /** Ticks between pings: a client that does not answer one before the next is gone. */
 const PING_TICKS = 6;
@@ -81,20 +76,17 @@ const NO_RECORDS: Codec<never> = {
 
 export class DocumentServer {
   /** Takes over connections, by the beginning of their path. */
-  readonly upgrades: ReadonlyMap<string, AcceptUpgrade> = new Map([
-    [PATH, (request, socket, head) => this.accept(request, socket, head)],
-  ]);
+  readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
   /** For operators. */
   readonly administration: Administration;
   private readonly options: DocumentServerOptions;
-  private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_BYTES });
+  private readonly sockets: WebSocketPort;
   private readonly connections = new Set<Connection>();
   private readonly calls: GroupCalls<DocumentResult>;
   private readonly rooms: Rooms;
   private readonly editing: Editing;
   private readonly link: Driver<PresenceVocabulary>;
   private readonly metrics: DocumentMetrics;
-  private readonly buffers: Buffers;
   private readonly stops: readonly (() => void)[];
   /** Size of the documents. Measured at every tick; the edits since then are added. */
   private bytes = 0;
@@ -108,10 +100,14 @@ export class DocumentServer {
   constructor(options: DocumentServerOptions) {
     const { node, group, documents, onError, quotaBytes = QUOTA_BYTES } = options;
     this.options = options;
-    this.buffers = {
-      partial: new SharedBudget(options.partialBytes ?? PARTIAL_BYTES),
-      unsent: new SharedBudget(UNSENT_BYTES),
-    };
+    this.sockets = new WebSocketPort({
+      pages: { origins: options.origins ?? [], ofOwnHost: true, remedy: "see --documents-origins" },
+      forbiddenCode: CLOSE.forbidden,
+      messageBytes: MESSAGE_BYTES,
+      partialBytes: options.partialBytes,
+      onConnection: (client, request) => this.accept(client, request),
+    });
+    this.upgrades = new Map([[PATH, this.sockets.accept]]);
     this.calls = new GroupCalls(group, {
       onError,
       commandBytes: EDIT_BYTES,
@@ -161,26 +157,18 @@ export class DocumentServer {
     return { documents, bytes, open: rooms.size, connections: connections.size };
   }
 
-  private accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
+  private accept(client: ClientSocket, request: IncomingMessage): void {
     const { pathname, searchParams } = new URL(request.url ?? "/", "http://node");
     const name = decoded(pathname.slice(PATH.length + 1));
-    this.sockets.handleUpgrade(request, socket, head, (connection) => {
-      const client = new ClientSocket(connection, socket, this.buffers);
-      // The connection is accepted first: browsers show scripts no other answer, and y-websocket repeats the attempt.
-      if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
-      if (!allowsPage(request, this.options.origins ?? [])) {
-        const reason = `pages of ${request.headers.origin} are not allowed: see --documents-origins`;
-        return client.close(CLOSE.forbidden, reason);
-      }
-      const fault = name === "" ? "" : nameFault(name);
-      if (fault !== "") return client.close(CLOSE.malformed, fault);
-      const schema = Number(searchParams.get("schema") ?? 0);
-      if (!Number.isSafeInteger(schema) || schema < 0) {
-        return client.close(CLOSE.malformed, "schema must be a whole number");
-      }
-      const served = this.serve(client, schema);
-      if (name !== "") served.openOnly(name, searchParams.get("token") ?? "");
-    });
+    if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
+    const fault = name === "" ? "" : nameFault(name);
+    if (fault !== "") return client.close(CLOSE.malformed, fault);
+    const schema = Number(searchParams.get("schema") ?? 0);
+    if (!Number.isSafeInteger(schema) || schema < 0) {
+      return client.close(CLOSE.malformed, "schema must be a whole number");
+    }
+    const served = this.serve(client, schema);
+    if (name !== "") served.openOnly(name, searchParams.get("token") ?? "");
   }
 
   /** Waits for edits that are being stored, then sends the clients to other nodes. */
@@ -190,7 +178,7 @@ export class DocumentServer {
     while (this.editing.isBusy && performance.now() < deadline) {
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
-    for (const socket of this.sockets.clients) socket.close(CLOSE.restart, "this node is stopping");
+    this.sockets.closeAll(CLOSE.restart, "this node is stopping");
     for (const stop of this.stops) stop();
     clearTimeout(this.unloading);
     this.calls.close();
@@ -241,8 +229,7 @@ export class DocumentServer {
   private checkLeader(): void {
     this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
     if (this.leaderless < LEADERLESS_TICKS) return;
-    for (const socket of this.sockets.clients)
-      socket.close(CLOSE.tryLater, "this node has no leader");
+    this.sockets.closeAll(CLOSE.tryLater, "this node has no leader");
   }
 
   /** Keeps only the stored form of idle documents. Those that are left follow after a pause. */

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { systemClock } from "@quorate/service";
 
 import { openWithYWebsocket, startService, temporaryDirectory, until } from "../service.fixture.ts";
-import { CLOSE } from "../wire/client-socket.ts";
+import { CLOSE } from "../wire/close-codes.ts";
 
 const limits = { timeout: 20_000 };
 

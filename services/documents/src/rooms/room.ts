@@ -1,7 +1,8 @@
 /** A document that clients of this node have open: their connections, and their awareness states. */
 
+import { framesOf } from "@quorate/http";
+
 import { awarenessMessage, QUERY_AWARENESS } from "../wire/messages.ts";
-import { framesOf } from "../wire/frames.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
 import type { Session } from "./session.ts";

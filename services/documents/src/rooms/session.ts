@@ -1,10 +1,11 @@
 /** A client's copy of a document: the messages of its provider, whichever protocol carries them. */
 
+import type { ClientSocket } from "@quorate/http/websocket";
 import { type Doc, DocumentError } from "@quorate/crdt/document";
 import { bytes, MalformedInput, type Reader, uint } from "@quorate/kernel";
 
 import type { Granted } from "../gateway/access.ts";
-import { CLOSE, type ClientSocket } from "../wire/client-socket.ts";
+import { CLOSE } from "../wire/close-codes.ts";
 import {
   awarenessMessage,
   isEmptyUpdate,

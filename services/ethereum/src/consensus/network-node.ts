@@ -5,6 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
+import type { AllowedOrigins } from "@quorate/http";
 import {
   type Engine,
   type EngineVocabulary,
@@ -21,7 +22,6 @@ import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
-import type { AllowedOrigins } from "../gateway/origins.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";

@@ -1,5 +1,6 @@
 /** An Ethereum node for development: ready within a second, in this process, and gone with it. */
 
+import type { AllowedOrigins } from "@quorate/http";
 import type { Address, PeerWarnings, PortTls } from "@quorate/net";
 import type { Registry } from "prom-client";
 
@@ -11,7 +12,6 @@ import type { Hex } from "../execution/transactions.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
-import type { AllowedOrigins } from "../gateway/origins.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./accounts.ts";
 import { DevelopmentChain } from "./development-chain.ts";

@@ -1,5 +1,6 @@
 /** Everything between the clients and a node: methods, filters, the port, and their metrics. */
 
+import type { AllowedOrigins } from "@quorate/http";
 import type { Address, PeerWarnings, PortTls } from "@quorate/net";
 import { SampledMetrics } from "@quorate/net/metrics";
 import type { Registry } from "prom-client";
@@ -9,7 +10,6 @@ import { Dispatcher } from "../rpc/dispatcher.ts";
 import { Filters } from "../rpc/filters.ts";
 import type { Methods, RpcNode } from "../rpc/method.ts";
 import { rpcMethods } from "../rpc/methods.ts";
-import type { AllowedOrigins } from "./origins.ts";
 import { RpcServer } from "./rpc-server.ts";
 
 export interface EndpointOptions {

@@ -1,17 +1,23 @@
 /** JSON-RPC over HTTP and WebSocket, at one port. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Socket } from "node:net";
 
-import { HttpPort, limitPartialMessages, readText, UnreadResponses } from "@quorate/http";
-import { type Address, type PeerWarnings, type PortTls, SharedBudget } from "@quorate/net";
-import { WebSocket, WebSocketServer } from "ws";
+import {
+  type AllowedOrigins,
+  type AllowedPages,
+  HttpPort,
+  pageRefusal,
+  readText,
+  textFrame,
+  UnreadResponses,
+} from "@quorate/http";
+import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
+import type { Address, PeerWarnings, PortTls } from "@quorate/net";
 
 import type { ExecutionClient } from "../execution-client.ts";
 import type { Dispatcher } from "../rpc/dispatcher.ts";
 import { FilterBudget } from "../rpc/filter-budget.ts";
 import { Subscriptions } from "../rpc/subscriptions.ts";
-import { type AllowedOrigins, isAllowed } from "./origins.ts";
 
 export interface RpcServerOptions {
   readonly client: ExecutionClient;
@@ -23,8 +29,6 @@ export interface RpcServerOptions {
 }
 
 const REQUEST_BYTES = 5 << 20;
-/** Memory for the WebSocket messages of all connections that have arrived in part. */
-const PARTIAL_BYTES = 256 << 20;
 /** Unsent bytes beyond which a WebSocket client is too slow for its subscriptions. */
 const UNSENT_BYTES = 32 << 20;
 /** Calls of one WebSocket connection that run at the same time. */
@@ -34,22 +38,29 @@ const IN_FLIGHT = 100;
  * makes the request fail.
  */
 const KEEP_ALIVE_MS = 75_000;
-const TOO_SLOW = 1008;
 
 export class RpcServer {
   private readonly options: RpcServerOptions;
   private readonly port: HttpPort;
   private readonly subscribed = new FilterBudget();
-  private readonly partial = new SharedBudget(PARTIAL_BYTES);
+  private readonly pages: AllowedPages;
   private readonly unread = new UnreadResponses();
-  private readonly sockets = new WebSocketServer({ noServer: true, maxPayload: REQUEST_BYTES });
+  private readonly sockets: WebSocketPort;
 
   constructor(options: RpcServerOptions) {
     this.options = options;
-    const { tls, warnings } = options;
+    const { origins, tls, warnings } = options;
+    this.pages = { origins, extensions: true, remedy: "see --ethereum-origins" };
+    this.sockets = new WebSocketPort({
+      pages: this.pages,
+      messageBytes: REQUEST_BYTES,
+      unsent: this.unread.budget,
+      backlogBytes: UNSENT_BYTES,
+      onConnection: (socket, request) => this.serve(socket, clientOf(request)),
+    });
     this.port = new HttpPort({
       handler: (request, response) => this.onRequest(request, response),
-      onUpgrade: (request, socket, head) => this.onUpgrade(request, socket, head),
+      onUpgrade: this.sockets.accept,
       keepAliveMs: KEEP_ALIVE_MS,
       tls,
       warnings,
@@ -58,7 +69,7 @@ export class RpcServer {
 
   /** Number of open WebSocket connections. */
   get connections(): number {
-    return this.sockets.clients.size;
+    return this.sockets.connections;
   }
 
   /** @throws ListenError */
@@ -67,16 +78,15 @@ export class RpcServer {
   }
 
   async close(): Promise<void> {
-    for (const socket of this.sockets.clients) socket.terminate();
+    this.sockets.terminate();
     await this.port.close();
   }
 
   private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method, headers } = request;
     const { origin } = headers;
-    if (!isAllowed(origin, this.options.origins)) {
-      return end(response, 403, `pages of ${origin} are not allowed: see --ethereum-origins\n`);
-    }
+    const refusal = pageRefusal(request, this.pages);
+    if (refusal !== undefined) return end(response, 403, `${refusal}\n`);
     if (origin !== undefined) {
       response.setHeader("Access-Control-Allow-Origin", origin);
       response.setHeader("Vary", "Origin");
@@ -108,26 +118,10 @@ export class RpcServer {
     end(response, 200, answer ?? "");
   }
 
-  private onUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    if (!isAllowed(request.headers.origin, this.options.origins)) {
-      socket.end("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n");
-      return;
-    }
-    this.sockets.handleUpgrade(request, socket, head, (connection) => {
-      limitPartialMessages(connection, socket, this.partial);
-      this.serve(connection, socket, clientOf(request));
-    });
-  }
-
-  private serve(connection: WebSocket, socket: Socket, address: string): void {
+  private serve(socket: ClientSocket, address: string): void {
     const { client, dispatcher } = this.options;
-    const send = (text: string): void => {
-      if (connection.readyState !== WebSocket.OPEN) return;
-      const isSlow = connection.bufferedAmount > UNSENT_BYTES;
-      const onSent = isSlow ? undefined : this.unread.hold(socket, text.length);
-      if (onSent === undefined) connection.close(TOO_SLOW, "the client reads too slowly");
-      else connection.send(text, onSent);
-    };
+    const { connection } = socket;
+    const send = (text: string): void => socket.write(textFrame(text));
     const subscriptions = new Subscriptions(client, send, this.subscribed);
     let running = 0;
     const answer = async (request: string): Promise<void> => {
@@ -143,7 +137,6 @@ export class RpcServer {
     };
     // ws passes text as a Buffer by default.
     connection.on("message", (data: Buffer) => void answer(data.toString("utf8")));
-    connection.on("error", () => connection.terminate());
     connection.on("close", () => subscriptions.close());
   }
 }

@@ -2,26 +2,15 @@
 
 import type { Socket } from "node:net";
 
-import { limitPartialMessages } from "@quorate/http";
 import type { SharedBudget } from "@quorate/net";
 import { WebSocket } from "ws";
 
+import { SHORT_BYTES } from "../unread-responses.ts";
 import { framesOf } from "./frames.ts";
+import { limitPartialMessages } from "./partial-messages.ts";
 
-/**
- * Reasons for which this end closes a connection. Clients of y-websocket reconnect, except after codes from 4400 to
- * 4499, which mean that another attempt fails as well. Those of hocuspocus always reconnect.
- */
-export const CLOSE = {
-  restart: 1012,
-  tryLater: 1013,
-  malformed: 4400,
-  unauthorized: 4401,
-  forbidden: 4403,
-} as const;
-
-/** Unsent bytes beyond which a client reads too slowly. It gets what it lacks when it reconnects. */
-const UNSENT_BYTES = 16 << 20;
+/** The close code "try again later". */
+const TOO_SLOW = 1013;
 
 /** Memory for messages of all clients. */
 export interface Buffers {
@@ -29,6 +18,8 @@ export interface Buffers {
   readonly partial: SharedBudget;
   /** That were not sent yet. */
   readonly unsent: SharedBudget;
+  /** The most unsent bytes of one client. */
+  readonly backlogBytes: number;
 }
 
 /** Bytes of a close frame without its code. */
@@ -65,18 +56,20 @@ export class ClientSocket {
 
   /**
    * Writes complete frames. They may be written past the WebSocket library, which writes whole frames as well, because
-   * compression is off.
+   * compression is off. Closes the connection instead if the client reads too slowly.
    */
-  write(frames: Uint8Array): void {
+  write(frames: Uint8Array, onSent?: () => void): void {
     if (!this.isOpen) return;
     // A part may have been sent since the last write.
     if (this.unsentBytes > 0) this.keep(this.socket.writableLength);
     const { unsentBytes } = this;
-    const isSlow = unsentBytes > UNSENT_BYTES;
-    if (isSlow || !this.buffers.unsent.allows(frames.length, unsentBytes)) {
-      return this.close(CLOSE.tryLater, "the client reads too slowly");
+    const { unsent, backlogBytes } = this.buffers;
+    const fits =
+      unsentBytes + frames.length <= SHORT_BYTES || unsent.allows(frames.length, unsentBytes);
+    if (unsentBytes > backlogBytes || !fits) {
+      return this.close(TOO_SLOW, "the client reads too slowly");
     }
-    if (!this.socket.write(frames)) this.keep(this.socket.writableLength);
+    if (!this.socket.write(frames, onSent)) this.keep(this.socket.writableLength);
     this.wroteMs = performance.now();
   }
 

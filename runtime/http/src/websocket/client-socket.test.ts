@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { SharedBudget } from "@quorate/net";
 import { WebSocket } from "ws";
 
-import { type Buffers, CLOSE, ClientSocket } from "./client-socket.ts";
+import { type Buffers, ClientSocket } from "./client-socket.ts";
 
 const MB = 1 << 20;
 
@@ -42,7 +42,11 @@ function connect(buffers: Buffers) {
 }
 
 test("clients that do not read cannot fill the memory together", () => {
-  const buffers = { partial: new SharedBudget(MB), unsent: new SharedBudget(100 * MB) };
+  const buffers = {
+    partial: new SharedBudget(MB),
+    unsent: new SharedBudget(100 * MB),
+    backlogBytes: 16 * MB,
+  };
   const clients = Array.from({ length: 20 }, () => connect(buffers));
   const document = new Uint8Array(10 * MB);
   for (const { client, read } of clients) {
@@ -51,7 +55,7 @@ test("clients that do not read cannot fill the memory together", () => {
   }
   assert.ok(clients.every(({ closed }) => closed.length === 0));
   for (const { client } of clients) client.write(document);
-  const slow = clients.filter(({ closed }) => closed[0] === CLOSE.tryLater);
+  const slow = clients.filter(({ closed }) => closed[0] === 1013);
   assert.ok(slow.length >= 10 && buffers.unsent.used <= 100 * MB);
   for (const { connection } of clients) connection.emit("close");
   assert.equal(buffers.unsent.used, 0);
