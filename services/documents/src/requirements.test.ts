@@ -11,7 +11,7 @@ import * as Y from "yjs";
 
 import { tokenAccess } from "./gateway/access.ts";
 import { type Editor, openWithYWebsocket, startService, until } from "./service.fixture.ts";
-import { CLOSE } from "./wire/close-codes.ts";
+import { CLOSE } from "./wire/channel.ts";
 import { addressOf, MESSAGE, SYNC, syncMessage } from "./wire/messages.ts";
 
 const limits = { timeout: 20_000 };
@@ -124,7 +124,7 @@ test(
   "a client with an edit that is too large is told so, and does not repeat it",
   limits,
   async (t) => {
-    const { url } = await startService(t);
+    const { url } = await startService(t, { quotaBytes: 16 << 20 });
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     const closed = new Promise<{ code: number; reason: string }>((resolve) => {

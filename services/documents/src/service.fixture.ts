@@ -19,6 +19,7 @@ export interface RunningService {
   /** `ws://HOST:PORT/documents`. */
   readonly url: string;
   readonly documents: DocumentStore;
+  readonly server: DocumentServer;
   readonly node: Node;
   readonly group: Group<DocumentResult>;
   /** Stops the node and keeps its data. */
@@ -67,7 +68,7 @@ export async function startService(
     return stopping;
   };
   t.after(stop);
-  return { url: `ws://127.0.0.1:${address.port}/documents`, documents, node, group, stop };
+  return { url: `ws://127.0.0.1:${address.port}/documents`, documents, server, node, group, stop };
 }
 
 export async function temporaryDirectory(t: TestContext): Promise<string> {

@@ -10,6 +10,8 @@ import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpo
 import { CliError } from "../errors.ts";
 
 const TIMEOUT_MS = 15_000;
+/** Time that is added for each MiB of an edit: a node reads 2 MiB of a client in a second. */
+const MIB_MS = 1000;
 
 /**
  * Opens a document, lets `use` read or edit the copy, and waits until its edits are stored.
@@ -30,14 +32,15 @@ export async function withDocument(
     token: process.env["QUORATE_TOKEN"] ?? "",
     schema: flags.schema ?? 0,
     onChange: () => onChange(),
-    ...(tls !== undefined && { WebSocket: socketWith(tls) }),
+    WebSocket: socketWith(tls),
   });
+  let timeoutMs = TIMEOUT_MS;
   const reaches = (holds: () => boolean): Promise<void> => {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
-        const reason = `no answer within ${TIMEOUT_MS / 1000} s`;
+        const reason = `no answer within ${timeoutMs / 1000} s`;
         reject(new CliError({ code: "unreachable", endpoints, reason, absent: true }));
-      }, TIMEOUT_MS);
+      }, timeoutMs);
       onChange = () => {
         const { problem: reason } = shared;
         if (reason === "" && !holds()) return;
@@ -50,6 +53,7 @@ export async function withDocument(
   };
   try {
     await reaches(() => shared.status === "open" && shared.isStored);
+    doc.onUpdate(({ length }) => (timeoutMs += (length >> 20) * MIB_MS));
     use(doc);
     await reaches(() => shared.isStored);
   } finally {
@@ -57,12 +61,13 @@ export async function withDocument(
   }
 }
 
-function socketWith(tls: NonNullable<Endpoints["tls"]>): SocketClass {
+function socketWith(tls: Endpoints["tls"]): SocketClass {
   // The function goes to node:tls, which has another type for it.
   const options = { ...tls, checkServerIdentity } as unknown as ClientOptions;
   return class extends WebSocket {
     constructor(url: string) {
-      super(url, options);
+      // A document arrives as one message, of any length.
+      super(url, { ...options, maxPayload: 0 });
     }
   };
 }

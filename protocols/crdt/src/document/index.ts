@@ -34,7 +34,8 @@ export {
   type Snapshot,
   snapshotOf,
 } from "./history/snapshot.ts";
-export { clearingOf, erasureOf } from "./sync/erasure.ts";
+export { revert } from "./history/revert.ts";
+export { erasureOf } from "./sync/erasure.ts";
 export { includes, isIncomplete } from "./sync/includes.ts";
 export { onSyncMessage, syncStep1, syncStep2, syncUpdate } from "./sync/sync.ts";
 export { UndoManager, type UndoOptions } from "./history/undo.ts";

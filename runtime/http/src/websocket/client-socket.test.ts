@@ -41,6 +41,18 @@ function connect(buffers: Buffers) {
   return { client, connection, read, closed };
 }
 
+test("one long message does not make a client a slow one, but a backlog behind it does", () => {
+  const { client, closed } = connect({
+    partial: new SharedBudget(MB),
+    unsent: new SharedBudget(1000 * MB),
+    backlogBytes: 16 * MB,
+  });
+  for (const bytes of [40 * MB, 1, 17 * MB]) client.write(new Uint8Array(bytes));
+  assert.deepEqual(closed, []);
+  client.write(new Uint8Array(1));
+  assert.deepEqual(closed, [1013]);
+});
+
 test("clients that do not read cannot fill the memory together", () => {
   const buffers = {
     partial: new SharedBudget(MB),

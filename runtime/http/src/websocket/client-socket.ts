@@ -18,7 +18,7 @@ export interface Buffers {
   readonly partial: SharedBudget;
   /** That were not sent yet. */
   readonly unsent: SharedBudget;
-  /** The most unsent bytes of one client. */
+  /** The most unsent bytes of one client, besides its longest write. */
   readonly backlogBytes: number;
 }
 
@@ -36,6 +36,9 @@ export class ClientSocket {
   private readonly buffers: Buffers;
   /** Unsent bytes at the last write; 0 once all are sent. */
   private unsentBytes = 0;
+  /** Of the longest write since all were sent: a fast client needs time for a long message, too. */
+  private longestBytes = 0;
+  private hasAnswered = true;
   private isEnding = false;
 
   constructor(connection: WebSocket, socket: Socket, buffers: Buffers) {
@@ -47,6 +50,7 @@ export class ClientSocket {
     // Also while a refused connection closes: an error without a listener ends the process.
     connection.on("error", () => connection.terminate());
     connection.once("close", () => this.keep(0));
+    connection.on("pong", () => (this.hasAnswered = true));
     socket.on("drain", () => this.keep(0));
   }
 
@@ -66,10 +70,13 @@ export class ClientSocket {
     const { unsent, backlogBytes } = this.buffers;
     const fits =
       unsentBytes + frames.length <= SHORT_BYTES || unsent.allows(frames.length, unsentBytes);
-    if (unsentBytes > backlogBytes || !fits) {
+    if (unsentBytes - this.longestBytes > backlogBytes || !fits) {
       return this.close(TOO_SLOW, "the client reads too slowly");
     }
-    if (!this.socket.write(frames, onSent)) this.keep(this.socket.writableLength);
+    if (!this.socket.write(frames, onSent)) {
+      this.longestBytes = Math.max(this.longestBytes, frames.length);
+      this.keep(this.socket.writableLength);
+    }
     this.wroteMs = performance.now();
   }
 
@@ -83,6 +90,15 @@ export class ClientSocket {
       .toString("utf8")
       .replace(/\ufffd$/, "");
     this.connection.close(code, text);
+  }
+
+  /** Ends the connection if the client has not answered the last call of this. */
+  ping(): void {
+    // The answer of a client that is not read is not received.
+    if (this.holds > 0) return;
+    if (!this.hasAnswered) return this.connection.terminate();
+    this.hasAnswered = false;
+    this.connection.ping();
   }
 
   /** Closes the connection after a while, for which the client is not read. */
@@ -100,6 +116,7 @@ export class ClientSocket {
   private keep(unsentBytes: number): void {
     this.buffers.unsent.charge(unsentBytes - this.unsentBytes);
     this.unsentBytes = unsentBytes;
+    if (unsentBytes === 0) this.longestBytes = 0;
   }
 
   /** Stops reading, to limit what a client has in progress. May be called repeatedly. */

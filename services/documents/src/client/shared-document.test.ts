@@ -33,6 +33,23 @@ function share(
   return shared;
 }
 
+test(
+  "a copy that is longer than one message is stored as one edit, and its parts take no room",
+  limits,
+  async (t) => {
+    const service = await startService(t, { quotaBytes: 10 << 20 });
+    const doc = new Doc({ client: 1 });
+    const text = doc.root("text", SharedText);
+    for (const letter of "abc") text.insert(0, letter.repeat(3 << 20));
+    const copy = share(t, { endpoints: [endpoint(service)], doc });
+    await until(() => copy.isStored);
+    text.insert(0, "later");
+    await until(() => copy.isStored);
+    assert.equal(Buffer.compare(service.documents.read("notes").encode(), doc.encode()), 0);
+    assert.equal(service.documents.documents.get("notes")!.edits, 2);
+  },
+);
+
 test("the example in the README", limits, async (t) => {
   const endpoints = [endpoint(await startService(t))];
   // region: share

@@ -3,18 +3,18 @@
  * time: what the cluster has not stored yet is sent when there is a connection.
  */
 
-import { bytes, MalformedInput, Reader, text, uint } from "@quorate/kernel";
+import { bytes, Reader, text, uint } from "@quorate/kernel";
 
 import {
   addressOf,
   AUTH,
-  authMessage,
   awarenessMessage,
+  concat,
   isEmptyUpdate,
   MESSAGE,
   SYNC,
-  syncMessage,
 } from "../wire/messages.ts";
+import { Exchange } from "./exchange.ts";
 import { type Links, NodeLink, type SocketClass } from "./node-link.ts";
 import { EditorStates } from "./others.ts";
 import type { Replica } from "./replica.ts";
@@ -53,6 +53,7 @@ export class SharedDocument {
   private readonly options: SharedDocumentOptions;
   private readonly prefix: Uint8Array;
   private readonly link: NodeLink;
+  private readonly exchange: Exchange;
   private readonly stops: (() => void)[] = [];
   private copy: StoredCopy | undefined;
   /** Edits that were made before the storage was open. */
@@ -62,10 +63,6 @@ export class SharedDocument {
   private refusal = "";
   /** The last error of the storage. */
   private storageFault = "";
-  /** Edits that were sent, or will be, and that the cluster has not acknowledged. */
-  private unstored = 0;
-  /** Whether the cluster has asked for missing edits on this connection. The first answer is counted when it begins. */
-  private wasAsked = false;
   /** Number of connections that have ended. */
   private ended = 0;
   /** What the program could read at the last call of `onChange`. */
@@ -75,6 +72,7 @@ export class SharedDocument {
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
     this.options = options;
     this.prefix = addressOf(name);
+    this.exchange = new Exchange(doc, (message) => this.send(message));
     this.awareness = new EditorStates(doc.client);
     this.awareness.on("update", ({ added, updated, removed }, origin) => {
       if (origin !== this) this.showStates([...added, ...updated, ...removed]);
@@ -82,7 +80,7 @@ export class SharedDocument {
     const before = doc.encode();
     if (!isEmptyUpdate(before)) {
       this.early = [before];
-      this.unstored = 1;
+      this.exchange.deferEdit();
     }
     this.reported = this.summary;
     this.stops.push(doc.onUpdate((update, origin) => this.onEdit(update, origin)));
@@ -113,7 +111,7 @@ export class SharedDocument {
 
   /** Whether all edits of this copy are on the disks of a majority of the nodes. */
   get isStored(): boolean {
-    return this.unstored === 0 && this.refusal === "";
+    return this.exchange.isAnswered && this.refusal === "";
   }
 
   /** Why the document is refused, edits are not taken, or the storage does not keep them; "" if all is well. */
@@ -130,7 +128,7 @@ export class SharedDocument {
     if (this.isClosed) return;
     this.refusal = "";
     // What was refused is sent again.
-    this.count(Math.max(1, this.unstored));
+    this.deferEdit();
     this.link.close();
     this.connect();
   }
@@ -153,7 +151,7 @@ export class SharedDocument {
       const known = await copy.load();
       if (known !== undefined && !this.isClosed) {
         doc.apply(known, this);
-        this.count(Math.max(1, this.unstored));
+        this.deferEdit();
       }
       this.copy = copy;
       for (const update of this.early ?? []) this.keep(update);
@@ -182,11 +180,9 @@ export class SharedDocument {
     this.keep(update);
     if (origin === this) return;
     this.early?.push(update);
-    // Without a connection, the edit is sent with everything else that is missing.
-    if (this.current !== "loading" && this.current !== "open")
-      return this.count(Math.max(1, this.unstored));
-    this.send(syncMessage(SYNC.update, update));
-    this.count(this.unstored + 1);
+    if (this.current !== "loading" && this.current !== "open") return this.deferEdit();
+    this.exchange.sendEdit(update);
+    this.report();
   }
 
   private async begin(): Promise<void> {
@@ -201,13 +197,9 @@ export class SharedDocument {
     }
     // The connection has ended meanwhile. A later one has a token of its own.
     if (ended !== this.ended) return;
-    this.wasAsked = false;
     // If the reason persists, the cluster rejects the next edit, too.
     this.refusal = "";
-    // The answer to the server's question counts as one edit.
-    this.unstored = 1;
-    this.send(authMessage(AUTH.token, own));
-    this.send(syncMessage(SYNC.step1, doc.stateVector()));
+    this.exchange.begin(own);
     this.showStates([doc.client]);
     this.change("loading");
   }
@@ -234,15 +226,9 @@ export class SharedDocument {
   }
 
   private onSync(type: number, payload: Uint8Array): void {
-    const { doc } = this.options;
-    if (type === SYNC.step1) {
-      if (this.wasAsked) this.count(this.unstored + 1);
-      this.wasAsked = true;
-      return this.send(syncMessage(SYNC.step2, doc.encode(payload)));
-    }
-    if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
-    doc.apply(payload, this);
+    this.exchange.onSync(type, payload, this);
     if (type === SYNC.step2 && this.current === "loading") this.change("open");
+    else this.report();
   }
 
   private onAuth(type: number, reason: string): void {
@@ -258,7 +244,8 @@ export class SharedDocument {
 
   private onStored(isStored: boolean): void {
     if (!isStored) this.refusal = "the cluster does not take edits from this client";
-    this.count(Math.max(0, this.unstored - 1));
+    this.exchange.onAnswer();
+    this.report();
   }
 
   private onClosed(): void {
@@ -272,11 +259,7 @@ export class SharedDocument {
   }
 
   private send(message: Uint8Array): void {
-    const { prefix } = this;
-    const addressed = new Uint8Array(prefix.length + message.length);
-    addressed.set(prefix);
-    addressed.set(message, prefix.length);
-    this.link.send(addressed);
+    this.link.send(concat([this.prefix, message]));
   }
 
   private change(status: DocumentStatus): void {
@@ -285,8 +268,8 @@ export class SharedDocument {
     this.report();
   }
 
-  private count(unstored: number): void {
-    this.unstored = unstored;
+  private deferEdit(): void {
+    this.exchange.deferEdit();
     this.report();
   }
 

@@ -1,121 +1,132 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { load, SharedText } from "@quorate/crdt/document";
-import type { GroupCalls } from "@quorate/service";
+import { systemClock } from "@quorate/service";
 import { encode } from "@quorate/kernel";
 import * as Y from "yjs";
 
 import { Administration } from "./administration.ts";
-import { commandCodec, type DocumentResult } from "../state/commands.ts";
-import { DocumentStore } from "../state/document-store.ts";
+import { startService } from "../service.fixture.ts";
+import { commandCodec, type DocumentCommand } from "../state/commands.ts";
+import { StoreCalls } from "./store-calls.ts";
 
-/** The document `a` with the text "bad old", and a version with "old". Letters in `meanwhile` follow the next command. */
-async function withVersion(stepMs: number = 1) {
-  const store = new DocumentStore();
-  let timeMs = 1;
-  const apply = (command: Uint8Array): DocumentResult => {
-    return store.apply(command, { timeMs: (timeMs += stepMs) });
-  };
+/**
+ * The document `a` with the text "bad text", and a version with "old". The functions in `before` and `after` are called
+ * around the submission of the next command of an operator.
+ */
+async function withVersion(t: TestContext) {
+  const { documents: store, group } = await startService(t);
+  const submitted: Promise<unknown>[] = [];
+  const submit = (command: DocumentCommand) =>
+    submitted.push(group.execute(encode(commandCodec, command)));
   const editor = new Y.Doc();
   editor.on("update", (update: Uint8Array) => {
-    apply(encode(commandCodec, { type: "edit", name: "a", schema: 0, isFirst: false, update }));
+    submit({ type: "edit", name: "a", schema: 0, isFirst: false, update });
   });
   const text = editor.getText("text");
-  const meanwhile: string[] = [];
-  const calls = {
-    read: (_mode: string, onOutcome: (outcome: object) => void) => onOutcome({ type: "done" }),
-    execute: (command: Uint8Array, onOutcome: (outcome: object) => void) => {
-      setImmediate(() => {
-        onOutcome({ type: "done", result: apply(command) });
-        // Entries that are committed together are applied in one turn.
-        for (const letters of meanwhile.splice(0)) text.insert(0, letters);
-      });
-    },
-  };
-  // The parts of the calls that an operator's commands use.
-  const atNode = () => new Administration(store, calls as unknown as GroupCalls<DocumentResult>);
-  const administration = atNode();
+  const before: (() => void)[] = [];
+  const after: (() => void)[] = [];
+  class Calls extends StoreCalls {
+    override execute(...call: Parameters<StoreCalls["execute"]>): void {
+      for (const step of before.splice(0)) step();
+      super.execute(...call);
+      for (const step of after.splice(0)) step();
+    }
+  }
+  let ids = 0;
+  const randomId = (): number => ++ids;
+  const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
+  t.after(() => calls.close());
+  const administration = new Administration(store, calls, randomId);
+  // One batch, with one time.
   text.insert(0, "old");
-  await administration.keep("a", "first");
-  text.insert(0, "bad ");
+  submit({ type: "keep", name: "a", label: "first" });
+  text.delete(0, 3);
+  text.insert(0, "bad text");
+  await Promise.all(submitted);
   const [version] = store.documents.get("a")!.versions;
   return {
     administration,
     /** Another node with the same log. */
-    other: atNode(),
+    other: new Administration(store, calls, randomId),
     store,
     text,
-    meanwhile,
-    restore: (node = administration) => node.restore("a", version!.timeMs),
+    submit,
+    before,
+    after,
+    restore: async (node = administration) => {
+      const answer = await node.restore("a", version!.timeMs);
+      await Promise.all(submitted);
+      return answer;
+    },
     stored: () => store.read("a").root("text", SharedText).toString(),
   };
 }
 
-test("an edit that is stored while a version is restored stays", async () => {
-  const { meanwhile, restore, stored } = await withVersion();
-  meanwhile.push("new ");
+test("an edit that is stored while a version is restored stays", async (t) => {
+  const { after, restore, stored, text } = await withVersion(t);
+  after.push(() => text.insert(0, "new "));
   assert.equal((await restore()).type, "done");
   assert.match(stored(), /^(new old|oldnew )$/);
 });
 
-test("two restores at the same time do not double the text", async () => {
-  const { restore, stored } = await withVersion();
+test("two restores at the same time do not double the text", async (t) => {
+  const { restore, stored } = await withVersion(t);
   await Promise.all([restore(), restore()]);
   assert.equal(stored(), "old");
 });
 
-test("a restore does not bring back a document that is deleted while it runs", async () => {
-  const { administration, restore, stored } = await withVersion();
+test("a restore does not bring back a document that is deleted while it runs", async (t) => {
+  const { administration, restore, stored } = await withVersion(t);
   const restored = restore();
   await new Promise(setImmediate);
   await Promise.all([restored, administration.delete("a")]);
   assert.equal(stored(), "");
 });
 
-test("restores at two nodes at the same time do not double the text", async () => {
-  const { other, restore, stored } = await withVersion();
+test("restores at two nodes at the same time do not double the text", async (t) => {
+  const { other, restore, stored } = await withVersion(t);
   const answers = await Promise.all([restore(), restore(other)]);
   assert.equal(stored(), "old");
   for (const { type } of answers) assert.equal(type, "done");
 });
 
-test("of two versions that are restored at the same time, the later restore stays", async () => {
-  const { other, restore, store, stored, text } = await withVersion();
+test("of two versions that are restored at the same time, the later restore stays", async (t) => {
+  const { other, restore, store, stored, text } = await withVersion(t);
   await other.keep("a", "second");
   const { timeMs } = store.documents.get("a")!.versions.at(-1)!;
   text.insert(0, "very ");
+  await other.keep("a", "third");
   await Promise.all([restore(), other.restore("a", timeMs)]);
-  assert.equal(stored(), "bad old");
+  assert.equal(stored(), "bad text");
 });
 
-test("a restore does not bring back text that another node has deleted, also if the name is used again", async () => {
-  const { other, restore, store, stored } = await withVersion();
+test("a restore does not bring back text that another node has deleted, also if the name is used again", async (t) => {
+  const { before, submit, restore, stored } = await withVersion(t);
   const editor = new Y.Doc();
   editor.getText("text").insert(0, "new");
   const edit = { name: "a", schema: 0, isFirst: true, update: Y.encodeStateAsUpdate(editor) };
-  const deleted = other.delete("a");
-  // The deletion is submitted, and not yet applied.
-  await Promise.resolve();
-  const restored = restore();
-  await deleted;
-  store.apply(encode(commandCodec, { type: "edit", ...edit }), { timeMs: 1000 });
-  const { type } = await restored;
+  before.push(() => {
+    submit({ type: "delete", name: "a" });
+    submit({ type: "edit", ...edit });
+  });
+  const { type } = await restore();
   assert.equal(stored(), "new");
   assert.equal(type, "refused");
 });
 
-test("an edit that is stored just before a restore stays, and is in the version that the restore keeps", async () => {
-  const { restore, store, stored, text } = await withVersion();
-  setImmediate(() => text.insert(0, "new "));
+test("an edit that is stored just before a restore stays, and is in the version that the restore keeps", async (t) => {
+  const { before, restore, store, stored, text } = await withVersion(t);
+  before.push(() => text.insert(0, "new "));
   assert.equal((await restore()).type, "done");
   assert.match(stored(), /^(new old|oldnew )$/);
   const kept = load(store.documents.get("a")!.versions.at(-1)!.packed, { client: 0 });
-  assert.equal(kept.root("text", SharedText).toString(), "new bad old");
+  assert.equal(kept.root("text", SharedText).toString(), "new bad text");
 });
 
-test("a restore that other restores precede three times is refused, and changes nothing", async () => {
-  const { restore, store, stored } = await withVersion();
+test("a restore that other restores precede three times is refused, and changes nothing", async (t) => {
+  const { restore, store, stored } = await withVersion(t);
   const answers = await Promise.all([restore(), restore(), restore(), restore()]);
   assert.deepEqual(
     answers.map(({ type }) => type),
@@ -125,10 +136,10 @@ test("a restore that other restores precede three times is refused, and changes 
   assert.equal(store.documents.get("a")!.restores, 3);
 });
 
-test("each version can be restored, also if the time of the log has stood still", async () => {
-  const { administration, restore, store, stored } = await withVersion(0);
+test("each version can be restored, also if the time of the log has stood still", async (t) => {
+  const { administration, restore, store, stored } = await withVersion(t);
   await restore();
   const beforeRestore = store.documents.get("a")!.versions.at(-1)!;
   assert.equal((await administration.restore("a", beforeRestore.timeMs)).type, "done");
-  assert.equal(stored(), "bad old");
+  assert.equal(stored(), "bad text");
 });

@@ -1,16 +1,11 @@
 /** What operators can ask of the documents. */
 
-import type { GroupCalls, Outcome } from "@quorate/service";
-import { encode } from "@quorate/kernel";
+import type { Outcome } from "@quorate/service";
 
-import {
-  commandCodec,
-  type DocumentCommand,
-  type DocumentResult,
-  type Version,
-} from "../state/commands.ts";
+import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
+import { isRefused, type StoreCalls } from "./store-calls.ts";
 
 export interface DocumentSummary {
   readonly name: string;
@@ -41,11 +36,13 @@ const RESTORE_ATTEMPTS = 3;
 
 export class Administration {
   private readonly documents: DocumentStore;
-  private readonly calls: GroupCalls<DocumentResult>;
+  private readonly calls: StoreCalls;
+  private readonly randomId: () => number;
 
-  constructor(documents: DocumentStore, calls: GroupCalls<DocumentResult>) {
+  constructor(documents: DocumentStore, calls: StoreCalls, randomId: () => number) {
     this.documents = documents;
     this.calls = calls;
+    this.randomId = randomId;
   }
 
   /** Documents in the order of their names: at most `limit` of those after a name. */
@@ -85,64 +82,59 @@ export class Administration {
 
   /** Keeps the current state as a version. */
   keep(name: string, label: string): Promise<Answer<undefined>> {
-    return this.execute({ type: "keep", name, label }).then(answerOf);
+    return this.execute({ type: "keep", name, label });
   }
 
   delete(name: string): Promise<Answer<undefined>> {
-    return this.execute({ type: "delete", name }).then(answerOf);
+    return this.execute({ type: "delete", name });
   }
 
   /**
    * Gives a document the content of a version, as an edit. The current state is kept as a version before. If another
    * restore is executed first, the edit is computed again.
    */
-  async restore(name: string, versionMs: number): Promise<Answer<undefined>> {
-    const found = await this.read(() => this.documents.documents.get(name)?.versionAt(versionMs));
-    if (found.type !== "done") return found;
-    if (found.value === undefined) {
-      return { type: "refused", reason: `${name} has no version of that time` };
-    }
-    return this.restoreFrom(name, found.value, RESTORE_ATTEMPTS);
+  restore(name: string, versionMs: number): Promise<Answer<undefined>> {
+    return new Promise((resolve) => this.beginRestore(name, versionMs, resolve));
   }
 
-  private async restoreFrom(
-    name: string,
-    version: Version,
-    attempts: number,
-  ): Promise<Answer<undefined>> {
-    const restores = this.documents.documents.get(name)?.restores ?? 0;
-    const update = restoring(this.documents.read(name), version.packed);
-    const versionMs = version.timeMs;
-    const outcome = await this.execute({ type: "restore", name, versionMs, restores, update });
-    // This node has applied the other restore before the command that was refused.
-    if (isConflict(outcome) && attempts > 1) return this.restoreFrom(name, version, attempts - 1);
-    return answerOf(outcome);
+  /** As {@link restore}, with a callback. */
+  beginRestore(name: string, versionMs: number, reply: (answer: Answer<undefined>) => void): void {
+    const attempt = (left: number): void => {
+      const document = this.documents.documents.get(name);
+      const version = document?.versionAt(versionMs);
+      if (document === undefined || version === undefined) {
+        return reply({ type: "refused", reason: `${name} has no version of that time` });
+      }
+      const { restores } = document;
+      const update = restoring(this.documents.read(name), version.packed, this.randomId());
+      this.calls.execute({ type: "restore", name, versionMs, restores, update }, (outcome) => {
+        // This node has applied the other restore before the command that was refused.
+        if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
+        else reply(answerOf(outcome));
+      });
+    };
+    this.calls.catchUp((isCurrent) => {
+      if (isCurrent) attempt(RESTORE_ATTEMPTS);
+      else reply({ type: "unavailable" });
+    });
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {
     return new Promise((resolve) => {
-      this.calls.read("linearizable", ({ type }) => {
-        resolve(type === "done" ? { type, value: value() } : { type: "unavailable" });
+      this.calls.catchUp((isCurrent) => {
+        resolve(isCurrent ? { type: "done", value: value() } : { type: "unavailable" });
       });
     });
   }
 
-  private execute(command: DocumentCommand): Promise<Outcome<DocumentResult>> {
+  private execute(command: DocumentCommand): Promise<Answer<undefined>> {
     return new Promise((resolve) => {
-      this.calls.execute(encode(commandCodec, command), resolve);
+      this.calls.execute(command, (outcome) => resolve(answerOf(outcome)));
     });
   }
 }
 
-function isConflict(outcome: Outcome<DocumentResult>): boolean {
-  if (outcome.type !== "done") return false;
-  return outcome.result.type === "refused" && outcome.result.reason === "conflict";
-}
-
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {
-  if (outcome.type === "refused" && outcome.reason === "tooLarge") {
-    return { type: "refused", reason: "the change is larger than an edit may be (8 MiB)" };
-  }
   if (outcome.type === "refused") return { type: "unavailable" };
   if (outcome.type !== "done") return { type: "unknown" };
   const { result } = outcome;

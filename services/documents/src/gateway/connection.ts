@@ -3,29 +3,35 @@
  * token (hocuspocus).
  */
 
-import type { ClientSocket } from "@quorate/http/websocket";
 import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
+import type { Clock } from "@quorate/service";
 
-import type { Access, Granted } from "./access.ts";
+import type { Granted, Permission } from "./access.ts";
+import type { StoreCalls } from "./store-calls.ts";
 import type { Editing } from "../rooms/editing.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import { isInvalid, Session } from "../rooms/session.ts";
-import { CLOSE } from "../wire/close-codes.ts";
+import { type Channel, CLOSE } from "../wire/channel.ts";
 import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
 import { Pace } from "../wire/pace.ts";
 
 export interface ConnectionOptions {
-  readonly socket: ClientSocket;
+  readonly socket: Channel;
   readonly rooms: Rooms;
   readonly editing: Editing;
-  readonly access: Access;
-  /** Resolves when this node has all edits that were stored before the call. Rejects if it cannot know. */
-  readonly caughtUp: () => Promise<void>;
+  readonly calls: StoreCalls;
+  /** Checks a token, and calls one of the two functions. */
+  readonly authorize: (
+    name: string,
+    token: string,
+    reply: (permission: Permission) => void,
+    fail: (error: unknown) => void,
+  ) => void;
   /** Version of the editor's schema. */
   readonly schema: number;
   /** Messages in a second; see {@link Pace}. */
   readonly rate: number;
-  readonly now: () => number;
+  readonly clock: Clock;
   readonly onError: (error: unknown) => void;
 }
 
@@ -55,76 +61,55 @@ export class Connection {
   /** Messages that arrived while an earlier one is handled. */
   private waiting: Uint8Array[] = [];
   private readonly pace: Pace;
-  /** Runs while the client is not read because it sends too much. */
-  private pausing: NodeJS.Timeout | undefined;
+  /** Set while the client is not read because it sends too much. */
+  private cancelPause: (() => void) | undefined;
   private isBusy = false;
-  private isClosed = false;
-  private hasAnswered = true;
 
   constructor(options: ConnectionOptions) {
     this.options = options;
     this.pace = new Pace(options.rate);
-    const { connection } = options.socket;
-    // Binary messages arrive as a Buffer by default.
-    connection.on("message", (data: Buffer) => {
-      this.limit(data.length);
-      this.onMessage(data);
-    });
-    connection.on("pong", () => (this.hasAnswered = true));
-    connection.on("close", () => this.onClose());
   }
 
   /** Opens the document of a y-websocket client. */
   openOnly(name: string, token: string): void {
-    this.run(async () => {
-      const permission = await this.options.access(name, token);
-      if (permission.type === "denied") {
-        return this.options.socket.close(CLOSE.unauthorized, permission.reason);
-      }
-      await this.options.caughtUp();
-      this.begin(name, "", permission);
-    });
+    this.open(name, "", token);
+  }
+
+  onMessage(data: Uint8Array): void {
+    this.limit(data.length);
+    this.dispatch(data);
+  }
+
+  onClose(): void {
+    this.cancelPause?.();
+    this.waiting = [];
+    for (const address of this.sessions.keys()) this.leave(address);
   }
 
   /** Called every few seconds. */
   tick(): void {
-    const { socket } = this.options;
+    const { socket, clock } = this.options;
+    for (const each of this.sessions.values()) if (!each.checkToken()) return;
+    if (clock.now() - socket.wroteMs <= QUIET_MS) return;
     const [session] = this.sessions.values();
-    const permissions = [...this.sessions.values()].map(({ permission }) => permission);
-    if (permissions.some(({ untilMs }) => Date.now() > untilMs)) {
-      // A hocuspocus client connects again with a new token; that of a y-websocket client is part of its address.
-      const code = this.sessions.has("") ? CLOSE.unauthorized : CLOSE.tryLater;
-      return socket.close(code, "the token has expired");
-    }
-    if (performance.now() - socket.wroteMs <= QUIET_MS) return;
     if (session !== undefined) session.keepAlive();
     // To none of the documents: a client closes a connection without messages, and would send all again.
     else if (this.refused.size > 0) socket.send([QUERY_AWARENESS], addressOf(""));
   }
 
-  /** Ends the connection if the client has not answered the last call of this. */
-  ping(): void {
-    const { connection } = this.options.socket;
-    // The answer of a client that is not read is not received.
-    if (this.pausing !== undefined) return;
-    if (!this.hasAnswered) return connection.terminate();
-    this.hasAnswered = false;
-    connection.ping();
-  }
-
   /** Stops reading for a while if the client sends more than it may. */
   private limit(bytes: number): void {
-    const { socket, now } = this.options;
-    const pauseMs = this.pace.count(bytes, now());
-    if (pauseMs === 0 || this.pausing !== undefined) return;
+    const { socket, clock } = this.options;
+    const pauseMs = this.pace.count(bytes, clock.now());
+    if (pauseMs === 0 || this.cancelPause !== undefined) return;
     socket.hold();
-    this.pausing = setTimeout(() => {
-      this.pausing = undefined;
+    this.cancelPause = clock.after(pauseMs, () => {
+      this.cancelPause = undefined;
       socket.release();
-    }, pauseMs);
+    });
   }
 
-  private onMessage(data: Uint8Array): void {
+  private dispatch(data: Uint8Array): void {
     if (!this.options.socket.isOpen) return;
     if (this.isBusy) this.waiting.push(data);
     else this.handle(data);
@@ -171,26 +156,46 @@ export class Connection {
     if (this.sessions.size >= DOCUMENTS) {
       throw new MalformedInput(`a connection has at most ${DOCUMENTS} documents`);
     }
-    this.run(() => this.open(name, address, token));
+    this.open(name, address, token);
   }
 
-  private async open(name: string, address: string, token: string): Promise<void> {
-    const { socket, access, caughtUp } = this.options;
-    const prefix = addressOf(address);
-    const permission = await access(name, token);
-    if (permission.type === "denied") {
-      this.ignore(address);
-      return socket.send([authMessage(AUTH.denied, permission.reason)], prefix);
+  /** Checks a token, and lets this node catch up with the log. Later messages wait meanwhile. */
+  private open(name: string, address: string, token: string): void {
+    const { socket, authorize, calls } = this.options;
+    this.isBusy = true;
+    socket.hold();
+    const onPermission = (permission: Permission): void => {
+      if (permission.type === "denied") {
+        return this.resumeAfter(() => this.refuse(address, permission.reason, CLOSE.unauthorized));
+      }
+      calls.catchUp((isCurrent) => {
+        this.resumeAfter(() => {
+          if (isCurrent) this.begin(name, address, permission);
+          else socket.close(CLOSE.tryLater, "this node does not reach a majority");
+        });
+      });
+    };
+    authorize(name, token, onPermission, (error) => this.resumeAfter(() => this.fail(error)));
+  }
+
+  /** Runs the last step of {@link open}, and handles the messages that have waited. */
+  private resumeAfter(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.fail(error);
     }
-    await caughtUp();
-    const scope = permission.canWrite ? "read-write" : "readonly";
-    socket.send([authMessage(AUTH.granted, scope)], prefix);
-    this.begin(name, address, permission);
+    this.isBusy = false;
+    for (const data of this.waiting.splice(0)) this.dispatch(data);
+    this.options.socket.release();
   }
 
   private begin(name: string, address: string, permission: Granted): void {
-    const { socket, rooms, editing, schema, now } = this.options;
-    if (this.isClosed) return;
+    const { socket, rooms, editing, schema, clock } = this.options;
+    if (!socket.isOpen) return;
+    const prefix = address === "" ? new Uint8Array(0) : addressOf(address);
+    const scope = permission.canWrite ? "read-write" : "readonly";
+    if (address !== "") socket.send([authMessage(AUTH.granted, scope)], prefix);
     const isLate = this.refused.delete(address);
     const known = this.sessions.get(address);
     if (known !== undefined) {
@@ -203,14 +208,14 @@ export class Connection {
       room,
       socket,
       address,
-      prefix: address === "" ? new Uint8Array(0) : addressOf(address),
+      prefix,
       editing,
       permission,
       schema,
-      now,
+      clock,
       onShown: (clients, isFirst) => rooms.tell(room, clients, isFirst),
       onAsked: (bytes) => this.limit(bytes / ASKED),
-      onInvalid: (reason) => this.refuse(address, reason),
+      onInvalid: (reason) => this.refuse(address, reason, CLOSE.malformed),
     });
     this.sessions.set(address, session);
     room.sessions.add(session);
@@ -218,15 +223,13 @@ export class Connection {
   }
 
   /**
-   * Ends a session with a client that has sent what cannot be stored. The provider of hocuspocus ignores close codes: it
+   * Ends a session because of its token, or an edit that cannot be stored. The provider of hocuspocus ignores close codes: it
    * would connect again at once, and send the same.
    */
-  private refuse(address: string, reason: string): void {
+  private refuse(address: string, reason: string, code: number): void {
     const { socket } = this.options;
-    if (address === "" || this.refused.size >= DOCUMENTS) {
-      return socket.close(CLOSE.malformed, reason);
-    }
     this.leave(address);
+    if (address === "" || this.refused.size >= DOCUMENTS) return socket.close(code, reason);
     this.refused.add(address);
     socket.send([authMessage(AUTH.denied, reason)], addressOf(address));
   }
@@ -235,42 +238,14 @@ export class Connection {
     const session = this.sessions.get(address);
     if (session === undefined) return;
     this.sessions.delete(address);
+    session.end();
     this.options.rooms.leave(session);
-  }
-
-  /** Lets later messages wait until `work` is done. */
-  private run(work: () => Promise<void>): void {
-    const { socket } = this.options;
-    this.isBusy = true;
-    socket.hold();
-    work()
-      .catch((error: unknown) => this.fail(error))
-      .finally(() => {
-        this.isBusy = false;
-        const { waiting } = this;
-        this.waiting = [];
-        for (const data of waiting) this.onMessage(data);
-        socket.release();
-      });
   }
 
   private fail(error: unknown): void {
     const { socket, onError } = this.options;
     if (isInvalid(error)) return socket.close(CLOSE.malformed, error.message);
-    if (error instanceof Unavailable) return socket.close(CLOSE.tryLater, error.message);
     onError(error);
     socket.close(CLOSE.tryLater, "this node has failed to serve the document");
   }
-
-  private onClose(): void {
-    this.isClosed = true;
-    clearTimeout(this.pausing);
-    this.waiting = [];
-    for (const address of this.sessions.keys()) this.leave(address);
-  }
-}
-
-/** This node cannot serve documents now. */
-export class Unavailable extends Error {
-  override readonly name = "Unavailable";
 }

@@ -7,7 +7,7 @@ import { HocuspocusProvider, HocuspocusProviderWebsocket } from "@hocuspocus/pro
 import { SharedText } from "@quorate/crdt/document";
 import { SignJWT } from "jose";
 import { WebSocket } from "ws";
-import type * as Y from "yjs";
+import * as Y from "yjs";
 
 import { tokenAccess } from "./access.ts";
 import { openWithYWebsocket, startService, until } from "../service.fixture.ts";
@@ -158,6 +158,96 @@ test(
   },
 );
 
+test("a client neither writes nor reads after its renewed token was refused", limits, async (t) => {
+  const { url } = await startService(t, { access: tokenAccess(KEY) });
+  const good = await tokenFor("a");
+  let token = good;
+  const both = { name: "a", sessionAwareness: true, socket: socketTo(t, url) };
+  const ann = open(t, url, { ...both, token: () => Promise.resolve(token) });
+  // On the same connection, so that the messages of both have one order.
+  const bob = open(t, url, { ...both, token: () => Promise.resolve(good) });
+  const cid = openWithYWebsocket(t, url, "a", { token });
+  await until(() => ann.provider.synced && bob.provider.synced);
+  token = "nonsense";
+  await ann.provider.sendToken();
+  ann.text.insert(0, "a");
+  bob.text.insert(0, "b");
+  await until(() => cid.text.toJSON().includes("b"));
+  cid.text.insert(0, "c");
+  await until(() => bob.text.toJSON().includes("c"));
+  assert.deepEqual([ann.text.toJSON(), cid.text.toJSON()], ["a", "cb"]);
+  assert.ok(ann.provider.hasUnsyncedChanges);
+  token = good;
+  await ann.provider.sendToken();
+  await until(() => ann.text.length === 3 && cid.text.length === 3);
+});
+
+test(
+  "a client neither writes nor reads from the moment at which its token expires",
+  limits,
+  async (t) => {
+    const lasting = { type: "granted" as const, canWrite: true, untilMs: Infinity };
+    const expiring = { ...lasting };
+    const { url, documents } = await startService(t, {
+      access: (_name, token) => Promise.resolve(token === "" ? expiring : lasting),
+    });
+    const [writer, reader] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "b")];
+    const other = openWithYWebsocket(t, url, "b", { token: "lasting" });
+    await until(() => [writer, reader, other].every(({ provider }) => provider.synced));
+    expiring.untilMs = 0;
+    writer.text.insert(0, "late");
+    other.text.insert(0, "secret");
+    await until(() => !writer.provider.wsconnected && !reader.provider.wsconnected);
+    await until(() => documents.documents.has("b"));
+    assert.deepEqual([documents.documents.has("a"), reader.text.toJSON()], [false, ""]);
+  },
+);
+
+test(
+  "a picture that is longer than an entry of the log is stored once, and so is what follows it",
+  limits,
+  async (t) => {
+    const { url, documents } = await startService(t);
+    const [ann, bob] = [open(t, url, { name: "a" }), openWithYWebsocket(t, url, "a")];
+    await until(() => ann.provider.synced && bob.provider.synced);
+    const picture = Buffer.alloc(9 << 20, "picture");
+    ann.provider.document.getMap("pictures").set("ann", new Uint8Array(picture));
+    ann.text.insert(0, "a");
+    bob.doc.getMap("pictures").set("bob", new Uint8Array(picture));
+    bob.text.insert(0, "b");
+    await until(() => ann.text.length + bob.text.length === 4 && !ann.provider.hasUnsyncedChanges);
+    assert.ok(picture.equals(bob.doc.getMap<Uint8Array>("pictures").get("ann")!));
+    assert.equal(documents.documents.get("a")!.edits, 4);
+  },
+);
+
+test(
+  "a restore keeps what a client without a connection adds to another paragraph",
+  limits,
+  async (t) => {
+    const { url, documents, server } = await startService(t);
+    const [ann, bob] = [open(t, url, { name: "a" }), openWithYWebsocket(t, url, "a")];
+    const [atAnn, atBob] = [ann.provider.document.getXmlFragment("x"), bob.doc.getXmlFragment("x")];
+    const textOf = (root: Y.XmlFragment, at: number) =>
+      (root.get(at) as Y.XmlElement).get(0) as Y.XmlText;
+    for (const words of ["one", "two"]) {
+      const paragraph = new Y.XmlElement("p");
+      paragraph.insert(0, [new Y.XmlText(words)]);
+      atAnn.push([paragraph]);
+    }
+    await until(() => atBob.length === 2);
+    await server.administration.keep("a", "first");
+    textOf(atAnn, 1).applyDelta([{ delete: 2 }, { insert: "n" }]);
+    await until(() => atBob.toJSON().includes("no"));
+    bob.provider.disconnect();
+    textOf(atBob, 0).insert(3, " more");
+    await server.administration.restore("a", documents.documents.get("a")!.versions.at(-1)!.timeMs);
+    bob.provider.connect();
+    await until(() => atBob.toJSON().includes("two") && atAnn.toJSON() === atBob.toJSON());
+    assert.equal(atAnn.toJSON(), "<p>one more</p><p>two</p>");
+  },
+);
+
 test("a client that may only read learns that its edits are not stored", limits, async (t) => {
   const { url, documents } = await startService(t, { access: tokenAccess(KEY) });
   const bob = openWithYWebsocket(t, url, "a", { token: await tokenFor("a") });
@@ -176,7 +266,7 @@ test(
   "an edit that cannot be stored is refused once, and other documents of the connection go on",
   limits,
   async (t) => {
-    const { url, documents } = await startService(t);
+    const { url, documents } = await startService(t, { quotaBytes: 8 << 20 });
     const socket = socketTo(t, url);
     const ann = open(t, url, { name: "a", socket });
     const other = open(t, url, { name: "b", socket });

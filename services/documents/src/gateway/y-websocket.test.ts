@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { systemClock } from "@quorate/service";
 
 import { openWithYWebsocket, startService, temporaryDirectory, until } from "../service.fixture.ts";
-import { CLOSE } from "../wire/close-codes.ts";
+import { CLOSE } from "../wire/channel.ts";
 
 const limits = { timeout: 20_000 };
 

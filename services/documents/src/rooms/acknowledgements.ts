@@ -15,7 +15,6 @@ export class Acknowledgements {
   private unanswered = 0;
   private isWithholding = false;
   private due = 0;
-  private hasStopped = false;
 
   onAsked(): void {
     this.unanswered++;
@@ -28,18 +27,12 @@ export class Acknowledgements {
 
   /** The document has an edit of the client. */
   onStored(): void {
-    if (!this.hasStopped) this.due++;
+    this.due++;
   }
 
   /** An edit was refused: withheld acknowledgements must not count for it. */
   onRefused(): void {
     this.due = 0;
-  }
-
-  /** An edit was not stored, and the session ends: no acknowledgement must count for it. */
-  stop(): void {
-    this.due = 0;
-    this.hasStopped = true;
   }
 
   /** Returns the number of acknowledgements to send now, while `storing` edits are in progress. */

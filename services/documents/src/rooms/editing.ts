@@ -1,15 +1,10 @@
 /** Documents as connections see them: reading on this node, and edits that are stored on a majority. */
 
 import { checkCost, type Doc, DocumentError, includes } from "@quorate/crdt/document";
-import type { GroupCalls, Outcome, Quota } from "@quorate/service";
-import { encode } from "@quorate/kernel";
+import type { Clock, Outcome, Quota } from "@quorate/service";
 
-import {
-  commandCodec,
-  type DocumentResult,
-  type Edit,
-  type EditResult,
-} from "../state/commands.ts";
+import type { StoreCalls } from "../gateway/store-calls.ts";
+import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { NextRun } from "./next-run.ts";
 
@@ -24,14 +19,11 @@ export type EditOutcome =
   /** The edit may be stored, now or later. */
   | { readonly type: "unknown"; readonly reason: string };
 
-/** A larger edit cannot be stored. */
-export const EDIT_BYTES: number = 8 << 20;
+/** An update up to this length is always decoded, and may be longer than the quota. */
+const SHORT_BYTES = 8 << 20;
 /** Maximum size of a client's copy, in relation to the stored form. */
 const COPY_RATIO = 8;
-const TOO_LARGE: EditOutcome = {
-  type: "invalid",
-  reason: `the edit is too large to be stored: more than ${EDIT_BYTES >> 20} MiB`,
-};
+const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * Concurrent insertions that an edit may pass on its way to its place. Edits that might pass more are tried on a copy of
  * the document, which takes over a second for a large one: so this must be more than ordinary edits can reach.
@@ -53,9 +45,10 @@ interface Submitted {
 }
 
 export class Editing {
+  readonly quota: Quota;
   private readonly documents: DocumentStore;
-  private readonly calls: GroupCalls<DocumentResult>;
-  private readonly quota: Quota;
+  private readonly calls: StoreCalls;
+  private readonly clock: Clock;
   /** Called for each outcome, for metrics. */
   private readonly count: (outcome: EditOutcome["type"]) => void;
   /** Edits since the last submission. */
@@ -65,15 +58,17 @@ export class Editing {
 
   constructor(
     documents: DocumentStore,
-    calls: GroupCalls<DocumentResult>,
+    calls: StoreCalls,
     quota: Quota,
+    clock: Clock,
     count: (outcome: EditOutcome["type"]) => void,
   ) {
     this.documents = documents;
     this.calls = calls;
     this.quota = quota;
+    this.clock = clock;
     this.count = count;
-    const schedule = { now: () => performance.now(), atEnd: (run: () => void) => run() };
+    const schedule = { clock, atEnd: (run: () => void) => run() };
     this.submission = new NextRun(schedule, () => this.submit());
   }
 
@@ -90,7 +85,20 @@ export class Editing {
   /** Whether a document has everything in an update. A much longer update is no copy: it is not decoded. */
   includes(name: string, update: Uint8Array): boolean {
     const bytes = this.documents.documents.get(name)?.bytes ?? 0;
-    return update.length <= EDIT_BYTES + COPY_RATIO * bytes && includes(this.read(name), update);
+    return update.length <= SHORT_BYTES + COPY_RATIO * bytes && includes(this.read(name), update);
+  }
+
+  /** Whether an edit may take several entries of the log. */
+  isLong({ update }: Edit): boolean {
+    return update.length > this.calls.partBytes / 2;
+  }
+
+  /** The outcome of an edit of this length, if there is no room for it. */
+  refusalOf(bytes: number): EditOutcome | undefined {
+    if (bytes <= Math.max(SHORT_BYTES, this.quota.bytes)) {
+      return this.quota.exceeded ? { type: "full" } : undefined;
+    }
+    return { type: "invalid", reason: "the edit is too large to be stored: see --documents-bytes" };
   }
 
   store(edit: Edit, onOutcome: (outcome: EditOutcome) => void): void {
@@ -98,8 +106,8 @@ export class Editing {
       this.count(outcome.type);
       onOutcome(outcome);
     };
-    if (this.quota.exceeded) return finish({ type: "full" });
-    if (edit.update.length > EDIT_BYTES) return finish(TOO_LARGE);
+    const refusal = this.refusalOf(edit.update.length);
+    if (refusal !== undefined) return finish(refusal);
     const reason = this.faultOf(edit);
     if (reason !== "") return finish({ type: "invalid", reason });
     this.quota.reserve(edit.update.length);
@@ -108,7 +116,7 @@ export class Editing {
   }
 
   private submit(): void {
-    this.submittedMs = performance.now();
+    this.submittedMs = this.clock.now();
     const gathered = this.gathered.splice(0);
     let first = 0;
     let bytes = 0;
@@ -126,7 +134,7 @@ export class Editing {
     const command = { type: "edits", edits: edits.map(({ edit }) => edit) } as const;
     let bytes = 0;
     for (const { edit } of edits) bytes += edit.update.length;
-    this.calls.execute(encode(commandCodec, command), (outcome) => {
+    this.calls.execute(command, (outcome) => {
       this.quota.release(bytes);
       // This function is called again if it throws.
       bytes = 0;
@@ -136,7 +144,7 @@ export class Editing {
       while (edits.length > 0) {
         const { onOutcome } = edits.shift()!;
         const result = results[at++];
-        onOutcome(result === undefined ? failureOf(outcome) : outcomeOf(result));
+        onOutcome(result === undefined ? UNKNOWN : outcomeOf(result));
       }
     });
   }
@@ -156,12 +164,6 @@ export class Editing {
 function outcomeOf(result: EditResult): EditOutcome {
   if (result.type === "done") return { type: "stored", isWaiting: result.isWaiting };
   return { type: result.reason === "malformed" ? "invalid" : "refused", reason: result.text };
-}
-
-/** The outcome of edits without a result. */
-function failureOf(outcome: Outcome<DocumentResult>): EditOutcome {
-  if (outcome.type === "refused" && outcome.reason === "tooLarge") return TOO_LARGE;
-  return { type: "unknown", reason: "the edits could not be stored in time" };
 }
 
 function resultsOf(outcome: Outcome<DocumentResult>): readonly EditResult[] {

@@ -1,8 +1,9 @@
 /** Calls a function once for several requests, so that the work of all is done together. */
 
+import type { Clock } from "@quorate/service";
+
 export interface Schedule {
-  /** Milliseconds, from any beginning. */
-  readonly now: () => number;
+  readonly clock: Clock;
   /** Calls a function at the end of this turn of the event loop. */
   readonly atEnd: (run: () => void) => void;
 }
@@ -12,7 +13,7 @@ export class NextRun {
   private readonly schedule: Schedule;
   /** Infinity without a request. */
   private dueMs = Infinity;
-  private timer: NodeJS.Timeout | undefined;
+  private cancelTimer: (() => void) | undefined;
 
   constructor(schedule: Schedule, run: () => void) {
     this.schedule = schedule;
@@ -21,17 +22,18 @@ export class NextRun {
 
   /** Calls the function at this time, or in this turn if that has passed, unless a call is due before. */
   at(ms: number): void {
-    const nowMs = this.schedule.now();
+    const nowMs = this.schedule.clock.now();
     const dueMs = Math.max(ms, nowMs);
     if (dueMs >= this.dueMs) return;
     this.dueMs = dueMs;
-    clearTimeout(this.timer);
-    if (dueMs > nowMs) this.timer = setTimeout(() => this.begin(), dueMs - nowMs);
+    this.cancel();
+    if (dueMs > nowMs)
+      this.cancelTimer = this.schedule.clock.after(dueMs - nowMs, () => this.begin());
     else this.schedule.atEnd(() => this.begin());
   }
 
   cancel(): void {
-    clearTimeout(this.timer);
+    this.cancelTimer?.();
   }
 
   private begin(): void {

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { systemClock } from "@quorate/service";
+
 import { Room } from "./room.ts";
-import type { Session } from "./session.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -13,14 +14,13 @@ test("an edit is sent at once, and those that follow closely with one write for 
   const room = new Room({
     name: "a",
     atEnd: (write) => write(),
-    now: () => now,
+    clock: { ...systemClock, now: () => now },
     nodes: () => nodes,
   });
   const written: number[] = [];
   for (let client = 0; client < 5; client++) {
-    const socket = { write: (frames: Uint8Array) => written.push(frames.length) };
-    // The parts of a session that a room writes to.
-    room.sessions.add({ address: "", prefix: NOTHING, socket } as unknown as Session);
+    const write = (frames: Uint8Array) => void written.push(frames.length);
+    room.sessions.add({ address: "", prefix: NOTHING, client, write, send: () => {} });
   }
   const message = new Uint8Array(8);
   room.broadcast(message);

@@ -5,10 +5,22 @@ import { framesOf } from "@quorate/http";
 import { awarenessMessage, QUERY_AWARENESS } from "../wire/messages.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
-import type { Session } from "./session.ts";
+
+/** A session, as its room uses it. */
+export interface Member {
+  /** Empty for y-websocket; the document's name, and more, for hocuspocus. */
+  readonly address: string;
+  /** The address as the beginning of a message. */
+  readonly prefix: Uint8Array;
+  /** Id of the client in awareness states. */
+  readonly client: number | undefined;
+  send(messages: readonly Uint8Array[]): void;
+  /** Writes complete WebSocket frames. */
+  write(frames: Uint8Array): void;
+}
 
 /** The name of another node, or a connection of this one. */
-export type Owner = Session | string;
+export type Owner = Member | string;
 
 /**
  * Maximum number of clients that repeat their states after one has returned: each gets the answers of all. In a larger
@@ -35,7 +47,7 @@ export interface RoomOptions extends Schedule {
 export class Room {
   readonly name: string;
   readonly presence: Presence<Owner> = new Presence();
-  readonly sessions: Set<Session> = new Set();
+  readonly sessions: Set<Member> = new Set();
   private readonly options: RoomOptions;
   /** Messages since the last write, for all connections. */
   private readonly messages: Uint8Array[] = [];
@@ -43,7 +55,7 @@ export class Room {
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
   private readonly write: NextRun;
-  private refreshing: NodeJS.Timeout | undefined;
+  private cancelRefresh: (() => void) | undefined;
 
   constructor(options: RoomOptions) {
     this.options = options;
@@ -64,7 +76,7 @@ export class Room {
   show(clients: readonly number[]): void {
     if (clients.length === 0) return;
     for (const client of clients) this.changed.add(client);
-    this.write.at(this.options.now() + this.pauseMs);
+    this.write.at(this.options.clock.now() + this.pauseMs);
   }
 
   /**
@@ -75,7 +87,7 @@ export class Room {
   receive(update: Uint8Array, from: string, isFirst: boolean): void {
     const states = readStates(update);
     const isReturn = isFirst && states.some(({ client }) => this.mayHaveReturned(client));
-    const changed = this.presence.apply(states, { owner: from, nowMs: this.options.now() });
+    const changed = this.presence.apply(states, { owner: from, nowMs: this.options.clock.now() });
     this.show(changed);
     this.recall(changed.filter((client) => !this.presence.has(client)));
     if (isReturn) this.refresh();
@@ -83,7 +95,7 @@ export class Room {
 
   /** Removes the states of a connection or a node that has gone. Returns the clients. */
   leave(owner: Owner): readonly number[] {
-    const gone = this.presence.remove(owner, this.options.now());
+    const gone = this.presence.remove(owner, this.options.clock.now());
     this.show(gone);
     this.recall(gone);
     return gone;
@@ -99,22 +111,22 @@ export class Room {
    * the others, and they have removed its state. All would ignore the same states until the next renewal.
    */
   refresh(): void {
-    this.refreshing ??= setTimeout(() => {
-      this.refreshing = undefined;
+    this.cancelRefresh ??= this.options.clock.after(REFRESH_MS, () => {
+      this.cancelRefresh = undefined;
       if (this.sessions.size > REPEATING) return;
       for (const session of this.sessions) this.renew(session);
-    }, REFRESH_MS);
+    });
   }
 
   /** Lets one client repeat its state with a higher clock. */
-  renew(session: Session): void {
+  renew(session: Member): void {
     const state = session.client === undefined ? undefined : this.presence.get(session.client);
     if (state === undefined) return;
     session.send([awarenessMessage(removalOf(state)), QUERY_AWARENESS]);
   }
 
   close(): void {
-    clearTimeout(this.refreshing);
+    this.cancelRefresh?.();
     this.write.cancel();
   }
 
@@ -133,17 +145,18 @@ export class Room {
   }
 
   private flush(): void {
-    this.wroteMs = this.options.now();
+    this.wroteMs = this.options.clock.now();
     const { changed } = this;
     const messages = this.messages.splice(0);
     if (changed.size > 0) messages.push(awarenessMessage(this.presence.encode([...changed])));
     changed.clear();
     /** Clients with the same address get the same bytes. */
     const frames = new Map<string, Uint8Array>();
-    for (const { address, prefix, socket } of this.sessions) {
+    for (const session of this.sessions) {
+      const { address, prefix } = session;
       let own = frames.get(address);
       if (own === undefined) frames.set(address, (own = framesOf(messages, prefix)));
-      socket.write(own);
+      session.write(own);
     }
   }
 }

@@ -5,10 +5,13 @@ import { test, type TestContext } from "node:test";
 
 import { Awareness } from "@quorate/crdt/document";
 import { bytes, Reader, uint } from "@quorate/kernel";
+import { systemClock } from "@quorate/service";
 
 import { awarenessMessage, MESSAGE } from "../wire/messages.ts";
 import { Rooms } from "./rooms.ts";
 import { Session, type SessionOptions } from "./session.ts";
+
+const clock = { ...systemClock, now: () => 0 };
 
 /** Nodes by name, and a function that delivers all messages and runs all timers. */
 function startNodes(t: TestContext) {
@@ -18,7 +21,7 @@ function startNodes(t: TestContext) {
   for (const from of ["n1", "n2"]) {
     const rooms = new Rooms({
       atEnd: (write) => inFlight.push(write),
-      now: () => 0,
+      clock,
       nodes: () => 2,
       tell: (message, to = [...nodes.keys()].filter((name) => name !== from)) => {
         for (const name of to) {
@@ -60,7 +63,16 @@ function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => v
   const room = rooms.open("a");
   const onShown = (clients: readonly number[], isFirst: boolean) =>
     rooms.tell(room, clients, isFirst);
-  const options = { room, socket, address: "", prefix: new Uint8Array(0), now: () => 0, onShown };
+  const permission = { untilMs: Infinity };
+  const options = {
+    room,
+    socket,
+    address: "",
+    prefix: new Uint8Array(0),
+    clock,
+    permission,
+    onShown,
+  };
   // The options that awareness states need.
   const session = new Session(options as unknown as SessionOptions);
   room.sessions.add(session);

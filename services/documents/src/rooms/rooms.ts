@@ -59,12 +59,20 @@ export class Rooms {
   }
 
   /** A snapshot has replaced all documents: clients may lack edits in it. */
-  async resend(read: (name: string) => Uint8Array): Promise<void> {
-    for (const room of this.rooms.values()) {
-      if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
+  resend(read: (name: string) => Uint8Array, onError: (error: unknown) => void): void {
+    const rooms = [...this.rooms.values()];
+    const resendOne = (): void => {
+      const room = rooms.pop();
+      if (room === undefined) return;
       // One document in a turn, since each is loaded and encoded as a whole.
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+      this.options.clock.soon(resendOne);
+      try {
+        if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
+      } catch (error) {
+        onError(error);
+      }
+    };
+    resendOne();
   }
 
   /** @throws MalformedInput */
@@ -86,7 +94,8 @@ export class Rooms {
 
   /** Removes clients that were silent for too long. */
   expire(): void {
-    for (const room of this.rooms.values()) room.show(room.presence.expire(this.options.now()));
+    for (const room of this.rooms.values())
+      room.show(room.presence.expire(this.options.clock.now()));
   }
 
   close(): void {

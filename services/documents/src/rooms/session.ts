@@ -1,11 +1,11 @@
 /** A client's copy of a document: the messages of its provider, whichever protocol carries them. */
 
-import type { ClientSocket } from "@quorate/http/websocket";
 import { type Doc, DocumentError } from "@quorate/crdt/document";
 import { bytes, MalformedInput, type Reader, uint } from "@quorate/kernel";
+import type { Clock } from "@quorate/service";
 
 import type { Granted } from "../gateway/access.ts";
-import { CLOSE } from "../wire/close-codes.ts";
+import { type Channel, CLOSE } from "../wire/channel.ts";
 import {
   awarenessMessage,
   isEmptyUpdate,
@@ -18,20 +18,17 @@ import {
 import { Acknowledgements } from "./acknowledgements.ts";
 import type { EditOutcome, Editing } from "./editing.ts";
 import { readStates } from "./presence.ts";
-import type { Room } from "./room.ts";
+import type { Member, Room } from "./room.ts";
+import { SessionEdits } from "./session-edits.ts";
 
-export interface SessionOptions {
+export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
   readonly room: Room;
-  readonly socket: ClientSocket;
-  /** Empty for y-websocket; the document's name, and more, for hocuspocus. */
-  readonly address: string;
-  /** The address as the beginning of a message. */
-  readonly prefix: Uint8Array;
+  readonly socket: Channel;
   readonly editing: Editing;
   readonly permission: Granted;
   /** Version of the editor's schema; 0 if the client states none. */
   readonly schema: number;
-  readonly now: () => number;
+  readonly clock: Clock;
   /** The client has shown a state for the first time, or changed it. */
   readonly onShown: (clients: readonly number[], isFirst: boolean) => void;
   /** The client has asked for this part of the document. */
@@ -40,8 +37,7 @@ export interface SessionOptions {
   readonly onInvalid: (reason: string) => void;
 }
 
-/** Edits of a connection that are stored at the same time; more wait in the socket. */
-const STORING = 64;
+const READ_ONLY = "this token allows only reading";
 /** A longer update may be the copy in a browser's storage, which a page sends each time it is opened. */
 const TYPED_BYTES = 256;
 /** Of a state vector: more than 400,000 clients have then written into the document. */
@@ -49,19 +45,19 @@ const VECTOR_BYTES = 4 << 20;
 /** Delay before a client is disconnected because the storage is full: it connects again at once. */
 const FULL_MS = 3000;
 
-export class Session {
+export class Session implements Member {
   readonly room: Room;
-  readonly socket: ClientSocket;
+  readonly socket: Channel;
   readonly address: string;
   readonly prefix: Uint8Array;
-  /** Id of the client in awareness states. */
   client: number | undefined;
   /** A client may renew its token. */
   permission: Granted;
   private readonly options: SessionOptions;
   private readonly acknowledgements = new Acknowledgements();
+  private readonly edits: SessionEdits;
   private hasEdited = false;
-  private storing = 0;
+  private hasEnded = false;
 
   constructor(options: SessionOptions) {
     this.options = options;
@@ -70,6 +66,7 @@ export class Session {
     this.address = options.address;
     this.prefix = options.prefix;
     this.permission = options.permission;
+    this.edits = new SessionEdits(options.editing, options.socket);
   }
 
   /** Whether the client expects an acknowledgement of stored edits. */
@@ -82,7 +79,29 @@ export class Session {
   }
 
   send(messages: readonly Uint8Array[]): void {
-    this.socket.send(messages, this.prefix);
+    if (this.checkToken()) this.socket.send(messages, this.prefix);
+  }
+
+  write(frames: Uint8Array): void {
+    if (this.checkToken()) this.socket.write(frames);
+  }
+
+  /** Closes the connection if the token has expired. Returns whether it is valid. */
+  checkToken(): boolean {
+    const { untilMs } = this.permission;
+    if (untilMs === Infinity || this.options.clock.wallMs() < untilMs) return true;
+    // A hocuspocus client connects again with a new token; that of a y-websocket client is part of its address.
+    this.socket.close(
+      this.isAcknowledged ? CLOSE.tryLater : CLOSE.unauthorized,
+      "the token has expired",
+    );
+    return false;
+  }
+
+  /** Ignores further messages and outcomes: a later session on the same connection would count their answers. */
+  end(): void {
+    this.hasEnded = true;
+    this.edits.dropParts();
   }
 
   /**
@@ -110,6 +129,7 @@ export class Session {
 
   /** Handles a message, from its type on. */
   receive(reader: Reader): void {
+    if (this.hasEnded || !this.checkToken()) return;
     try {
       this.handle(reader);
     } catch (error) {
@@ -139,11 +159,20 @@ export class Session {
       if (this.isAcknowledged) answer.push(this.ask());
       return this.send(answer);
     }
+    if (type === SYNC.part) return this.onPart(payload);
     if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
     if (type === SYNC.step2) this.acknowledgements.onAnswered();
-    if (!this.isNew(type, payload)) return this.acknowledge();
-    if (!this.permission.canWrite) return this.refuse("this token allows only reading");
-    this.store(payload, type === SYNC.update);
+    const update = this.edits.complete(payload);
+    if (!this.isNew(type, update)) return this.acknowledge();
+    if (!this.permission.canWrite) return this.refuse(READ_ONLY);
+    this.store(update, type === SYNC.update);
+  }
+
+  private onPart(part: Uint8Array): void {
+    if (!this.permission.canWrite) return this.options.onInvalid(READ_ONLY);
+    if (part.length === 0) throw new MalformedInput("an empty part of an update");
+    const refusal = this.edits.addPart(part);
+    if (refusal !== undefined) this.onStored(refusal);
   }
 
   /** Returns sync step 1, which must be sent. */
@@ -162,12 +191,11 @@ export class Session {
   }
 
   private store(update: Uint8Array, isUpdate: boolean): void {
-    const { editing, schema } = this.options;
+    const { schema } = this.options;
     const isFirst = !this.hasEdited;
     this.hasEdited = true;
-    if (++this.storing === STORING) this.socket.hold();
-    editing.store({ name: this.room.name, schema, isFirst, update }, (outcome) => {
-      if (this.storing-- === STORING) this.socket.release();
+    this.edits.store({ name: this.room.name, schema, isFirst, update }, (outcome) => {
+      if (this.hasEnded) return;
       // The answer to step 1 is complete: the client lacks what is still missing, too.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();
       else this.onStored(outcome);
@@ -175,7 +203,7 @@ export class Session {
   }
 
   private onStored(outcome: EditOutcome): void {
-    if (outcome.type !== "stored" && outcome.type !== "refused") this.acknowledgements.stop();
+    if (outcome.type !== "stored" && outcome.type !== "refused") this.end();
     switch (outcome.type) {
       case "stored":
         // The client has edits that this node lacks: it may have shared them with another tab only.
@@ -197,7 +225,7 @@ export class Session {
   private acknowledge(): void {
     if (!this.isAcknowledged) return;
     this.acknowledgements.onStored();
-    let due = this.acknowledgements.take(this.storing);
+    let due = this.acknowledgements.take(this.edits.storing);
     while (due-- > 0 && this.socket.isOpen) this.send([syncStatus(true)]);
   }
 
@@ -217,7 +245,7 @@ export class Session {
     const isReturn = isFirst && room.mayHaveReturned(first!.client);
     if (isFirst) this.client = first!.client;
     const own = this.client === undefined ? {} : { own: this.client };
-    const merging = { owner: this, ...own, nowMs: options.now() };
+    const merging = { owner: this, ...own, nowMs: options.clock.now() };
     const changed = room.presence.apply(states, merging);
     room.show(changed);
     // An ignored state also tells the other nodes that the client has returned.

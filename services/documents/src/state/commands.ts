@@ -12,15 +12,24 @@ export interface Edit {
   readonly update: Uint8Array;
 }
 
-/** Replaces the content of a document by that of a version. */
+/** Gives a document the content of a version. */
 export interface Restore {
   readonly name: string;
   /** Time of the version. */
   readonly versionMs: number;
   /** Number of restores of the document when the update was computed. */
   readonly restores: number;
-  /** Deletes the content of that moment, and inserts a copy of the version. In the Yjs v1 format. */
+  /** The difference between the content of that moment and the version. In the Yjs v1 format. */
   readonly update: Uint8Array;
+}
+
+/** Some bytes of a long command. */
+export interface Part {
+  /** Random; the same in all parts of the command. */
+  readonly id: number;
+  /** From 0. */
+  readonly index: number;
+  readonly bytes: Uint8Array;
 }
 
 export type DocumentCommand =
@@ -33,7 +42,9 @@ export type DocumentCommand =
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
-  | ({ readonly type: "restore" } & Restore);
+  | ({ readonly type: "restore" } & Restore)
+  /** The last part executes the command, and has its result. */
+  | ({ readonly type: "part"; readonly isLast: boolean } & Part);
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 
@@ -43,6 +54,7 @@ export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>({
   keep: [3, { name: text, label: text }],
   edits: [4, { edits: list(struct<Edit>(edit)) }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
+  part: [6, { id: uint, index: uint, isLast: bool, bytes }],
 });
 
 const REFUSALS = [
@@ -54,6 +66,8 @@ const REFUSALS = [
   "notFound",
   /** The document was restored after the update of this restore was computed. */
   "conflict",
+  /** Earlier parts of the command are missing. */
+  "incomplete",
 ] as const;
 
 export type EditResult =

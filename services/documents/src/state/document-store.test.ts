@@ -63,6 +63,17 @@ test("a snapshot has the state at which it was opened, whatever changes while it
   );
 });
 
+test("the parts of an abandoned command are dropped, and its last part has no effect", () => {
+  const { store, apply, pass } = edited();
+  const part = { type: "part", id: 7, bytes: Uint8Array.of(1) } as const;
+  apply({ ...part, index: 0, isLast: false });
+  assert.notEqual(store.digest(), 0);
+  pass(2 * MINUTE_MS);
+  const result = apply({ ...part, index: 1, isLast: true });
+  assert.equal(result.type === "refused" && result.reason, "incomplete");
+  assert.equal(store.digest(), 0);
+});
+
 test("an idle document keeps only its stored form, and is edited on from there", () => {
   const { store, text, send } = edited();
   text.insert(0, "before");
@@ -118,7 +129,7 @@ test("a version is restored for editors with unsent edits, rich text and maps in
   editor.getMap("settings").set("more", 1);
   send();
   const document = store.documents.get("a")!;
-  Y.applyUpdate(editor, restoring(document.open(), document.versions.at(-1)!.packed));
+  Y.applyUpdate(editor, restoring(document.open(), document.versions.at(-1)!.packed, 1));
   assert.deepEqual(shown(), before);
   assert.deepEqual(editor.getMap("settings").toJSON(), { title: "one" });
 });
@@ -137,7 +148,7 @@ test("a restored text does not get the formatting of the text that it replaces",
   Y.applyUpdate(editor, Y.encodeStateAsUpdate(other));
   send();
   const [version] = store.documents.get("a")!.versions;
-  Y.applyUpdate(editor, restoring(store.read("a"), version!.packed));
+  Y.applyUpdate(editor, restoring(store.read("a"), version!.packed, 1));
   assert.deepEqual(text.toDelta(), [{ insert: "plain" }]);
 });
 
@@ -227,7 +238,7 @@ test("a replica that starts from a snapshot refuses the same restores", () => {
   apply({ type: "keep", name: "a", label: "first" });
   const { timeMs: versionMs, packed } = store.documents.get("a")!.versions[0]!;
   const computed = (restores: number): DocumentCommand => {
-    const update = restoring(store.read("a"), packed);
+    const update = restoring(store.read("a"), packed, 1 + restores);
     return { type: "restore", name: "a", versionMs, restores, update };
   };
   const outdated = computed(0);

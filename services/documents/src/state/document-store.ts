@@ -29,6 +29,7 @@ import {
 } from "./commands.ts";
 import { DocumentReader, DocumentRows } from "./image.ts";
 import { OpenDocuments } from "./open-documents.ts";
+import { PartialCommands } from "./partial-commands.ts";
 import { StoredDocument } from "./stored-document.ts";
 
 const DONE: EditResult = { type: "done", isWaiting: false };
@@ -44,6 +45,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private readonly images = new Set<DocumentRows>();
   private readonly openBytes: number | undefined;
   private opened: OpenDocuments;
+  private partial = new PartialCommands();
 
   /** @param openBytes - Maximum size of open documents, in bytes of their stored forms. Default: 64 MiB. */
   constructor(openBytes?: number) {
@@ -52,6 +54,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): DocumentResult {
+    this.partial.expire(timeMs);
     try {
       return this.execute(decode(commandCodec, command), timeMs);
     } catch (error) {
@@ -86,7 +89,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   snapshot(): SnapshotSource {
-    const rows = new DocumentRows(this.documents.values(), (closed) => this.images.delete(closed));
+    const rows = new DocumentRows(this.documents.values(), this.partial.all(), (closed) =>
+      this.images.delete(closed),
+    );
     this.images.add(rows);
     return new ImageSource(rows);
   }
@@ -97,12 +102,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   install(state: SnapshotSink): void {
     // `receive` created it.
-    this.documents = (state as ImageSink<DocumentReader>).rows.documents;
+    const { rows } = state as ImageSink<DocumentReader>;
+    this.documents = rows.documents;
+    this.partial = rows.partial;
     this.opened = new OpenDocuments(this.openBytes);
   }
 
   digest(): number {
-    let sum = this.documents.size;
+    let sum = this.documents.size + this.partial.all().length;
     for (const { name, checksum, versions, restores } of this.documents.values()) {
       const bytes = utf8(name);
       sum += crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores;
@@ -114,6 +121,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (command.type === "edit") return this.edit(command, timeMs);
     if (command.type === "edits") {
       return { type: "edits", results: command.edits.map((edit) => this.edit(edit, timeMs)) };
+    }
+    if (command.type === "part") {
+      if (!this.partial.add({ ...command, timeMs }))
+        return refused("incomplete", "parts are missing");
+      return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
@@ -127,8 +139,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * The update of a restore deletes only the content that it was computed from: the copy of another restore would stay
-   * beside its own. Edits since then are no conflict, or a document in use could never be restored.
+   * The update of a restore inserts what was missing when it was computed: after another restore, that would be there
+   * twice. Edits since then are no conflict, or a document in use could never be restored.
    */
   private restore(document: StoredDocument, restore: Restore, timeMs: number): EditResult {
     const { name, versionMs, restores, update } = restore;

@@ -16,6 +16,7 @@ import {
 } from "@quorate/kernel";
 
 import { type Version, versionCodec } from "./commands.ts";
+import { PartialCommands, type StoredPart } from "./partial-commands.ts";
 import { type DocumentState, StoredDocument } from "./stored-document.ts";
 
 const FORMAT = 1;
@@ -23,8 +24,12 @@ const FORMAT = 1;
 const DOCUMENT = 2;
 /** A version of the document before it. */
 const VERSION = 3;
-/** The number of restores of the document before it. Absent for 0, so that earlier builds can read the snapshot. */
+/** The number of restores of the document before it. Absent for 0. */
 const RESTORES = 5;
+/** A part of a command that is not complete. */
+const PART = 6;
+
+const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
 const stateCodec: Codec<DocumentState> = struct<DocumentState>({
   name: text,
@@ -54,12 +59,18 @@ export class DocumentRows implements RowSource {
   private versions: readonly Version[] = [];
   /** Restores of the last document, until their row is written. */
   private restores = 0;
+  private readonly parts: StoredPart[];
   private readonly onClose: (rows: DocumentRows) => void;
 
-  constructor(documents: Iterable<StoredDocument>, onClose: (rows: DocumentRows) => void) {
+  constructor(
+    documents: Iterable<StoredDocument>,
+    parts: StoredPart[],
+    onClose: (rows: DocumentRows) => void,
+  ) {
     this.unchanged = new Set(documents);
     this.rest = this.unchanged.values();
     this.count = this.unchanged.size;
+    this.parts = parts;
     this.onClose = onClose;
   }
 
@@ -69,10 +80,15 @@ export class DocumentRows implements RowSource {
   }
 
   writeHeader(): void {
-    // There is nothing besides the documents.
+    // Everything is in rows.
   }
 
   writeRow(writer: Writer): number | undefined {
+    const part = this.parts.shift();
+    if (part !== undefined) {
+      partCodec.write(writer, part);
+      return PART;
+    }
     if (this.restores > 0) {
       uint.write(writer, this.restores);
       this.restores = 0;
@@ -115,6 +131,7 @@ function rowOf(document: StoredDocument): Row {
 export class DocumentReader implements RowSink {
   readonly format: number = FORMAT;
   readonly documents: Map<string, StoredDocument> = new Map();
+  readonly partial: PartialCommands = new PartialCommands();
   private last: StoredDocument | undefined;
 
   readHeader(): void {
@@ -133,6 +150,9 @@ export class DocumentReader implements RowSink {
       this.last.versions = [...this.last.versions, copied];
     } else if (kind === RESTORES && this.last !== undefined) {
       this.last.restores = uint.read(reader);
+    } else if (kind === PART) {
+      const part = partCodec.read(reader);
+      this.partial.add({ ...part, bytes: part.bytes.slice() });
     } else throw new MalformedInput("a row of a later release");
   }
 

@@ -1,33 +1,19 @@
 /** Gives a document the content of an earlier version. */
 
-import { clearingOf, Doc, load, SharedArray } from "@quorate/crdt/document";
+import { Doc, load, mergeUpdates, revert } from "@quorate/crdt/document";
 
 /**
- * Returns an update that deletes the content of all roots and inserts a copy of that of the version. What others write
- * meanwhile stays.
- *
- * Only editors know the kinds of roots. A copy has the items and the keys of any kind, so each root is opened as an array.
+ * Returns an update with the difference between a document and a version. It merges with concurrent edits like any other.
  *
  * @param version - As written by `save`.
+ * @param client - An id with which no client has written into the document.
  */
-export function restoring(doc: Doc, version: Uint8Array): Uint8Array {
-  const client = Math.floor(Math.random() * 2 ** 32);
-  const past = load(version, { client });
-  const restored = clearedCopyOf(doc, client);
-  restored.transact(() => {
-    for (const name of past.rootNames()) {
-      const draft = past.root(name, SharedArray).copy();
-      const { branch } = restored.root(name, SharedArray);
-      draft.fill(restored, branch);
-    }
-  });
-  return restored.encode(doc.stateVector());
-}
-
-function clearedCopyOf(doc: Doc, client: number): Doc {
-  const copy = new Doc({ client, cleansUp: false });
+export function restoring(doc: Doc, version: Uint8Array, client: number): Uint8Array {
+  const options = { client, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER };
+  const copy = new Doc(options);
   copy.apply(doc.encode());
-  // Deleting a range would leave its formatting marks, and one without an end would format the restored content.
-  copy.apply(clearingOf(doc));
-  return copy;
+  let difference = mergeUpdates([]);
+  copy.onUpdate((update) => (difference = update));
+  revert(copy, load(version, options));
+  return difference;
 }

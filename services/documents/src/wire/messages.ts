@@ -14,7 +14,8 @@ export const MESSAGE = {
   syncStatus: 8,
 } as const;
 
-export const SYNC = { step1: 0, step2: 1, update: 2 } as const;
+/** Types of sync messages. Only our client sends `part`: bytes that precede those of its next update or step 2. */
+export const SYNC = { step1: 0, step2: 1, update: 2, part: 100 } as const;
 
 /** Types of authentication messages. */
 export const AUTH = { token: 0, denied: 1, granted: 2 } as const;
@@ -61,6 +62,16 @@ export function syncStatus(isStored: boolean): Uint8Array {
 /** @param reason - Or the scope: `readonly` or `read-write`. */
 export function authMessage(type: number, reason: string): Uint8Array {
   return encode(authCodec, { message: MESSAGE.auth, type, reason });
+}
+
+export function concat(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
 }
 
 /** The prefix of messages to a hocuspocus client. */

@@ -16,15 +16,6 @@ export function erasureOf(doc: Doc): Uint8Array {
       clocks.set(client, Math.max(clocks.get(client) ?? 0, ranges[i]! + ranges[i + 1]!));
     }
   }
-  return deletionBelow(clocks);
-}
-
-/** An update that deletes everything in a document, formatting marks included, but not what waits for missing updates. */
-export function clearingOf(doc: Doc): Uint8Array {
-  return deletionBelow(clocksOf(doc.store));
-}
-
-function deletionBelow(clocks: ReadonlyMap<number, number>): Uint8Array {
   return written((writer) => {
     writeUint(writer, 0);
     writeDeleteSet(writer, new Map([...clocks].map(([client, next]) => [client, [0, next]])));

@@ -1,0 +1,70 @@
+/** The client's side of the sync protocol: sends the edits of a copy, and counts those without an acknowledgement. */
+
+import { MalformedInput } from "@quorate/kernel";
+
+import { AUTH, authMessage, SYNC, syncMessage } from "../wire/messages.ts";
+import type { Replica } from "./replica.ts";
+
+/** A longer update is sent in parts, since a node limits the length of a message. */
+const PART_BYTES = 4 << 20;
+
+export class Exchange {
+  private readonly doc: Replica;
+  private readonly send: (message: Uint8Array) => void;
+  private readonly partBytes: number;
+  /** Edits that were sent, or will be, and that the cluster has not acknowledged. */
+  private unstored = 0;
+  /** Whether the cluster has asked for missing edits on this connection. The first answer is counted when it begins. */
+  private wasAsked = false;
+
+  constructor(doc: Replica, send: (message: Uint8Array) => void, partBytes: number = PART_BYTES) {
+    this.doc = doc;
+    this.send = send;
+    this.partBytes = partBytes;
+  }
+
+  /** Whether the cluster has answered all edits of the copy. */
+  get isAnswered(): boolean {
+    return this.unstored === 0;
+  }
+
+  /** Opens the document on a new connection. */
+  begin(token: string): void {
+    this.wasAsked = false;
+    this.unstored = 1;
+    this.send(authMessage(AUTH.token, token));
+    this.send(syncMessage(SYNC.step1, this.doc.stateVector()));
+  }
+
+  sendEdit(update: Uint8Array): void {
+    this.unstored++;
+    this.sendUpdate(SYNC.update, update);
+  }
+
+  /** The copy has edits that the next connection sends, with everything else that is missing. */
+  deferEdit(): void {
+    this.unstored = Math.max(1, this.unstored);
+  }
+
+  /** Handles a sync message. Updates are applied with this origin. @throws MalformedInput, or the error of the copy. */
+  onSync(type: number, payload: Uint8Array, origin: unknown): void {
+    if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
+    if (type !== SYNC.step1) return this.doc.apply(payload, origin);
+    if (this.wasAsked) this.unstored++;
+    this.wasAsked = true;
+    this.sendUpdate(SYNC.step2, this.doc.encode(payload));
+  }
+
+  /** The cluster has acknowledged or refused one edit. */
+  onAnswer(): void {
+    this.unstored = Math.max(0, this.unstored - 1);
+  }
+
+  private sendUpdate(type: number, update: Uint8Array): void {
+    let rest = update;
+    for (; rest.length > this.partBytes; rest = rest.subarray(this.partBytes)) {
+      this.send(syncMessage(SYNC.part, rest.subarray(0, this.partBytes)));
+    }
+    this.send(syncMessage(type, rest));
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * Connects the replicated store on one node with clients. It has no sockets, and takes time and random numbers from its
+ * options, so that the simulator runs it too.
+ */
+
+import type { Group } from "@quorate/host";
+import { type CallableGroup, Quota } from "@quorate/service";
+
+import { Editing, type EditOutcome } from "../rooms/editing.ts";
+import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
+import type { DocumentResult } from "../state/commands.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { type Channel, CLOSE } from "../wire/channel.ts";
+import { Administration } from "./administration.ts";
+import { Connection, type ConnectionOptions } from "./connection.ts";
+import type { DocumentStats } from "./metrics.ts";
+import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
+
+export interface GatewayOptions
+  extends RoomsOptions, StoreCallsOptions, Pick<ConnectionOptions, "authorize" | "rate"> {
+  readonly group: CallableGroup<DocumentResult> &
+    Pick<Group<DocumentResult>, "listen" | "status" | "nowMs">;
+  readonly documents: DocumentStore;
+  /** Maximum size of all documents in memory. */
+  readonly quotaBytes: number;
+  /** Called for each edit of a client. */
+  readonly onOutcome: (outcome: EditOutcome["type"]) => void;
+}
+
+const TICK_MS = 5000;
+/** Successive ticks without a leader after which clients are disconnected. An election takes less time. */
+const LEADERLESS_TICKS = 2;
+/** Time without an edit or a client after which only the stored form of a document is kept. */
+const IDLE_MS = 30_000;
+/** Time for that in one step. */
+const UNLOADING_MS = 10;
+
+export class DocumentGateway {
+  /** For operators. */
+  readonly administration: Administration;
+  readonly rooms: Rooms;
+  readonly editing: Editing;
+  private readonly options: GatewayOptions;
+  private readonly connections = new Map<Channel, Connection>();
+  private readonly calls: StoreCalls;
+  private readonly stops: readonly (() => void)[];
+  /** Size of the documents. Measured at every tick; the edits since then are added. */
+  private bytes = 0;
+  private nodes = 1;
+  /** Number of successive ticks without a leader. */
+  private leaderless = 0;
+  private cancelUnloading: (() => void) | undefined;
+
+  constructor(options: GatewayOptions) {
+    const { group, documents, clock } = options;
+    this.options = options;
+    this.calls = new StoreCalls(options);
+    this.administration = new Administration(documents, this.calls, options.randomId);
+    const quota = new Quota(() => this.bytes, options.quotaBytes);
+    this.editing = new Editing(documents, this.calls, quota, clock, options.onOutcome);
+    this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
+    documents.onUpdate = (name, update) => {
+      this.bytes += update.length;
+      this.rooms.onUpdate(name, update);
+    };
+    const stopListening = group.listen(({ type }) => {
+      if (type !== "restored") return;
+      this.bytes = documents.bytes;
+      this.rooms.resend((name) => documents.read(name).encode(), options.onError);
+    });
+    this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];
+  }
+
+  /** For the status of the node. */
+  stats(): DocumentStats {
+    const { rooms, bytes, connections, options } = this;
+    const documents = options.documents.size;
+    return { documents, bytes, open: rooms.size, connections: connections.size };
+  }
+
+  /** Serves a client until {@link onClose}. The caller passes its messages to the result. */
+  accept(socket: Channel, schema: number): Connection {
+    const { rooms, editing, calls } = this;
+    const connection = new Connection({ ...this.options, socket, rooms, editing, calls, schema });
+    this.connections.set(socket, connection);
+    return connection;
+  }
+
+  onClose(socket: Channel): void {
+    this.connections.get(socket)?.onClose();
+    this.connections.delete(socket);
+  }
+
+  /** Sends the clients to other nodes. */
+  close(): void {
+    for (const socket of this.connections.keys())
+      socket.close(CLOSE.restart, "this node is stopping");
+    for (const stop of this.stops) stop();
+    this.cancelUnloading?.();
+    this.calls.close();
+    this.rooms.close();
+  }
+
+  private tick(): void {
+    this.bytes = this.options.documents.bytes;
+    this.nodes = this.options.nodes();
+    this.rooms.expire();
+    this.unload();
+    this.checkLeader();
+    for (const connection of this.connections.values()) connection.tick();
+  }
+
+  /** Sends the clients to other nodes if this one is cut off: readers would miss all edits without an error. */
+  private checkLeader(): void {
+    this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
+    if (this.leaderless < LEADERLESS_TICKS) return;
+    for (const socket of this.connections.keys())
+      socket.close(CLOSE.tryLater, "this node has no leader");
+  }
+
+  /** Keeps only the stored form of idle documents. Those that are left follow after a pause. */
+  private unload(): void {
+    const { documents, group, clock } = this.options;
+    const beforeMs = group.nowMs - IDLE_MS;
+    const deadline = clock.now() + UNLOADING_MS;
+    for (const document of documents.documents.values()) {
+      if (!document.isOpen || document.changedMs >= beforeMs) continue;
+      if (this.rooms.isOpen(document.name)) continue;
+      documents.close(document);
+      if (clock.now() <= deadline) continue;
+      this.cancelUnloading?.();
+      this.cancelUnloading = clock.after(10 * UNLOADING_MS, () => this.unload());
+      return;
+    }
+  }
+}
