@@ -10,6 +10,7 @@
  * - TCP keepalive ends the connections of machines that have vanished without closing them.
  */
 
+import { lostAuthority, watchExpiry } from "./accepted-certificate.ts";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import {
   createServer as createTlsServer,
@@ -187,14 +188,21 @@ export class Port {
     const server = createTlsServer(options, (socket) => {
       const connection = this.open.get(carrier(socket));
       if (connection === undefined) socket.destroy();
-      else if (tls.refuses(socket)) this.refuseRevoked(connection);
-      else this.serve(connection, socket);
+      else if (tls.refuses(socket)) this.refuse(connection, REVOKED);
+      else {
+        watchExpiry(socket, () => this.refuse(connection, "its certificate has expired"));
+        this.serve(connection, socket);
+      }
     });
+    let previous = tls.options;
     this.stopRenewing = tls.onRenewed(() => {
       server.setSecureContext(tls.options);
+      const isUntrusted = lostAuthority(previous, tls.options);
+      previous = tls.options;
       for (const connection of this.open.values()) {
         const { socket = connection.tcp } = connection.incoming ?? {};
-        if (tls.refuses(socket)) this.refuseRevoked(connection);
+        if (tls.refuses(socket)) this.refuse(connection, REVOKED);
+        else if (isUntrusted(socket)) this.refuse(connection, "closed: an authority was removed");
       }
     });
     server.on("tlsClientError", (_error, socket) => carrier(socket).destroy());
@@ -235,9 +243,9 @@ export class Port {
     }
   }
 
-  private refuseRevoked({ tcp }: Open): void {
+  private refuse({ tcp }: Open, reason: string): void {
     this.refused++;
-    this.warn(endpoint(tcp), REVOKED);
+    this.warn(endpoint(tcp), reason);
     tcp.destroy();
   }
 

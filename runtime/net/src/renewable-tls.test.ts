@@ -78,6 +78,29 @@ test("a client with a revoked certificate is disconnected and refused, others st
   second.destroy();
 });
 
+test("a client is disconnected when its certificate expires", async (t) => {
+  const { address, warned } = await greeter(t);
+  const now = Date.parse(new X509Certificate(FIRST_CLIENT.cert).validTo) - 60_000;
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"], now });
+  const ended = once((await greeted(address, FIRST_CLIENT))!, "close");
+  t.mock.timers.tick(60_000);
+  assert.equal(warned.length, 0);
+  t.mock.timers.tick(1000);
+  assert.deepEqual(warned, ["its certificate has expired"]);
+  await ended;
+});
+
+test("a client is disconnected when its authority is removed, and stays when another one is", async (t) => {
+  const { address, options, renewable, warned } = await greeter(t);
+  const ended = once((await greeted(address, FIRST_CLIENT))!, "close");
+  renewable.renew({ ...options, ca: [options.ca, options.cert] });
+  renewable.renew(options);
+  assert.equal(warned.length, 0);
+  renewable.renew({ ...options, ca: options.cert });
+  assert.deepEqual(warned, ["closed: an authority was removed"]);
+  await ended;
+});
+
 test("new connections get the new certificate, without a restart of the port", async (t) => {
   const { address, options, renewable } = await greeter(t);
   const before = await greeted(address, SECOND_CLIENT);

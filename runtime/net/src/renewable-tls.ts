@@ -25,8 +25,8 @@ export class RenewableTls {
   }
 
   /**
-   * Applies to new connections. Open ones are closed if their certificate is now revoked. Options other than
-   * certificates keep their initial values.
+   * Applies to new connections. Open ones are closed if their certificate is now revoked, or its authority
+   * removed. Options other than certificates keep their initial values.
    */
   renew(options: RenewableOptions): void {
     this.current = options;

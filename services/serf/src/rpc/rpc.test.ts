@@ -43,6 +43,8 @@ test("with a password, clients must authenticate", async (t) => {
   assert.deepEqual(await client.request("auth", { AuthKey: "secret" }), NO_ERROR);
   assert.deepEqual(await client.request("members"), NO_ERROR);
   assert.equal(((await client.next()) as { Members: unknown[] }).Members.length, 1);
+  await client.request("auth", { AuthKey: "guess" });
+  assert.equal(await client.request("members"), undefined);
 });
 
 test("keys are for clients with a password", async (t) => {

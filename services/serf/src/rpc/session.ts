@@ -177,13 +177,14 @@ export class Session {
     return true;
   }
 
-  private authenticate(seq: number, key: string): true {
+  private authenticate(seq: number, key: string): boolean {
     const { authKey } = this.options;
     // As in Serf, an agent without a password accepts an empty one.
     const right = sameSecret(key, authKey ?? "");
     if (right) this.isAuthenticated = true;
     this.connection.reply(seq, right ? "" : "Invalid authentication token");
-    return true;
+    // A wrong password after the right one ends the connection, and so its streams.
+    return right || authKey === undefined || !this.isAuthenticated;
   }
 
   /** An error has a body too. */

@@ -1,0 +1,55 @@
+/** TLS checks a certificate only in the handshake. These functions apply the checks to connections that stay open. */
+
+import { X509Certificate } from "node:crypto";
+import type { Socket } from "node:net";
+import { type TlsOptions, TLSSocket } from "node:tls";
+
+/** Maximum time between two readings of the time of day, which may jump. */
+const CHECK_MS = 3_600_000;
+/** A certificate is valid during its last second. */
+const SECOND_MS = 1000;
+const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+/** Calls `onExpired` if the certificate of the other end expires while the connection is open. */
+export function watchExpiry(socket: Socket, onExpired: () => void): void {
+  const certificate = acceptedCertificate(socket);
+  if (certificate === undefined) return;
+  const endMs = Date.parse(certificate.validTo) + SECOND_MS;
+  let timer: NodeJS.Timeout | undefined;
+  const check = (): void => {
+    const leftMs = endMs - Date.now();
+    if (leftMs > 0) timer = setTimeout(check, Math.min(leftMs, CHECK_MS)).unref();
+    else onExpired();
+  };
+  socket.once("close", () => clearTimeout(timer));
+  check();
+}
+
+/**
+ * Returns a test for connections that may rely on an authority that was removed. The chain of a certificate is not kept,
+ * so it is true for all certificates of intermediate authorities: their next handshake decides.
+ */
+export function lostAuthority(before: TlsOptions, after: TlsOptions): (socket: Socket) => boolean {
+  const trusted = authoritiesOf(after);
+  const isKept = ({ raw }: X509Certificate): boolean =>
+    trusted.some((each) => each.raw.equals(raw));
+  if (authoritiesOf(before).every(isKept)) return () => false;
+  return (socket) => {
+    const certificate = acceptedCertificate(socket);
+    return (
+      certificate !== undefined && !trusted.some(({ publicKey }) => certificate.verify(publicKey))
+    );
+  };
+}
+
+function acceptedCertificate(socket: Socket): X509Certificate | undefined {
+  return socket instanceof TLSSocket && socket.authorized
+    ? socket.getPeerX509Certificate()
+    : undefined;
+}
+
+function authoritiesOf({ ca = [] }: TlsOptions): readonly X509Certificate[] {
+  return ([ca].flat().join("\n").match(PEM_CERTIFICATE) ?? []).map(
+    (pem) => new X509Certificate(pem),
+  );
+}
