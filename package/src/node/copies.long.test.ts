@@ -28,9 +28,10 @@ class Copies {
     this.cluster = JSON.stringify(Object.fromEntries(addresses));
   }
 
-  start(name: string): void {
+  /** @param step - Difference between tickets: stands for the release of the code. */
+  start(name: string, step: number): void {
     const program = fileURLToPath(new URL("copy.fixture.js", import.meta.url));
-    const args = [program, name, path.join(this.directory, name), this.cluster];
+    const args = [program, name, path.join(this.directory, name), this.cluster, String(step)];
     const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     this.processes.set(name, child);
     createInterface(child.stdout).on("line", (line) => {
@@ -59,20 +60,27 @@ class Copies {
   }
 }
 
-test("copies of a service are a cluster that survives kill -9 of each of them", async (t) => {
+test("copies of a service are a cluster that survives kill -9 and new code on each of them", async (t) => {
   const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-copies-"));
   const copies = new Copies(directory);
   t.after(async () => {
     await Promise.all(NAMES.map((name) => copies.kill(name)));
     await rm(directory, { recursive: true });
   });
-  for (const name of NAMES) copies.start(name);
+  for (const name of NAMES) copies.start(name, 10);
   await copies.work(...NAMES);
   for (const name of NAMES) {
     await copies.kill(name);
     await copies.work(...NAMES.filter((other) => other !== name));
-    copies.start(name);
+    copies.start(name, 1);
     await copies.work(name);
+  }
+  for (const own of copies.tickets.values()) {
+    assert.deepEqual(
+      own,
+      own.toSorted((a, b) => a - b),
+      "tickets only grow",
+    );
   }
   const all = [...copies.tickets.values()].flat();
   assert.equal(new Set(all).size, all.length, "no ticket was handed out twice");

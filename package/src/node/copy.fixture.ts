@@ -1,10 +1,10 @@
-/** A copy of a service that hands out tickets: `node copy.fixture.js NAME DATA_DIR CLUSTER`. Prints each ticket that it gets. */
+/** A copy of a service that hands out tickets: `node copy.fixture.js NAME DATA_DIR CLUSTER STEP`. Prints each ticket that it gets. */
 
 import { setTimeout as pause } from "node:timers/promises";
 
 import { Node } from "./index.ts";
 
-const [name = "", dataDir = "", cluster = ""] = process.argv.slice(2);
+const [name = "", dataDir = "", cluster = "", step = ""] = process.argv.slice(2);
 // Created by the test.
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const [host] = members[name]!.split(":");
@@ -16,7 +16,7 @@ const node = new Node({
 });
 const tickets = node.replicate("tickets", {
   initial: { last: 0 },
-  apply: (state) => ++state.last,
+  apply: (state) => (state.last += Number(step)),
 });
 await node.start();
 for (;;) {

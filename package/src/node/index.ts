@@ -1,2 +1,2 @@
-export { type Machine } from "./json-machine.ts";
+export { type Machine } from "./machine.ts";
 export { Node, type NodeOptions, type Replicated } from "./node.ts";

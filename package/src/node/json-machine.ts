@@ -1,46 +1,64 @@
-/** A replicated state machine from one function, with a state, commands and results that can be written as JSON. */
+/**
+ * A replicated JSON value. Its log has the changes that commands have made, not the commands (passive replication), so
+ * no code of the application runs when the log is read again, and new code cannot alter history.
+ *
+ * Changes are accepted only for the revision from which they were computed. Nodes that have lost such a race take turns:
+ * otherwise the leader, which applies each entry first, would always win.
+ */
 
-import type { SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
-import { type Codec, crc32c, MalformedInput, text } from "@quorate/kernel";
+import type { Applied, SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
+import { bool, type Codec, crc32c, invariant, MalformedInput } from "@quorate/kernel";
 
-/** A value that `JSON.stringify` preserves. */
-export interface Machine<State, Command, Result> {
-  /** The state before the first command. */
-  readonly initial: State;
-  /**
-   * Changes the state and returns the result of a command. Every node calls it with the same commands in the same order, and
-   * must come to the same state: no clock, no random numbers, nothing but the state and the command. If it throws, the
-   * caller gets the error, and changes made before it stay.
-   */
-  readonly apply: (state: State, command: Command) => Result;
+import { applyChanges, type Change } from "./json.ts";
+
+/** The value that changes apply to. */
+export interface Root {
+  /** Of the format of the state; 0 before the first command. */
+  version: number;
+  state?: unknown;
 }
 
+/** A command of the log, as JSON. */
+export type Proposal = readonly [
+  node: string,
+  revision: number,
+  changes: readonly (readonly Change[])[],
+];
+
+interface Stored {
+  readonly root: Root;
+  /** Number of accepted proposals. */
+  revision: number;
+  /** Nodes with a rejected proposal. Only that of the first is accepted. */
+  readonly waiting: string[];
+  /** When the turn of the first began, in the time of the log. */
+  turnMs: number;
+}
+
+/** Time after which a node loses its turn: it may have failed. */
+export const TURN_MS = 1000;
 /** Length of a piece of a snapshot. */
 const PIECE_BYTES = 1 << 20;
 
-export type Answer<Result> = { readonly result: Result | undefined } | { readonly error: string };
+export class JsonMachine implements StateMachine<boolean> {
+  /** Whether a proposal was accepted. */
+  readonly results: Codec<boolean> = bool;
+  stored: Stored = { root: { version: 0 }, revision: 0, waiting: [], turnMs: 0 };
 
-export class JsonMachine<State, Command, Result> implements StateMachine<string> {
-  /** An {@link Answer} as JSON. */
-  readonly results: Codec<string> = text;
-  state: State;
-  private readonly transition: Machine<State, Command, Result>["apply"];
-
-  constructor({ initial, apply }: Machine<State, Command, Result>) {
-    this.state = copyOf(initial);
-    this.transition = apply;
-  }
-
-  apply(command: Uint8Array): string {
-    const encode = (answer: Answer<Result>): string => JSON.stringify(answer);
-    try {
-      // Commands are created by `Replicated.execute`, with the same types.
-      const parsed = JSON.parse(Buffer.from(command).toString()) as Command;
-      // Within the `try`: a result that is not JSON must not stop the nodes.
-      return encode({ result: this.transition(this.state, parsed) });
-    } catch (error) {
-      return encode({ error: error instanceof Error ? error.message : String(error) });
-    }
+  apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): boolean {
+    const { stored } = this;
+    // Only `Proposer` submits commands.
+    const proposal = JSON.parse(Buffer.from(command).toString()) as Proposal;
+    invariant(Array.isArray(proposal[2]), "the log of a replicated machine has the current format");
+    const [node, revision, changes] = proposal;
+    const isOverdue = stored.waiting[0] !== node && timeMs - stored.turnMs >= TURN_MS;
+    if (stored.waiting.length === 0 || isOverdue) this.nextTurn(timeMs);
+    if (!stored.waiting.includes(node)) stored.waiting.push(node);
+    if (stored.waiting[0] !== node || revision !== stored.revision) return false;
+    for (const ofCommand of changes) applyChanges(stored.root, ofCommand);
+    stored.revision++;
+    this.nextTurn(timeMs);
+    return true;
   }
 
   snapshot(): SnapshotSource {
@@ -62,15 +80,20 @@ export class JsonMachine<State, Command, Result> implements StateMachine<string>
 
   install(state: SnapshotSink): void {
     // The sink was created by `receive`, and has finished.
-    this.state = (state as JsonSink).state as State;
+    this.stored = (state as JsonSink).state as Stored;
   }
 
   digest(): number {
     return crc32c(this.bytes());
   }
 
+  private nextTurn(timeMs: number): void {
+    this.stored.waiting.shift();
+    this.stored.turnMs = timeMs;
+  }
+
   private bytes(): Uint8Array {
-    return Buffer.from(JSON.stringify(this.state));
+    return Buffer.from(JSON.stringify(this.stored));
   }
 }
 
@@ -90,8 +113,4 @@ class JsonSink implements SnapshotSink {
       throw new MalformedInput("a snapshot that is not JSON");
     }
   }
-}
-
-function copyOf<T>(value: T): T {
-  return JSON.parse(JSON.stringify(value)) as T;
 }

@@ -7,13 +7,7 @@ import { test } from "node:test";
 import { HostError } from "@quorate/host";
 
 import { Node } from "./index.ts";
-import { JsonMachine } from "./json-machine.ts";
-import { outcomeOf } from "./node.ts";
-
-test("a result that is not JSON is an error of its caller, and the node continues", () => {
-  const machine = new JsonMachine({ initial: {}, apply: () => 1n });
-  assert.match(machine.apply(Buffer.from("{}")), /^\{"error":".*BigInt/);
-});
+import { outcomeOf } from "./proposer.ts";
 
 test("an error says once that the outcome is unknown", async () => {
   const late = Promise.reject(new HostError({ code: "timeout", afterMs: 5 }));

@@ -2,11 +2,12 @@
 
 import { createHash } from "node:crypto";
 
-import { type Group, HostError } from "@quorate/host";
 import { nodeSettings, RunningNode, saveKept } from "@quorate/server";
 
-import { type CallOutcome, connect, type Quorate, QuorateError } from "../index.ts";
-import { type Answer, JsonMachine, type Machine } from "./json-machine.ts";
+import { connect, type Quorate } from "../index.ts";
+import { JsonMachine } from "./json-machine.ts";
+import { checkedMachine, type Machine } from "./machine.ts";
+import { Proposer } from "./proposer.ts";
 
 export interface NodeOptions {
   /** The name of this copy, one of those in `cluster`. */
@@ -26,12 +27,16 @@ export interface NodeOptions {
 /** A state machine that all nodes replicate. */
 export interface Replicated<State, Command, Result> {
   /**
-   * Applies a command on all nodes, after all earlier ones, and resolves to its result.
+   * Applies a command after all earlier ones. Resolves to its result when a majority has stored its changes.
+   * @throws TypeError if JSON does not preserve the command
    * @throws QuorateError; its `outcome` says whether the command may have been applied
    */
   readonly execute: (command: Command) => Promise<Result>;
-  /** The state with the effects of all commands with a known result. Do not change it. */
-  readonly read: () => Promise<State>;
+  /**
+   * A copy of the state, with the effects of all commands with a known result. `select` chooses the part to be copied.
+   * @throws QuorateError
+   */
+  readonly read: { (): Promise<State>; <Part>(select: (state: State) => Part): Promise<Part> };
 }
 
 /** Ids of groups for machines of applications; lower ones belong to services. */
@@ -39,6 +44,7 @@ const FIRST_ID = 100;
 const IDS = 900;
 
 export class Node {
+  private readonly name: string;
   private readonly node: RunningNode;
   private addresses: Readonly<Record<string, string>> = {};
 
@@ -56,6 +62,7 @@ export class Node {
         ...flags,
       },
     });
+    this.name = name;
     this.node = new RunningNode({
       settings,
       onListening: () => saveKept(settings.dataDir, settings.kept),
@@ -65,20 +72,20 @@ export class Node {
 
   /**
    * Replicates a state machine under a name. Call it before {@link start}, on all nodes alike.
+   * @throws TypeError that names the wrong property of the machine
    * @throws HostError if the name collides with that of another machine
    */
   replicate<State, Command, Result>(
     name: string,
     machine: Machine<State, Command, Result>,
   ): Replicated<State, Command, Result> {
-    const replica = new JsonMachine(machine);
+    const checked = checkedMachine(machine);
+    const replica = new JsonMachine();
     const group = this.node.replicate({ id: idOf(name), name, machine: replica });
+    const proposer = new Proposer(this.name, group, replica, checked);
     return {
-      execute: (command) => execute<Result>(group, command),
-      read: async () => {
-        await outcomeOf(group.read("linearizable"));
-        return replica.state;
-      },
+      execute: (command) => proposer.execute(command),
+      read: <Part>(select?: (state: State) => Part) => proposer.read(select),
     };
   }
 
@@ -103,29 +110,6 @@ export class Node {
   /** Transfers leadership to another node within `graceMs`, and stops. */
   stop(graceMs: number = 1000): Promise<void> {
     return this.node.stop(graceMs);
-  }
-}
-
-async function execute<Result>(group: Group<string>, command: unknown): Promise<Result> {
-  const bytes = Buffer.from(JSON.stringify(command));
-  // All results of the state machine have this type.
-  const answer = JSON.parse(await outcomeOf(group.execute(bytes))) as Answer<Result>;
-  if ("error" in answer) throw new QuorateError("refused", answer.error);
-  return answer.result as Result;
-}
-
-/** @throws QuorateError instead of a HostError */
-export async function outcomeOf<T>(call: Promise<T>): Promise<T> {
-  try {
-    return await call;
-  } catch (error) {
-    if (!(error instanceof HostError)) throw error;
-    const { data } = error;
-    const isDefinite = data.code === "overloaded" || (data.code === "rejected" && data.definite);
-    const outcome: CallOutcome = isDefinite ? "never" : "unknown";
-    // The new error adds this sentence again.
-    const reason = error.message.replace(/; whether .* is unknown$/, "");
-    throw new QuorateError("unavailable", reason, outcome);
   }
 }
 

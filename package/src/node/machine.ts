@@ -1,0 +1,73 @@
+/** The state machine of an application, and how its functions are run. */
+
+import { types } from "node:util";
+
+import type { Root } from "./json-machine.ts";
+import { jsonCopy } from "./json.ts";
+
+/** State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. */
+export interface Machine<State, Command, Result> {
+  /** The state before the first command, which stores it. An object or an array. */
+  readonly initial: State;
+  /**
+   * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and changes
+   * nothing. It runs on the calling node, and again if another node was faster, so it must have no other effects.
+   * `state` is a proxy, valid during the call.
+   */
+  readonly apply: (state: State, command: Command) => Result;
+  /**
+   * Version of the state's format, from 1 (the default). Raise it if older code must not use the state: after the first
+   * command with it, nodes with a lower one go on replicating, but refuse their own commands and reads.
+   */
+  readonly version?: number;
+  /** Returns the state in the current format, given that of the lower version `from`. By default it stays the same. */
+  readonly migrate?: (state: unknown, from: number) => State;
+}
+
+/** Returns a machine with its defaults. @throws TypeError that names the wrong property. */
+export function checkedMachine<State, Command, Result>(
+  machine: Machine<State, Command, Result>,
+): Required<Machine<State, Command, Result>> {
+  // Without `migrate`, all versions have the same type.
+  const { initial, apply, version = 1, migrate = (state) => state as State } = machine;
+  for (const [name, given] of Object.entries({ apply, migrate })) {
+    if (typeof given !== "function" || types.isAsyncFunction(given)) {
+      throw new TypeError(`${name} must be a synchronous function`);
+    }
+  }
+  if (!Number.isSafeInteger(version) || version < 1) {
+    throw new TypeError(`version is ${version}, but must be a whole number from 1`);
+  }
+  return { initial: stateCopy(initial, "initial"), apply, version, migrate };
+}
+
+/** Gives a draft the version of a machine, and returns its state. @throws Error if that is not possible. */
+export function upgraded<State>(
+  root: Root,
+  machine: Required<Machine<State, never, unknown>>,
+): State {
+  const { initial, version, migrate } = machine;
+  const from = root.version;
+  if (from > version) {
+    throw new Error(`the state has version ${from}, and this node's code ${version}: upgrade it`);
+  }
+  if (from < version) {
+    const state = from === 0 ? initial : migrate(jsonCopy(root.state, ["state"]), from);
+    root.state = stateCopy(state, "the result of migrate");
+    root.version = version;
+  }
+  // The version stands for the type.
+  return root.state as State;
+}
+
+/** A copy of what a function of the application has returned. @throws TypeError if it is not JSON. */
+export function resultCopy<T>(result: T, name: string = "result"): T {
+  // A promise is refused below; its rejection must not end the process.
+  if (types.isPromise(result)) result.catch(() => {});
+  return jsonCopy(result, [name]);
+}
+
+function stateCopy<State>(state: State, name: string): State {
+  if (typeof state === "object" && state !== null) return resultCopy(state, name);
+  throw new TypeError(`${name} must be an object or an array`);
+}

@@ -1,0 +1,130 @@
+import assert from "node:assert/strict";
+import { cpSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import os from "node:os";
+import path from "node:path";
+import { after, test, type TestContext } from "node:test";
+
+import { type Machine, Node } from "./index.ts";
+import { JsonMachine, type Proposal, TURN_MS } from "./json-machine.ts";
+
+const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));
+after(() => rm(directory, { recursive: true }));
+
+async function start<State, Command, Result>(
+  t: TestContext,
+  data: string,
+  machine: Machine<State, Command, Result>,
+) {
+  const node = new Node({ name: "n1", dataDir: path.join(directory, data) });
+  t.after(() => node.stop());
+  const replicated = node.replicate("machine", machine);
+  await node.start();
+  return { ...replicated, node };
+}
+
+const adding = (step: number): Machine<{ n: number }, null, number> => ({
+  initial: { n: 0 },
+  apply: (state) => (state.n += step),
+});
+
+test("a command that fails, or makes what JSON does not preserve, is refused and changes nothing", async (t) => {
+  const faults: readonly (readonly [RegExp, (list: unknown[]) => unknown])[] = [
+    [/state\.list\.\d+ is a Set/, (list) => list.push(new Set([1]))],
+    [/at is a Date/, (list) => list.push({ at: new Date() })],
+    [/is NaN/, (list) => list.push(NaN)],
+    [/has no element/, (list) => (list.length += 2)],
+    [/cycle/, (list) => list.push(list)],
+    [/result is a BigInt/, () => 1n],
+    [/result is a Promise/, () => Promise.reject(new Error("later"))],
+    [/sold out/, () => assert.fail("sold out")],
+  ];
+  const { execute, read } = await start(t, "faults", {
+    initial: { list: [] as unknown[] },
+    apply: ({ list }, fault: number) => {
+      list.push(fault);
+      return faults[fault]?.[1](list);
+    },
+  });
+  await Promise.all([
+    execute(-1),
+    ...faults.map(([message], i) => assert.rejects(execute(i), { code: "refused", message })),
+    execute(-2),
+  ]);
+  assert.deepEqual(await read(), { list: [-1, -2] });
+});
+
+test("a machine that cannot work is rejected at once", async (t) => {
+  const { node } = await start(t, "invalid", adding(1));
+  const apply = async () => await Promise.resolve();
+  assert.throws(
+    () => node.replicate("a", { initial: {}, apply }),
+    /TypeError: apply must be a sync/,
+  );
+  assert.throws(() => node.replicate("b", { initial: new Map(), apply() {} }), /initial is a Map/);
+  assert.throws(() => node.replicate("c", { initial: 0, apply() {} }), /initial must be an object/);
+  assert.throws(() => node.replicate("d", { ...adding(1), version: 0 }), /version is 0/);
+});
+
+test("reads and results are copies", async (t) => {
+  const { execute, read } = await start(t, "copies", {
+    initial: { list: [1, 2, 3] },
+    apply: ({ list }) => list,
+  });
+  (await execute(null)).pop();
+  (await read()).list.pop();
+  assert.equal(await read(({ list }) => list.pop()), 3);
+  assert.deepEqual(await read(), { list: [1, 2, 3] });
+});
+
+test("new code does not alter acknowledged commands, after a stop or a crash", async (t) => {
+  const old = await start(t, "stopped", adding(10));
+  assert.deepEqual([await old.execute(null), await old.execute(null)], [10, 20]);
+  // The files as a crash leaves them.
+  const filter = (file: string): boolean => !/lock/i.test(path.basename(file));
+  cpSync(path.join(directory, "stopped"), path.join(directory, "crashed"), {
+    recursive: true,
+    filter,
+  });
+  await old.node.stop();
+  for (const data of ["stopped", "crashed"]) {
+    const { read, execute } = await start(t, data, { ...adding(1), initial: { n: 500 } });
+    assert.deepEqual([await read(), await execute(null)], [{ n: 20 }, 21]);
+  }
+});
+
+test("a higher version migrates the state once, and a lower one cannot use it afterwards", async (t) => {
+  const second: Machine<{ cents: number }, null, number> = {
+    version: 2,
+    initial: { cents: 0 },
+    migrate: (state) => ({ cents: 100 * (state as { n: number }).n }),
+    apply: (state) => ++state.cents,
+  };
+  const first = await start(t, "versions", adding(10));
+  await first.execute(null);
+  await first.node.stop();
+  const upgraded = await start(t, "versions", second);
+  assert.deepEqual(await upgraded.read(), { cents: 1000 });
+  assert.deepEqual([await upgraded.execute(null), await upgraded.execute(null)], [1001, 1002]);
+  await upgraded.node.stop();
+  const old = await start(t, "versions", adding(10));
+  await assert.rejects(old.execute(null), { code: "refused", message: /has version 2/ });
+  await assert.rejects(old.read(), /has version 2/);
+});
+
+test("a node that has lost a race is next, unless it stays silent; a snapshot keeps that order", () => {
+  let machine = new JsonMachine();
+  const propose = (node: string, revision: number, timeMs: number = 0): boolean => {
+    const sink = machine.receive();
+    sink.write(machine.snapshot().next()!);
+    sink.finish?.();
+    machine = new JsonMachine();
+    machine.install(sink);
+    return machine.apply(Buffer.from(JSON.stringify([node, revision, []] satisfies Proposal)), {
+      timeMs,
+    });
+  };
+  assert.deepEqual([propose("a", 0), propose("b", 0)], [true, false]);
+  assert.deepEqual([propose("a", 1), propose("b", 1)], [false, true]);
+  assert.deepEqual([propose("b", 2), propose("b", 2, TURN_MS)], [false, true]);
+});
