@@ -3,10 +3,10 @@
  * `quorate: `; only bugs are printed with a stack.
  */
 
-import { CommanderError } from "commander";
+import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
+import { CommanderError } from "commander";
 
-import { canonicalFlags } from "./agent/flags.ts";
 import { type CliError, EXIT, type ExitStatus } from "./errors.ts";
 import { program } from "./program.ts";
 import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
@@ -73,9 +73,9 @@ function isCliError(error: unknown): error is CliError {
   return error instanceof Error && error.name === "CliError";
 }
 
-/** A ServerError about the value of a setting, or about a missing one. */
+/** A ServerError about the value of a setting, or about a missing or unknown one. */
 function isWrongSetting(error: Error & { readonly data?: { readonly code?: unknown } }): boolean {
-  return error.name === "ServerError" && ["setting", "missing"].includes(String(error.data?.code));
+  return error.name === "ServerError" && ["setting", "usage"].includes(String(error.data?.code));
 }
 
 /** An error of the file system about a path, which the user has chosen. */

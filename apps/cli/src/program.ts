@@ -3,14 +3,8 @@
  * completion are fast.
  */
 
-import {
-  engineChoices,
-  kebab,
-  type Setting,
-  settingTable,
-  version,
-} from "@quorate/server/settings";
-import { Command, InvalidArgumentError } from "commander";
+import { engineChoices, helpOf, sections, type Setting, version } from "@quorate/server/settings";
+import { Command, InvalidArgumentError, Option } from "commander";
 
 import { addAgentFlags } from "./agent/command.ts";
 import { addBackup } from "./backup/program.ts";
@@ -142,15 +136,16 @@ function addSettings(
   isIncluded: (setting: Setting<unknown>) => boolean,
   fallbacks: Readonly<Partial<Record<string, unknown>>>,
 ): Command {
-  for (const [name, setting] of Object.entries(settingTable)) {
-    if (!isIncluded(setting)) continue;
-    const { argument, description, fallback } = setting;
-    const usual = fallbacks[name] ?? fallback;
-    const isPlain = typeof usual === "number" || (typeof usual === "string" && usual !== "");
-    const flag = argument === undefined ? `--${kebab(name)}` : `--${kebab(name)} ${argument}`;
-    command.option(flag, isPlain ? `${description} (default: ${usual})` : description);
+  command.option("--config <file>", "JSON file with settings, named as below in camelCase");
+  for (const [title, table] of sections) {
+    for (const [name, setting] of Object.entries(table)) {
+      if (!isIncluded(setting)) continue;
+      const fallback = fallbacks[name] ?? setting.fallback;
+      const option = new Option(...helpOf(name, { ...setting, fallback }));
+      command.addOption(option.helpGroup(`Settings of ${title}:`));
+    }
   }
-  return command.option("--config <file>", "JSON file with settings, named as above in camelCase");
+  return command;
 }
 
 function addStatus(root: Command, terminal: Terminal, onEnd: OnEnd): void {

@@ -5,10 +5,10 @@ import { ListenError } from "@quorate/net";
 import {
   type Addresses,
   type CompleteSettings,
+  findPlace,
   nodeSettings,
   RunningNode,
-  saveCluster,
-  saveKept,
+  withoutLostData,
 } from "@quorate/server";
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
@@ -16,7 +16,6 @@ import { StorageError } from "@quorate/storage";
 import { CliError, EXIT, type ExitStatus } from "./errors.ts";
 import { collectLater, collectSooner } from "./garbage.ts";
 import { ParentChannel } from "./ipc.ts";
-import { findPlace, type Place, withoutLostData } from "./place.ts";
 import type { Terminal } from "./terminal/terminal.ts";
 
 /** Flags by the names of the settings. */
@@ -34,12 +33,14 @@ type End = { readonly graceMs: number } | { readonly error: unknown };
 
 /**
  * Runs a node until it is asked to stop.
+ * @param presets - Flags that all other sources override.
  * @throws ServerError or CliError if it could not start or stopped by itself.
  */
 export async function serve(
-  flags: ServeFlags,
+  { config: file, ...flags }: ServeFlags,
   terminal: Terminal,
   onServing: (addresses: Addresses) => void = () => {},
+  presets: Readonly<Record<string, unknown>> = {},
 ): Promise<ExitStatus> {
   const parent = new ParentChannel();
   process.on("uncaughtException", (error) => {
@@ -48,7 +49,7 @@ export async function serve(
   });
   try {
     const read = (): CompleteSettings => {
-      return nodeSettings({ flags, environment: process.env, file: flags.config });
+      return nodeSettings({ flags, environment: process.env, file, presets });
     };
     await run(read, parent, terminal, onServing);
     return EXIT.fine;
@@ -78,7 +79,7 @@ async function run(
   const ended = new Promise<End>((resolve) => (end = resolve));
   const release = onStopRequest(parent, (graceMs) => end({ graceMs }));
   let node: RunningNode | undefined;
-  let place: Place | undefined;
+  let settings: CompleteSettings | undefined;
   const renew = (): void => renewCertificates(node, read, terminal);
   process.on("SIGHUP", renew);
   parent.onMessage((message) => {
@@ -86,22 +87,20 @@ async function run(
     else node?.locate(message.member, message.addresses);
   });
   try {
-    place = await findPlace(read(), ended, terminal);
+    const given = read();
+    const stop = new AbortController();
+    void ended.then(() => stop.abort());
+    const onWait = (reason: string) => terminal.write(`${given.name} is waiting for ${reason}\n`);
+    settings = await findPlace(given, { onWait, signal: stop.signal });
     // Stopped while it waited.
-    if (place === undefined) return;
-    const { settings, cluster } = place;
-    const { name, dataDir } = settings;
+    if (settings === undefined) return;
+    const { name } = settings;
     if (settings.services.includes("documents")) collectSooner();
     else collectLater();
     node = new RunningNode({
       settings,
       onLeader: (leadership) => void parent.send({ type: "leader", ...leadership }),
-      onListening: (addresses) => {
-        saveKept(dataDir, settings.kept);
-        // From now on the node starts without --join, even if this start fails.
-        if (cluster !== undefined) saveCluster(dataDir, cluster);
-        void parent.send({ type: "listening", addresses });
-      },
+      onListening: (addresses) => void parent.send({ type: "listening", addresses }),
       onFatal: (error) => end({ error }),
     });
     const addresses = await node.start();
@@ -118,7 +117,7 @@ async function run(
     throw new ServerError({ code: "node", node: name, reason: text }, reason.error);
   } catch (error) {
     if (isRemoval(error)) throw new ServerError({ code: "removed", reason: error.message });
-    throw place?.settings.rejoin === true ? withoutLostData(place.settings.dataDir, error) : error;
+    throw settings === undefined ? error : withoutLostData(settings, error);
   } finally {
     release();
     process.off("SIGHUP", renew);
@@ -145,7 +144,7 @@ function isRemoval(error: unknown): error is HostError {
 
 /** A full disk, missing file descriptors and most bugs are temporary; damaged data is not. */
 export function isRecoverable(error: unknown): boolean {
-  if (error instanceof CliError) return error.fault.code === "passing";
+  if (error instanceof ServerError && error.data.code === "passing") return true;
   const cause = error instanceof ServerError ? error.cause : error;
   const isDiskFault = cause instanceof StorageError && ["diskFull", "io"].includes(cause.code);
   // The node has stopped itself. Its log has the stack, and its data is intact.

@@ -20,3 +20,4 @@ export {
 export { requestTls } from "./tls.ts";
 export { saveKept, withKept } from "./settings/kept-settings.ts";
 export { type CompleteSettings, joined, nodeSettings } from "./settings/node-settings.ts";
+export { findPlace, withoutLostData } from "./members/place.ts";

@@ -1,10 +1,9 @@
 /** Small JSON files in the data directory of a node. */
 
 import fs from "node:fs";
-import path from "node:path";
 
 import { ServerError } from "@quorate/service/settings";
-import { syncDirectorySync } from "@quorate/storage";
+import { replaceFile } from "@quorate/storage";
 import * as v from "valibot";
 
 import { parseJson } from "./http/requests.ts";
@@ -25,8 +24,5 @@ export function readJsonFile<T>(
 
 /** Replaces a file atomically and durably. Its directory must exist. */
 export function writeJsonFile(file: string, content: object): void {
-  const temporary = `${file}.tmp`;
-  fs.writeFileSync(temporary, `${JSON.stringify(content, undefined, 2)}\n`, { flush: true });
-  fs.renameSync(temporary, file);
-  syncDirectorySync(path.dirname(file));
+  replaceFile(file, `${JSON.stringify(content, undefined, 2)}\n`);
 }

@@ -8,6 +8,7 @@ import { HttpPort, upgradeRouter } from "@quorate/http";
 import { type Address, formatAddress, parseAddress, RenewableTls } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { type Operation, pause, type PreparedService, type Service } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
 import type { Disk } from "@quorate/storage";
 
 import { backupOperation } from "./backup/operation.ts";
@@ -18,9 +19,11 @@ import type { RequestOptions } from "./http/requests.ts";
 import { routes } from "./http/routes.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { memberOperations } from "./members/operations.ts";
+import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
 import { HTTP, NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
+import { saveKept } from "./settings/kept-settings.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
@@ -39,6 +42,7 @@ export interface Leadership {
 }
 
 export interface RunningNodeOptions {
+  /** From `nodeSettings`; with `join` or `rejoin`, from `findPlace`. */
   readonly settings: CompleteSettings;
   /** Default: the local disk. */
   readonly disk?: Disk;
@@ -84,6 +88,13 @@ export class RunningNode {
   constructor(options: RunningNodeOptions) {
     const { settings } = options;
     const { name, cluster, founders, host, portOf } = settings;
+    if (settings.membership === "joining") {
+      throw new ServerError({
+        code: "node",
+        node: name,
+        reason: "has not joined its cluster: findPlace comes first",
+      });
+    }
     this.options = options;
     this.clientTls = settings.clientTls;
     this.tls = this.clientTls && new RenewableTls(portTls(this.clientTls));
@@ -139,6 +150,7 @@ export class RunningNode {
       this.bound.set(HTTP.name, await this.listenHttp());
       for (const row of replicated) await this.prepare(row);
       this.bound.set(PEER.name, await this.node.start());
+      this.save();
       this.options.onListening?.(this.addresses);
       for (const row of replicated) await this.listen(row);
       this.announce();
@@ -218,6 +230,13 @@ export class RunningNode {
         await this.http?.close();
       }
     }
+  }
+
+  /** From now on the node starts without `--join` and needs its kept settings, even if this start fails. */
+  private save(): void {
+    const { dataDir, kept, joinedCluster } = this.options.settings;
+    saveKept(dataDir, kept);
+    if (joinedCluster !== undefined) saveCluster(dataDir, joinedCluster);
   }
 
   private async prepare(row: Service): Promise<void> {

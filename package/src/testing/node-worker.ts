@@ -4,7 +4,7 @@ import { parentPort, workerData } from "node:worker_threads";
 
 import { parseAddress } from "@quorate/net";
 import { type Addresses, nodeSettings, RunningNode } from "@quorate/server";
-import { portSetting } from "@quorate/server/settings";
+import { portSetting, settingTable } from "@quorate/server/settings";
 
 import { FaultyDisk } from "./faulty-disk.ts";
 import type { FromNode, NodePlan, ToNode } from "./messages.ts";
@@ -29,7 +29,8 @@ function portsOf(all: Addresses): Readonly<Record<string, number | undefined>> {
   const ports = Object.entries(all).map(([name, address]) => {
     return [portSetting(name), parseAddress(address)?.port] as const;
   });
-  return Object.fromEntries(ports);
+  // Others, such as those of key spaces, follow from these.
+  return Object.fromEntries(ports.filter(([name]) => name in settingTable));
 }
 
 function handle(node: RunningNode, message: ToNode): void {

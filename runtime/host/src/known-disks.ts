@@ -3,12 +3,12 @@
  * directory was wiped, replaced or restored from an older copy (kernel K21).
  */
 
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from "node:fs";
+import { readFileSync, renameSync } from "node:fs";
 import { open } from "node:fs/promises";
 import path from "node:path";
 
 import { crc32c, type DiskState, type NodeId, OneAtATime, utf8 } from "@quorate/kernel";
-import { syncDirectorySync } from "@quorate/storage";
+import { replaceFile } from "@quorate/storage";
 
 import { HostError } from "./errors.ts";
 import type { KnownDisks } from "./transport/handshake.ts";
@@ -47,14 +47,7 @@ export class RecordedDisks implements KnownDisks {
   set(node: NodeId, state: DiskState): void {
     this.known.set(node, state);
     this.version++;
-    const file = path.join(this.directory, FILE);
-    const aside = `${file}.tmp`;
-    const descriptor = openSync(aside, "w");
-    writeSync(descriptor, this.content());
-    fsyncSync(descriptor);
-    closeSync(descriptor);
-    renameSync(aside, file);
-    syncDirectorySync(this.directory);
+    replaceFile(path.join(this.directory, FILE), this.content());
     this.saved = this.version;
   }
 

@@ -14,6 +14,8 @@ export interface NamedPort {
   readonly name: string;
   /** Offset from the first port of the node's block. */
   readonly offset: number;
+  /** Number of consecutive ports that it reserves. Default 1. */
+  readonly count?: number;
   /** Completes "port for …". */
   readonly description: string;
 }

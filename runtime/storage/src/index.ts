@@ -5,6 +5,7 @@ export { type Owner, StorageError, type StorageFault } from "./errors.ts";
 export { MAX_RECORD_BYTES } from "./frame.ts";
 export { type ProcessIdentity, type Processes } from "./lock.ts";
 export { nodeDisk, unsyncedDisk } from "./node-disk.ts";
+export { replaceFile } from "./replace-file.ts";
 export { type DiskOperation, type DiskFault, SimulatedDisk } from "./simulated-disk.ts";
 export { syncDirectorySync } from "./sync-directory.ts";
 export { Wal } from "./wal.ts";

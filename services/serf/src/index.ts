@@ -13,3 +13,5 @@ export { AgentError, parseKey, readKeyring, readTags } from "./agent/files.ts";
 export { type EventHandler, parseHandler } from "./agent/handlers.ts";
 export { type SerfAddresses, SerfService, type SerfServiceOptions } from "./server.ts";
 export { Keyring } from "./wire/keyring.ts";
+export { type AgentPlan, agentPlan } from "./compat/plan.ts";
+export { type AgentFlags, agentSettings } from "./compat/settings.ts";

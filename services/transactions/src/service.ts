@@ -15,6 +15,7 @@ export const transactions: Service<TransactionsSettings> = {
     {
       name: "keyspaces",
       offset: 12,
+      count: MAX_KEYSPACES,
       description: "etcd clients of the first of --keyspaces; the others follow",
     },
   ],

@@ -1,8 +1,7 @@
 /** The command line of `quorate agent`. */
 
+import { agentTable, CONFIG_FLAGS, DISABLE_COMPRESSION } from "@quorate/serf/flags";
 import { type Command, Option } from "commander";
-
-import { agentTable, CONFIG_FLAGS, DISABLE_COMPRESSION } from "./table.ts";
 
 /** Adds the agent's flags to a command. A single dash is accepted, too. */
 export function addAgentFlags(command: Command): Command {

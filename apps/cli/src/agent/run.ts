@@ -3,15 +3,20 @@
 import process from "node:process";
 
 import { formatAddress } from "@quorate/net";
-import { AgentError, SerfService } from "@quorate/serf";
+import {
+  AgentError,
+  type AgentFlags,
+  type AgentPlan,
+  agentPlan,
+  agentSettings,
+  SerfService,
+} from "@quorate/serf";
+import type { AgentSettings } from "@quorate/serf/flags";
 import { reasonOf, ServerError, version } from "@quorate/server/settings";
 
 import { EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { metricsPort } from "./metrics-port.ts";
-import { type AgentPlan, agentPlan } from "./plan.ts";
-import { type AgentFlags, agentSettings } from "./settings.ts";
-import type { AgentSettings } from "./table.ts";
 
 /** Time for leaving in addition to the broadcast. */
 const LEAVE_MS = 3000;

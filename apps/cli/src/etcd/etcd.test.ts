@@ -5,18 +5,17 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
+import { readEtcdOptions, translate, type Translation } from "@quorate/etcd/compat";
 import { clusterIdOf } from "@quorate/host";
-import { saveCluster } from "@quorate/server";
+import { hasNodeData, saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
 
 import { ask, eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
 import { membershipOf } from "./membership.ts";
-import { readEtcdOptions } from "./settings.ts";
-import { translate, type Translation } from "./translate.ts";
 
 async function translated(...args: readonly string[]): Promise<Translation> {
   const options = await readEtcdOptions(args, {});
-  const translation = translate(options);
+  const translation = translate(options, hasNodeData);
   const { flags } = await membershipOf(translation, options);
   return { ...translation, flags: { ...translation.flags, ...flags } };
 }
@@ -38,12 +37,10 @@ test("the settings of a member keep their meaning", async () => {
   assert.deepEqual(flags, {
     name: "infra0",
     dataDir: "/nowhere/x/member",
-    services: "etcd",
     host: "10.0.1.10",
     peerPort: "2380",
     httpPort: "2387",
     etcdAddresses: "10.0.1.10:2379,127.0.0.1:2379",
-    insecure: true,
     heartbeatMs: "50",
     maxTxnOps: "1000",
     etcdMetricsUrls: "http://10.0.1.10:2381",
@@ -129,7 +126,7 @@ test("the retention is a duration of Go, a number of hours, or a number of revis
 test("what would change the meaning is refused, with the alternative", async (t) => {
   await assert.rejects(
     translated("--nmae", "x"),
-    /^CliError: flag provided but not defined: -nmae$/,
+    /^ServerError: flag provided but not defined: -nmae$/,
   );
   for (const setting of [
     "--peer-cert-allowed-cn=x",

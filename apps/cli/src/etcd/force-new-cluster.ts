@@ -8,6 +8,7 @@ import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
 
+import { listOf, presetsIn, statusAddressOf, type Translation } from "@quorate/etcd/compat";
 import type { Address } from "@quorate/net";
 import { hasNodeData, nodeSettings, recover, type Remains, requestTls } from "@quorate/server";
 import { fetchStatus } from "@quorate/server/client";
@@ -17,7 +18,6 @@ import { syncDirectorySync } from "@quorate/storage";
 import { survey } from "../backup/survey.ts";
 import { CliError } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { listOf, statusAddressOf, type Translation } from "./translate.ts";
 
 /** A file in the data directory. It exists if the latest start had the flag. */
 const MARKER = "force-new-cluster";
@@ -80,7 +80,11 @@ export function recordFlag(dataDir: string, isGiven: boolean): void {
 
 /** A member with a leader accepts writes, which the new cluster would not have. */
 async function refuseSplit(peers: Remains["peers"], flags: Translation["flags"]): Promise<void> {
-  const { clientTls } = nodeSettings({ flags, environment: process.env });
+  const { clientTls } = nodeSettings({
+    flags,
+    environment: process.env,
+    presets: presetsIn(process.env),
+  });
   const request = { timeoutMs: STATUS_MS, tls: requestTls(clientTls) };
   const results = await Promise.all(
     peers.map((peer) => fetchStatus(statusAddressOf(peer), request)),

@@ -1,12 +1,16 @@
 /** Decides by the data directory and etcd's `--initial-cluster` settings whether a member restarts, joins or founds. */
 
+import {
+  type EtcdOptions,
+  listOf,
+  statusAddressOf,
+  type Translation,
+  usage,
+} from "@quorate/etcd/compat";
 import { clusterIdOf } from "@quorate/host";
 import { hasNodeData, type SavedCluster } from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
 import { DataDirectory } from "@quorate/storage";
-
-import { type EtcdOptions, usage } from "./settings.ts";
-import { listOf, statusAddressOf, type Translation } from "./translate.ts";
 
 export interface Membership {
   /** The settings of `quorate serve` that select the cluster. */
@@ -15,7 +19,7 @@ export interface Membership {
   readonly founded?: SavedCluster;
 }
 
-/** @throws CliError if a member without data has no other member to join. */
+/** @throws ServerError if a member without data has no other member to join. */
 export async function membershipOf(
   { name, dataDir, cluster, isSecure }: Translation,
   options: EtcdOptions,

@@ -3,7 +3,8 @@
 import { spawn } from "node:child_process";
 import path from "node:path";
 
-import { saveCluster } from "@quorate/server";
+import { help, presetsIn, readEtcdOptions, translate } from "@quorate/etcd/compat";
+import { type Addresses, hasNodeData, saveCluster } from "@quorate/server";
 import { ServerError, version } from "@quorate/server/settings";
 
 import { EXIT, type ExitStatus } from "../errors.ts";
@@ -11,10 +12,8 @@ import { serve } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { forceNewCluster, recordFlag } from "./force-new-cluster.ts";
 import { membershipOf } from "./membership.ts";
-import { readEtcdOptions } from "./settings.ts";
-import { help, translate } from "./translate.ts";
 
-/** @throws CliError for unknown flags, and as {@link serve}. */
+/** @throws ServerError for unknown flags, and as {@link serve}. */
 export async function etcd(args: readonly string[], terminal: Terminal): Promise<ExitStatus> {
   if (/^--?version$/.test(args[0] ?? "")) {
     terminal.write(`etcd Version: 3.5.24\nQuorate Version: ${version()}\n`);
@@ -26,7 +25,7 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     return EXIT.fine;
   }
   const isForced = options.get("force-new-cluster") === "true";
-  const translation = translate(options);
+  const translation = translate(options, hasNodeData);
   const { name, dataDir, ignored } = translation;
   if (isForced) await forceNewCluster(translation, terminal);
   const { flags, founded } = await membershipOf(translation, options);
@@ -38,10 +37,7 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
       `quorate: scripts that test or delete ${path.join(dataDir, "member")} miss the data of this member: stop it, and move the content of ${dataDir} there`,
     );
   }
-  // Certificates that were made for etcd name no operator.
-  const etcdClientsAreOperators = process.env["QUORATE_OPERATORS"] === undefined;
-  const settings: typeof flags = { ...translation.flags, ...flags, etcdClientsAreOperators };
-  const served = serve(settings, terminal, (addresses) => {
+  const onServing = (addresses: Addresses): void => {
     if (founded !== undefined) saveCluster(dataDir, founded);
     recordFlag(dataDir, isForced);
     // Launchers made for etcd wait for these words.
@@ -49,7 +45,13 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     terminal.complain(`published {Name:${name} ClientURLs:${urls}} to cluster`);
     terminal.complain("ready to serve client requests");
     notifySystemd();
-  });
+  };
+  const served = serve(
+    { ...translation.flags, ...flags },
+    terminal,
+    onServing,
+    presetsIn(process.env),
+  );
   return served.catch((error: unknown) => {
     if (!(error instanceof ServerError) || error.data.code !== "removed") throw error;
     // As in etcd, a removal is no failure, so a unit with Restart=on-failure stays stopped.

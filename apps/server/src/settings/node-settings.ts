@@ -22,7 +22,7 @@ import {
 } from "./certificates.ts";
 import { checkExposure } from "./exposure.ts";
 import { keptFile, type KeptSettings, NOTHING_KEPT, readKept, withKept } from "./kept-settings.ts";
-import { checkTimes, type Resolved, resolveSettings, type Sources } from "./resolve.ts";
+import { checkNames, checkTimes, type Resolved, resolveSettings, type Sources } from "./resolve.ts";
 import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./table.ts";
 
 /** Validated settings with which a node can start. */
@@ -41,6 +41,8 @@ export interface CompleteSettings extends NodeSettings {
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
+  /** The cluster that has just accepted the node, which saves it at its start. */
+  readonly joinedCluster?: SavedCluster;
   readonly clientTls: ClientTls | undefined;
   readonly peerTls: PeerTls | undefined;
 }
@@ -49,6 +51,7 @@ type ResolvedNode = Resolved<NodeSettings>;
 
 /** @throws ServerError that names the first invalid setting. */
 export function nodeSettings(sources: Sources): CompleteSettings {
+  checkNames(sources.flags, "flags");
   const resolved = resolveSettings(nodeTable, sources);
   const { values, given, sourceOf } = resolved;
   const { name, dataDir } = values.rejoin ? latestMember(values.name, values.dataDir) : values;

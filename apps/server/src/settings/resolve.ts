@@ -17,6 +17,8 @@ export interface Sources {
   readonly environment?: Readonly<Partial<Record<string, string>>>;
   /** Path of the configuration file. */
   readonly file?: string | undefined;
+  /** Flags that the way of starting implies. All other sources override them. */
+  readonly presets?: Readonly<Record<string, unknown>>;
 }
 
 export interface Resolved<T> {
@@ -36,7 +38,7 @@ export interface Resolved<T> {
  */
 export function resolveSettings<T extends object>(
   table: SettingTable<T>,
-  { flags, environment = {}, file }: Sources,
+  { flags, environment = {}, file, presets = {} }: Sources,
   fallbacks?: Readonly<Partial<T>>,
 ): Resolved<T> {
   const path = file ?? environment["QUORATE_CONFIG"] ?? "";
@@ -45,7 +47,9 @@ export function resolveSettings<T extends object>(
   const values: Partial<T> = {};
   // The type of `Object.keys` is too general.
   for (const name of Object.keys(table) as (keyof T & string)[]) {
-    const found = find(name, { flags, environment, config, path });
+    const preset =
+      name in presets ? { source: `--${kebab(name)}`, value: presets[name] } : undefined;
+    const found = find(name, { flags, environment, config, path }) ?? preset;
     if (found === undefined) {
       values[name] = fallbacks?.[name] ?? defaultOf(name, table[name]);
     } else {
@@ -96,7 +100,7 @@ function defaultOf<T>(name: string, setting: Setting<T>): T {
   // The default can be `undefined`.
   if ("fallback" in setting) return setting.fallback;
   const places = `--${kebab(name)}, ${variableOf(name)} or "${name}" in the configuration file`;
-  throw new ServerError({ code: "missing", reason: `${places} is missing: ${setting.allowed}` });
+  throw new ServerError({ code: "usage", reason: `${places} is missing: ${setting.allowed}` });
 }
 
 function readConfig(path: string): Readonly<Record<string, unknown>> {
@@ -111,16 +115,20 @@ function readConfig(path: string): Readonly<Record<string, unknown>> {
     const reason = `${path} must be a JSON object with settings, {"portBase": 7000, …}`;
     throw new ServerError({ code: "settings", reason });
   }
-  for (const key of Object.keys(value)) {
-    if (Object.hasOwn(settingTable, key)) continue;
-    const hint = didYouMean(key, Object.keys(settingTable));
-    throw new ServerError({
-      code: "settings",
-      reason: `"${key}" in ${path} is not a setting${hint}`,
-    });
-  }
+  checkNames(value, path);
   // Checked above: an object, with keys that are settings.
   return value as Readonly<Record<string, unknown>>;
+}
+
+/** @throws ServerError for the first key that is no setting. */
+export function checkNames(values: object, source: string): void {
+  const key = Object.keys(values).find((name) => !Object.hasOwn(settingTable, name));
+  if (key === undefined) return;
+  const hint = didYouMean(key, Object.keys(settingTable));
+  throw new ServerError({
+    code: "settings",
+    reason: `"${key}" in ${source} is not a setting${hint}`,
+  });
 }
 
 /** @throws ServerError that contains `what` and the path. */

@@ -138,7 +138,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   services: {
     argument: "<list>",
-    description: `services to run: ${serviceChoices()}, or all (default: ${USUAL_SERVICES.join(",")})`,
+    description: `services to run: ${serviceChoices()}, or all`,
     allowed: `all, or a comma-separated list of ${serviceChoices()} without duplicates`,
     fallback: USUAL_SERVICES,
     parse: (value) => {
@@ -208,27 +208,47 @@ export const nodeTable: SettingTable<NodeSettings> = {
 /** Explicitly configured ports, by setting name. */
 export type PortSettings = Readonly<Record<string, number | undefined>>;
 
+type AnyTable = Readonly<Record<string, Setting<unknown>>>;
+
 /** `--http-port`, `--peer-port` and one flag for each port of a service, by setting name. */
-export const portTable: SettingTable<PortSettings> = Object.fromEntries(
-  ports.map(({ name, offset, description }) => [
-    portSetting(name),
-    {
-      argument: "<port>",
-      description: `port for ${description} (default: port base + ${offset})`,
-      ...wholeNumber("a port number", 0, 65_535),
-      fallback: undefined,
-      isPerNode: true,
-    },
-  ]),
+export const portTable: SettingTable<PortSettings> = tableOf(ports);
+
+/** The settings of every node, then those of each service, with their ports. */
+export const sections: ReadonlyMap<string, AnyTable> = new Map<string, AnyTable>([
+  ["every node", { ...nodeTable, ...tableOf(NODE_PORTS) }],
+  ...catalogue.map((each) => [each.name, { ...tableOf(each.ports), ...each.settings }] as const),
+]);
+
+/** Every setting by name. */
+export const settingTable: AnyTable = Object.fromEntries(
+  [...sections.values()].flatMap((table) => Object.entries(table)),
 );
 
-/** Every setting by name: of nodes, ports and services. */
-export const settingTable: Readonly<Record<string, Setting<unknown>>> = Object.assign(
-  {},
-  nodeTable,
-  portTable,
-  ...catalogue.map((row) => row.settings),
-) as Readonly<Record<string, Setting<unknown>>>;
+function tableOf(some: readonly NamedPort[]): SettingTable<PortSettings> {
+  return Object.fromEntries(
+    some.map(({ name, offset, description }) => [
+      portSetting(name),
+      {
+        argument: "<port>",
+        description: `port for ${description} (default: port base + ${offset})`,
+        ...wholeNumber("a port number", 0, 65_535),
+        fallback: undefined,
+        isPerNode: true,
+      },
+    ]),
+  );
+}
+
+/** A setting as help and the reference page show it: its flag, and its description with the default. */
+export function helpOf(
+  name: string,
+  { argument, description, fallback }: Setting<unknown>,
+): readonly [flag: string, text: string] {
+  const usual = Array.isArray(fallback) ? fallback.join(",") : fallback;
+  const isPlain = typeof usual === "number" || (typeof usual === "string" && usual !== "");
+  const flag = argument === undefined ? `--${kebab(name)}` : `--${kebab(name)} ${argument}`;
+  return [flag, isPlain ? `${description} (default: ${usual})` : description];
+}
 
 /** `serf-rpc` → `serfRpcPort`. */
 export function portSetting(name: string): string {

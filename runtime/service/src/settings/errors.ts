@@ -13,12 +13,14 @@ export type ServerErrorData =
       readonly value: unknown;
       readonly allowed: string;
     }
-  /** A required setting was not given. */
-  | { readonly code: "missing"; readonly reason: string }
+  /** A required setting is missing, or a flag is unknown. */
+  | { readonly code: "usage"; readonly reason: string }
   /** Settings contradict each other, or a file that they name is unusable. */
   | { readonly code: "settings"; readonly reason: string }
   /** A node did not start, or has stopped permanently. */
   | { readonly code: "node"; readonly node: string; readonly reason: string }
+  /** The node has stopped, and can work after a restart. */
+  | { readonly code: "passing"; readonly reason: string }
   /** The cluster has removed the node. */
   | { readonly code: "removed"; readonly reason: string };
 
@@ -46,7 +48,8 @@ function describe(data: ServerErrorData): string {
       return `${data.source} is ${shown(data.value)}, but must be ${data.allowed}`;
     case "node":
       return `${data.node}: ${data.reason}`;
-    case "missing":
+    case "usage":
+    case "passing":
     case "removed":
     case "settings":
       return data.reason;

@@ -1,3 +1,4 @@
+export { parseDuration } from "./duration.ts";
 export { reasonOf, ServerError, type ServerErrorData } from "./errors.ts";
 export {
   defaultsOf,

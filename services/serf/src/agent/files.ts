@@ -3,6 +3,7 @@
 import fs from "node:fs";
 
 import type { Tags } from "@quorate/gossip";
+import { replaceFile } from "@quorate/storage";
 
 import { Keyring, KeyringError } from "../wire/keyring.ts";
 
@@ -55,7 +56,7 @@ export function readKeyring(path: string): Keyring {
 
 /** @throws the system's error. */
 export function writeKeyring(path: string, keyring: Keyring): void {
-  replace(path, JSON.stringify(keyring.list().map(encodeBase64), undefined, 2));
+  replaceFile(path, JSON.stringify(keyring.list().map(encodeBase64), undefined, 2), SECRET_MODE);
 }
 
 /** Reads a JSON object of strings. Returns undefined if there is no file. @throws AgentError */
@@ -73,7 +74,7 @@ export function readTags(path: string): Tags | undefined {
 
 /** @throws the system's error. */
 export function writeTags(path: string, tags: Tags): void {
-  replace(path, JSON.stringify(tags, undefined, 2));
+  replaceFile(path, JSON.stringify(tags, undefined, 2), SECRET_MODE);
 }
 
 function readFile(path: string): string {
@@ -92,11 +93,4 @@ function parseJson(path: string, text: string): unknown {
     // The error would quote the text, which may be a key.
     throw new AgentError(`${path} is not valid JSON`);
   }
-}
-
-/** Writes a new file and renames it: a crash leaves the old one or the new one. */
-function replace(path: string, text: string): void {
-  const aside = `${path}.new`;
-  fs.writeFileSync(aside, text, { mode: SECRET_MODE, flush: true });
-  fs.renameSync(aside, path);
 }

@@ -11,12 +11,12 @@ import type { SerfVocabulary } from "@quorate/gossip";
 import type { SharedLog } from "@quorate/host";
 import { MalformedInput } from "@quorate/kernel";
 import type { Logger } from "@quorate/net/logging";
+import { replaceFile } from "@quorate/storage";
 
 import { parseLine } from "./snapshot-lines.ts";
 
 type Line = SerfVocabulary["Record"];
 
-const REWRITTEN = ".compact";
 const MODE = 0o644;
 const NEWLINE = 0x0a;
 
@@ -97,15 +97,10 @@ export class SnapshotFile implements SharedLog {
 
   /** Writes the records to a new file that replaces the old one. */
   checkpoint(_group: number, records: Iterable<Uint8Array>): void {
-    const aside = this.path + REWRITTEN;
     // The records replace these lines too.
     this.lines = [];
     this.attempt("rewrite", () => {
-      const file = fs.openSync(aside, "w", MODE);
-      for (const record of records) fs.writeSync(file, record);
-      fs.fsyncSync(file);
-      fs.closeSync(file);
-      fs.renameSync(aside, this.path);
+      replaceFile(this.path, Buffer.concat([...records]), MODE);
       if (this.file !== undefined) fs.closeSync(this.file);
       this.file = fs.openSync(this.path, "a", MODE);
     });

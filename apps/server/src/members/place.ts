@@ -4,52 +4,44 @@ import fs from "node:fs";
 import path from "node:path";
 
 import { HostError } from "@quorate/host";
-import {
-  type CompleteSettings,
-  join,
-  joined,
-  type JoinOptions,
-  rejoin,
-  requestTls,
-  type SavedCluster,
-  withKept,
-} from "@quorate/server";
-import { PEER, ServerError } from "@quorate/server/settings";
+import { ServerError } from "@quorate/service/settings";
 
-import { CliError } from "./errors.ts";
-import type { Terminal } from "./terminal/terminal.ts";
-
-export interface Place {
-  readonly settings: CompleteSettings;
-  /** What the node saves once its directory exists; undefined if it has not joined now. */
-  readonly cluster: SavedCluster | undefined;
-}
+import { PEER } from "../ports.ts";
+import { withKept } from "../settings/kept-settings.ts";
+import { type CompleteSettings, joined } from "../settings/node-settings.ts";
+import { requestTls } from "../tls.ts";
+import { join, type JoinOptions } from "./join.ts";
+import { type WaitOptions } from "./persist.ts";
+import { rejoin } from "./rejoin.ts";
 
 /** Timeout for a member's answer. */
 const ASK_MS = 1500;
 
-/** Waits until the cluster has accepted a node that joins. Undefined if `stopped` resolves before. */
+/**
+ * The settings with which a node starts. With `join` or `rejoin`, waits until the cluster has accepted it.
+ * @returns Undefined if the signal aborts before.
+ * @throws ServerError if the cluster can never accept the node
+ */
 export async function findPlace(
   given: CompleteSettings,
-  stopped: Promise<unknown>,
-  terminal: Terminal,
-): Promise<Place | undefined> {
-  const { name: node, join: contacts, clientTls, portOf } = given;
-  const stop = new AbortController();
-  void stopped.then(() => stop.abort());
+  waiting: WaitOptions,
+): Promise<CompleteSettings | undefined> {
+  const { join: contacts, clientTls, portOf } = given;
   const requests: Omit<JoinOptions, "self"> = {
     contacts,
     request: { timeoutMs: ASK_MS, tls: requestTls(clientTls), tokenFile: given.operatorTokenFile },
-    onWait: (waitingFor) => terminal.write(`${node} is waiting for ${waitingFor}\n`),
-    signal: stop.signal,
+    ...waiting,
   };
   const hasNoData = given.rejoin && !fs.existsSync(given.dataDir);
   const settings = hasNoData ? await withFormerPlace(given, requests) : given;
-  if (settings?.membership !== "joining") return settings && { settings, cluster: undefined };
+  if (settings?.membership !== "joining") return settings;
   const { name, host } = settings;
   const cluster = await join({ self: { name, host, port: portOf(PEER) }, ...requests });
   if (cluster === undefined) return undefined;
-  return { settings: withKept(joined(settings, cluster), cluster.kept, "the cluster"), cluster };
+  return {
+    ...withKept(joined(settings, cluster), cluster.kept, "the cluster"),
+    joinedCluster: cluster,
+  };
 }
 
 /** The settings of a node that may have lost its data: if so, those of a new member in its place. */
@@ -66,8 +58,10 @@ async function withFormerPlace(
   return { ...settings, name, dataDir: directory, membership: "joining" };
 }
 
-/** If the other members reject the data of a node, sets it aside, so that the next start makes a new member. */
-export function withoutLostData(dataDir: string, error: unknown): unknown {
+/** If the other members reject the data of a stopped node with `rejoin`, sets it aside, so that the next start makes a new member. */
+export function withoutLostData(settings: CompleteSettings, error: unknown): unknown {
+  if (!settings.rejoin) return error;
+  const { dataDir } = settings;
   const cause = error instanceof ServerError ? error.cause : error;
   if (!(cause instanceof HostError) || cause.data.code !== "refused" || !cause.data.isDataLost) {
     return error;
@@ -75,5 +69,5 @@ export function withoutLostData(dataDir: string, error: unknown): unknown {
   const aside = `${dataDir}.lost-${Date.now()}`;
   fs.renameSync(dataDir, aside);
   const reason = `${cause.message}. It is in ${aside} now, and the next start makes a new member`;
-  return new CliError({ code: "passing", reason });
+  return new ServerError({ code: "passing", reason });
 }

@@ -4,7 +4,7 @@ import fs from "node:fs";
 
 import { parse } from "yaml";
 
-import { CliError } from "../errors.ts";
+import { usage } from "./usage.ts";
 
 /** The prefixes that the settings of each section have as flags. */
 const SECTIONS: Readonly<Record<string, string>> = {
@@ -24,7 +24,7 @@ const FLAGS: Readonly<Record<string, string>> = {
 
 /**
  * Returns the settings that are not empty, with the names and values that they have as flags.
- * @throws CliError if the file is not a mapping in YAML.
+ * @throws ServerError if the file is not a mapping in YAML.
  */
 export function readConfigFile(file: string): readonly (readonly [string, string])[] {
   const settings = Object.entries(mappingIn(file)).flatMap(([name, value]) => {
@@ -46,10 +46,10 @@ function mappingIn(file: string): Readonly<Record<string, unknown>> {
   } catch (error) {
     // Further lines of the message quote the file, which may contain secrets.
     const [reason] = (error as Error).message.split(":\n");
-    throw new CliError({ code: "usage", reason: `${file}: ${reason}` });
+    throw usage(`${file}: ${reason}`);
   }
   if (isMapping(content)) return content;
-  throw new CliError({ code: "usage", reason: `${file} must contain settings as NAME: VALUE` });
+  throw usage(`${file} must contain settings as NAME: VALUE`);
 }
 
 function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {

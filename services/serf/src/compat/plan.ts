@@ -5,23 +5,19 @@ import os from "node:os";
 
 import type { Address } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
+import { ServerError } from "@quorate/service/settings";
+
+import { parseAddress } from "../agent/addresses.ts";
 import {
-  AgentError,
   type AgentConfig,
   DEFAULT_PORT,
   DEFAULT_RPC_PORT,
-  type EventHandler,
-  Keyring,
-  parseAddress,
-  parseHandler,
-  parseKey,
-  PROFILE_NAMES,
   type Profile,
-  readKeyring,
-  readTags,
-} from "@quorate/serf";
-import { ServerError } from "@quorate/server/settings";
-
+  PROFILE_NAMES,
+} from "../agent/config.ts";
+import { AgentError, parseKey, readKeyring, readTags } from "../agent/files.ts";
+import { type EventHandler, parseHandler } from "../agent/handlers.ts";
+import { Keyring } from "../wire/keyring.ts";
 import { type AgentSettings, agentTable, WITHOUT_EFFECT } from "./table.ts";
 
 export interface AgentPlan {

@@ -6,10 +6,9 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { parseDuration, reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
-import { reasonOf, ServerError } from "@quorate/server/settings";
 
-import { parseDuration } from "../duration.ts";
 import { type AgentSetting, type AgentSettings, agentTable, type Kind } from "./table.ts";
 
 /** The settings of one source. */

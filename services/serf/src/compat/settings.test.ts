@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { type TestContext, test } from "node:test";
+import { test, type TestContext } from "node:test";
 
-import { ServerError } from "@quorate/server/settings";
-import { parseDuration } from "../duration.ts";
+import { parseDuration, ServerError } from "@quorate/service/settings";
+
 import { canonicalFlags } from "./flags.ts";
 import { agentPlan } from "./plan.ts";
 import { agentSettings } from "./settings.ts";

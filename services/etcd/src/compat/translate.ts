@@ -1,11 +1,12 @@
 /** Translates the settings of etcd into those of a node with the etcd service. */
 
-import { type Address, formatAddress, type ServerUrl, parseUrl } from "@quorate/net";
-import type { SavedCluster } from "@quorate/server";
+import { type Address, formatAddress, parseUrl, type ServerUrl } from "@quorate/net";
+import { type Member } from "@quorate/service";
+import { parseDuration } from "@quorate/service/settings";
 
-import { parseDuration } from "../duration.ts";
 import { memberDirectory } from "./member-directory.ts";
-import { type EtcdOptions, usage } from "./settings.ts";
+import type { EtcdOptions } from "./options.ts";
+import { usage } from "./usage.ts";
 
 export interface Translation {
   readonly name: string;
@@ -16,7 +17,7 @@ export interface Translation {
   /** Given settings without an effect, which is not what etcd would do. */
   readonly ignored: readonly string[];
   /** The members in `--initial-cluster`. */
-  readonly cluster: SavedCluster["members"];
+  readonly cluster: readonly Member[];
   /** Whether clients connect with TLS. */
   readonly isSecure: boolean;
 }
@@ -94,6 +95,7 @@ Unlike in etcd, --force-new-cluster has no effect if the previous start had it, 
 Flags that are refused with a message that names the alternative:
 ${list(Object.keys(IMPOSSIBLE))}
 Other flags of etcd are accepted. The member starts with a warning if one of them would change its behaviour.
+The other settings of quorate serve are read from QUORATE_* variables, or from the file in QUORATE_CONFIG.
 
 Examples:
   quorate etcd --name infra0 --data-dir infra0.etcd
@@ -101,8 +103,11 @@ Examples:
 `;
 }
 
-/** @throws CliError for settings that Quorate cannot follow. */
-export function translate(options: EtcdOptions): Translation {
+/** @throws ServerError for settings that Quorate cannot follow. */
+export function translate(
+  options: EtcdOptions,
+  hasNodeData: (directory: string) => boolean,
+): Translation {
   const given = (name: string, usual: string): string => options.get(name) ?? usual;
   for (const [name, instead] of Object.entries(IMPOSSIBLE)) {
     if (isOn(given(name, ""))) throw usage(`--${name} is not supported: ${instead}`);
@@ -116,23 +121,31 @@ export function translate(options: EtcdOptions): Translation {
   const advertised = given("initial-advertise-peer-urls", "http://localhost:2380").split(",")[0]!;
   const cluster = clusterIn(given("initial-cluster", `${name}=${advertised}`));
   const restoreFlags = `--name ${name} --cluster ${listOf(cluster)}`;
-  const dataDir = memberDirectory(given("data-dir", `${name}.etcd`), restoreFlags);
+  const dataDir = memberDirectory(given("data-dir", `${name}.etcd`), restoreFlags, hasNodeData);
   const flags: Record<string, string | boolean> = {
     name,
     dataDir,
-    services: "etcd",
     host: peer!.host,
     peerPort: String(peer!.port),
     httpPort: String(peer!.port === 0 ? 0 : peer!.port + HTTP_ABOVE_PEER),
     etcdAddresses: clients.map(formatAddress).join(","),
-    // As in etcd, URLs decide about encryption.
-    insecure: true,
     ...settingsOf(options, clients, peer!),
   };
   const ignored = [...options.keys()].filter((option) => {
     return !TRANSLATED.has(option) && !WITHOUT_MEANING.has(option) && isOn(options.get(option)!);
   });
   return { name, dataDir, flags, ignored, cluster, isSecure: clients[0]!.isSecure };
+}
+
+/** Settings with which a node behaves like etcd. Variables and the configuration file of Quorate override them. */
+export function presetsIn(environment: NodeJS.ProcessEnv): Translation["flags"] {
+  return {
+    services: "etcd",
+    // As in etcd, URLs decide about encryption.
+    insecure: true,
+    // Certificates that were made for etcd name no operator.
+    etcdClientsAreOperators: environment["QUORATE_OPERATORS"] === undefined,
+  };
 }
 
 /** The members as a value of `--cluster`. */
@@ -224,7 +237,7 @@ function urlsIn(option: string, list: string): readonly ServerUrl[] {
 }
 
 /** Reads `n1=http://HOST:PORT,…`. A member has one URL. */
-function clusterIn(list: string): readonly (Address & { readonly name: string })[] {
+function clusterIn(list: string): readonly Member[] {
   const members = new Map<string, Address>();
   for (const part of list.split(",")) {
     const equals = part.indexOf("=");

@@ -3,7 +3,7 @@
  * configuration file, with which flags and variables have no effect.
  */
 
-import { CliError } from "../errors.ts";
+import { usage } from "./usage.ts";
 
 /** Flags without an argument. As in Go, a value follows after `=` only. */
 const SWITCHES = new Set(
@@ -47,7 +47,7 @@ export type EtcdOptions = ReadonlyMap<string, string>;
 
 /**
  * Returns only `help` if it is requested.
- * @throws CliError for unknown flags, switches with other values, and unusable files.
+ * @throws ServerError for unknown flags, switches with other values, and unusable files.
  */
 export async function readEtcdOptions(
   args: readonly string[],
@@ -91,8 +91,4 @@ function readFlags(args: readonly string[]): EtcdOptions {
     flags.set(name, value);
   }
   return flags;
-}
-
-export function usage(reason: string): CliError {
-  return new CliError({ code: "usage", reason });
 }

@@ -6,17 +6,19 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { hasNodeData } from "@quorate/server";
-
-import { usage } from "./settings.ts";
+import { usage } from "./usage.ts";
 
 /**
  * Data that another command or an earlier build has written to `dataDir` itself is used there.
  *
  * @param restoreFlags - The flags of `quorate restore` that name this member and its cluster.
- * @throws CliError if there is data of etcd, or data in both places.
+ * @throws ServerError if there is data of etcd, or data in both places.
  */
-export function memberDirectory(dataDir: string, restoreFlags: string): string {
+export function memberDirectory(
+  dataDir: string,
+  restoreFlags: string,
+  hasNodeData: (directory: string) => boolean,
+): string {
   const member = path.join(dataDir, "member");
   const isDirect = hasNodeData(dataDir);
   if (isDirect && fs.existsSync(member) && fs.readdirSync(member).length > 0) {
