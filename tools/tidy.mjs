@@ -24,7 +24,7 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const LAYERS = {
   kernel: [],
   "protocols/consensus": ["kernel"],
-  "protocols/commit": ["kernel"],
+  "protocols/commit": ["kernel", "protocols/consensus"],
   "protocols/blockchain": ["kernel"],
   "protocols/clocks": ["kernel"],
   "protocols/crdt": ["kernel", "protocols/clocks"],

@@ -8,7 +8,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { TxId } from "./atomic-commit.ts";
+import type { TxId } from "./outcome.ts";
 import { type Ballot, FIRST_BALLOT, isLower } from "./ballot.ts";
 import type { Accepted, Record } from "./messages.ts";
 import { parseTxId } from "./tx-id.ts";

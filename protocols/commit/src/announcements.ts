@@ -2,7 +2,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Outcome, TxId } from "./atomic-commit.ts";
+import type { Outcome, TxId } from "./outcome.ts";
 import type { Record } from "./messages.ts";
 
 export interface Announcement {

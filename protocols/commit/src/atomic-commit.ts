@@ -6,14 +6,7 @@
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";
 
 import type { Message, Note, Record, Timer } from "./messages.ts";
-
-/** Unique, and contains the name of the coordinator: see {@link ./tx-id.ts}. */
-export type TxId = string;
-
-export type Outcome = "committed" | "aborted";
-
-/** `readOnly`: the yes of a resource without changes, which may not receive the outcome. */
-export type Vote = "yes" | "no" | "readOnly";
+import type { Outcome, TxId, Vote } from "./outcome.ts";
 
 export type CommitRequest =
   /** Starts a transaction with this node as the coordinator. */

@@ -20,14 +20,8 @@ import {
 } from "@quorate/kernel";
 
 import { Announcements } from "./announcements.ts";
-import type {
-  AtomicCommit,
-  CommitRequest,
-  CommitVocabulary,
-  Outcome,
-  TxId,
-  Vote,
-} from "./atomic-commit.ts";
+import type { AtomicCommit, CommitRequest, CommitVocabulary } from "./atomic-commit.ts";
+import type { Outcome, TxId, Vote } from "./outcome.ts";
 import { checkConfig, type CommitConfig } from "./config.ts";
 import { EndedTransactions } from "./ended-transactions.ts";
 import type { Message, PendingState, Record, Timer } from "./messages.ts";

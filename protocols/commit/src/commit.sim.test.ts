@@ -6,7 +6,8 @@ import { test } from "node:test";
 import type { NodeId, Random } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
-import type { CommitOutput, CommitVocabulary, Outcome, TxId, Vote } from "./atomic-commit.ts";
+import type { CommitOutput, CommitVocabulary } from "./atomic-commit.ts";
+import type { Outcome, TxId, Vote } from "./outcome.ts";
 import type { CommitNode } from "./commit-node.ts";
 import type { CommitConfig } from "./config.ts";
 import { PaxosCommit } from "./paxos-commit.ts";

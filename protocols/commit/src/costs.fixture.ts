@@ -3,7 +3,8 @@
 import type { NodeId, Process } from "@quorate/kernel";
 import { ForwardingContext, Simulation } from "@quorate/lab";
 
-import type { CommitVocabulary, Vote } from "./atomic-commit.ts";
+import type { CommitVocabulary } from "./atomic-commit.ts";
+import type { Vote } from "./outcome.ts";
 import type { CommitNode, Ctx } from "./commit-node.ts";
 
 export const COORDINATOR = "c";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import type { Vote } from "./atomic-commit.ts";
+import type { Vote } from "./outcome.ts";
 import type { CommitNode } from "./commit-node.ts";
 import { type Case, COORDINATOR, costsOf, messageDelays, writeDelays } from "./costs.fixture.ts";
 import { PaxosCommit } from "./paxos-commit.ts";

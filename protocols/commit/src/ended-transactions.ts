@@ -6,7 +6,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { TxId } from "./atomic-commit.ts";
+import type { TxId } from "./outcome.ts";
 import type { Fate, Record } from "./messages.ts";
 import { parseTxId, type TxName } from "./tx-id.ts";
 

@@ -2,7 +2,8 @@
 
 import type { Format } from "@quorate/kernel";
 
-import type { CommitVocabulary, TxId } from "./atomic-commit.ts";
+import type { CommitVocabulary } from "./atomic-commit.ts";
+import type { TxId } from "./outcome.ts";
 import type { Ballot } from "./ballot.ts";
 import type { CommitNode } from "./commit-node.ts";
 

@@ -4,10 +4,8 @@ export type {
   CommitRequest,
   CommitResponse,
   CommitVocabulary,
-  Outcome,
-  TxId,
-  Vote,
 } from "./atomic-commit.ts";
+export type { Outcome, TxId, Vote } from "./outcome.ts";
 export { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";
 export { parseTxId, txId, type TxName } from "./tx-id.ts";
 export {

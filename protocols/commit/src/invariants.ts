@@ -2,7 +2,8 @@
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 
-import type { CommitVocabulary, Outcome, TxId } from "./atomic-commit.ts";
+import type { CommitVocabulary } from "./atomic-commit.ts";
+import type { Outcome, TxId } from "./outcome.ts";
 import type { CommitNode } from "./commit-node.ts";
 
 /** A node of any protocol, or a process that contains one. */

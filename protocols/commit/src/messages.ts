@@ -2,7 +2,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Outcome, TxId, Vote } from "./atomic-commit.ts";
+import type { Outcome, TxId, Vote } from "./outcome.ts";
 import type { Ballot } from "./ballot.ts";
 
 export type Message =

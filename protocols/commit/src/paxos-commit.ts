@@ -14,7 +14,7 @@
 import { demand, MalformedInput, type NodeId } from "@quorate/kernel";
 
 import { Acceptor } from "./acceptor.ts";
-import type { Outcome, TxId } from "./atomic-commit.ts";
+import type { Outcome, TxId } from "./outcome.ts";
 import { type Ballot, FIRST_BALLOT, isLower, isSameBallot } from "./ballot.ts";
 import { type Branch, CommitNode, type Ctx, type Parties } from "./commit-node.ts";
 import { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";

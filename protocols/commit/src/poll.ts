@@ -2,7 +2,7 @@
 
 import type { NodeId, RequestId } from "@quorate/kernel";
 
-import type { Vote } from "./atomic-commit.ts";
+import type { Vote } from "./outcome.ts";
 
 export class Poll {
   /** The client's request. Its response is the outcome. */

@@ -3,7 +3,8 @@
 import type { NodeId } from "@quorate/kernel";
 import type { ScriptAdapter } from "@quorate/lab";
 
-import type { CommitRequest, CommitVocabulary, Vote } from "./atomic-commit.ts";
+import type { CommitRequest, CommitVocabulary } from "./atomic-commit.ts";
+import type { Vote } from "./outcome.ts";
 import type { CommitNode } from "./commit-node.ts";
 import { commitFormat } from "./format.ts";
 import { commitInvariants } from "./invariants.ts";

@@ -5,7 +5,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Outcome } from "./atomic-commit.ts";
+import type { Outcome } from "./outcome.ts";
 import type { PendingState } from "./messages.ts";
 
 export type States = ReadonlyMap<NodeId, PendingState>;

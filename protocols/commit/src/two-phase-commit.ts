@@ -11,7 +11,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Outcome, TxId } from "./atomic-commit.ts";
+import type { Outcome, TxId } from "./outcome.ts";
 import { type Branch, CommitNode, type Ctx } from "./commit-node.ts";
 import { COMMIT_DEFAULTS, type CommitConfig } from "./config.ts";
 import type { Record } from "./messages.ts";

@@ -5,7 +5,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { TxId } from "./atomic-commit.ts";
+import type { TxId } from "./outcome.ts";
 
 export interface TxName {
   readonly coordinator: NodeId;

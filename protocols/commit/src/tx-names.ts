@@ -2,7 +2,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { TxId } from "./atomic-commit.ts";
+import type { TxId } from "./outcome.ts";
 import { parseTxId, txId } from "./tx-id.ts";
 
 export class TxNames {

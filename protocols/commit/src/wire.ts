@@ -3,7 +3,7 @@
 import { type Codec, demand, list, oneOf, struct, text, uint, union } from "@quorate/kernel";
 
 import type { Ballot } from "./ballot.ts";
-import type { TxId } from "./atomic-commit.ts";
+import type { TxId } from "./outcome.ts";
 import type { Accepted, Message, Record } from "./messages.ts";
 import { parseTxId } from "./tx-id.ts";
 

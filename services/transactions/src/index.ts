@@ -1,3 +1,3 @@
-export { Ledger } from "./ledger/ledger.ts";
+export { Ledger } from "@quorate/commit/ledger";
 export { openParticipant } from "./participants/open.ts";
 export { TransactionServer, type TransactionServerOptions } from "./server.ts";

@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { Ledger } from "@quorate/commit/ledger";
 import { AtomicKeyspace, EtcdStore } from "@quorate/etcd";
 import { Node } from "@quorate/host";
 import { HttpPort, router } from "@quorate/http";
 import { Registry } from "prom-client";
 
-import { Ledger } from "./ledger/ledger.ts";
 import { TransactionServer, type TransactionServerOptions } from "./server.ts";
 
 type Keyspace = NonNullable<ReturnType<TransactionServerOptions["keyspaces"]["get"]>>;

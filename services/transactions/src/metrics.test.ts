@@ -3,15 +3,21 @@ import { test, type TestContext } from "node:test";
 
 import { Registry } from "prom-client";
 
+import {
+  Coordinator,
+  encodeCommand,
+  Future,
+  Ledger,
+  type LedgerCommand,
+  Recovery,
+  RECOVERY_DEFAULTS,
+  txIdOf,
+} from "@quorate/commit/ledger";
+
 import { failPolls, startAccounts, transfer } from "./accounts.fixture.ts";
-import type { Coordinator } from "./coordinator/coordinator.ts";
-import { Recovery } from "./coordinator/recovery.ts";
-import type { LedgerCommand } from "./ledger/commands.ts";
-import { encodeCommand, Ledger } from "./ledger/ledger.ts";
 import { TransactionMetrics } from "./metrics.ts";
-import type { Participants } from "./participants/participants.ts";
 import { until } from "./services.fixture.ts";
-import { txIdOf } from "./tx-id.ts";
+import { systemTimers } from "./tasks.ts";
 
 const NOW = 1_700_000_000_000;
 const ALICE_UP = '_participant_up{participant="alice"}';
@@ -38,21 +44,37 @@ function observe(t: TestContext) {
       registration: { name, type: "http", url: "", secret: "", identity: "" },
     });
   }
-  const state = { ledger, isLeader: false, nowMs: NOW, counts: {}, keyspaces: new Map() };
-  // A poll that still waits after the test would keep the process alive until its time limit.
-  const ended = new Promise<void>((resolve) => t.after(() => resolve()));
-  // Polls without prepared branches use no other members of these.
-  const coordinator = state as unknown as Coordinator;
-  const participants = {
-    names,
-    get: (name: string) => (name === "alice" ? Promise.resolve() : ended),
-  } as unknown as Participants;
-  const options = { coordinator, participants, onEvent: () => {}, intervalMs: 4, graceMs: 0 };
-  const recovery = new Recovery(options);
+  const state = {
+    ledger,
+    isLeader: false,
+    nowMs: NOW,
+    execute: () => new Future<never>(),
+    refresh: () => new Future<never>(),
+  };
+  const coordinator = new Coordinator({
+    name: "n1",
+    replica: state,
+    keyspaces: new Map(),
+    // The poll of `bob` never reaches its time limit.
+    timers: { ...systemTimers, after: () => () => {} },
+    onError: assert.ifError,
+  });
+  const recovery = new Recovery({
+    ...RECOVERY_DEFAULTS,
+    coordinator,
+    participants: {
+      names,
+      get: (name) => (name === "alice" ? Future.of(undefined) : new Future()),
+    },
+    ledgerName: "home",
+    isTemporary: () => false,
+    onEvent: () => {},
+  });
+  const ticker = setInterval(() => recovery.tick(), 1);
   const registry = new Registry();
   const metrics = new TransactionMetrics(registry, coordinator, recovery);
   t.after(() => {
-    recovery.close();
+    clearInterval(ticker);
     metrics.close();
   });
   return { state, apply, registry };

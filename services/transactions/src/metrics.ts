@@ -1,10 +1,8 @@
 /** Prometheus metrics of the transaction manager. */
 
 import type { Registry } from "prom-client";
+import type { Coordinator, Recovery, RecoveryEvent } from "@quorate/commit/ledger";
 import { SampledMetrics } from "@quorate/net/metrics";
-
-import type { Coordinator } from "./coordinator/coordinator.ts";
-import type { Recovery, RecoveryEvent } from "./coordinator/recovery.ts";
 
 export class TransactionMetrics {
   private readonly sampled: SampledMetrics;

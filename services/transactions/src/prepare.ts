@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import net from "node:net";
 
+import { Ledger } from "@quorate/commit/ledger";
 import { type EtcdService, EtcdStore, prepareEtcd } from "@quorate/etcd";
 import { etcd } from "@quorate/etcd/service";
 import { type Address, formatAddress, parseAddress } from "@quorate/net";
@@ -10,7 +11,6 @@ import type { PreparedService, ServiceHost } from "@quorate/service";
 import { defaultsOf } from "@quorate/service/settings";
 import { Registry } from "prom-client";
 
-import { Ledger } from "./ledger/ledger.ts";
 import { transactionOperations } from "./operations.ts";
 import { TransactionServer } from "./server.ts";
 import { KEYSPACE_PREFIX, type TransactionsSettings } from "./settings.ts";

@@ -1,28 +1,45 @@
 /** The transaction manager of one node: the coordinator, recovery, and the commands of administrators. */
 
+import { randomBytes, randomInt } from "node:crypto";
+
 import type { TxId } from "@quorate/commit";
+import {
+  Coordinator,
+  forgetLosses,
+  inspect,
+  inspectAtDecider,
+  type Ledger,
+  type LedgerCommand,
+  type LedgerResult,
+  type Listing,
+  mayBeForgotten,
+  messageOf,
+  outcomeAt,
+  parseTxId,
+  PARTICIPANT_NAME,
+  Recovery,
+  RECOVERY_DEFAULTS,
+  type RecoveryEvent,
+  type Registration,
+  type TxView,
+  viewOf,
+  withLosses,
+} from "@quorate/commit/ledger";
 import type { Group, Node } from "@quorate/host";
 import type { Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";
 
 import { clientRoutes } from "./coordinator/client-routes.ts";
-import { Coordinator } from "./coordinator/coordinator.ts";
-import { outcomeAt } from "./coordinator/decider.ts";
-import { inspectAtDecider } from "./coordinator/decider-inspection.ts";
-import { forgetLosses, withLosses } from "./coordinator/decider-losses.ts";
 import { withoutForeignBranches } from "./coordinator/foreign-branches.ts";
-import { inspect, type Listing, type TxView, view } from "./coordinator/inspection.ts";
+import { GroupReplica } from "./coordinator/group-replica.ts";
 import { Participants } from "./participants/participants.ts";
-import { Recovery, type RecoveryEvent } from "./coordinator/recovery.ts";
-import type { LedgerCommand, LedgerResult } from "./ledger/commands.ts";
-import type { Ledger } from "./ledger/ledger.ts";
-import type { Registration } from "./ledger/records.ts";
 import { TransactionMetrics } from "./metrics.ts";
 import { hasSameData } from "./participants/identity.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import { type Candidate, openParticipant } from "./participants/open.ts";
-import { answerOf, messageOf, type Participant, shutDown } from "./participants/participant.ts";
-import { mayBeForgotten, PARTICIPANT_NAME, parseTxId } from "./tx-id.ts";
+import { answerOf, type Participant, shutDown } from "./participants/participant.ts";
+import { isTemporary } from "./participants/temporary.ts";
+import { perform, systemTimers } from "./tasks.ts";
 
 export interface TransactionServerOptions {
   readonly node: Pick<Node, "logger"> & { readonly metrics: Pick<Node["metrics"], "registry"> };
@@ -49,14 +66,17 @@ export type Refusal = string;
 export class TransactionServer {
   /** Requests of clients, by path. */
   readonly routes: ReadonlyMap<string, Route>;
+  private readonly replica: GroupReplica;
   private readonly coordinator: Coordinator;
   private readonly participants: Participants;
   private readonly recovery: Recovery;
+  private readonly ticker: NodeJS.Timeout;
   private readonly metrics: TransactionMetrics;
 
   constructor(options: TransactionServerOptions) {
     const { node, group, ledger, keyspaces, denialOf } = options;
-    const { recoveryMs = 1000, graceMs = 2000 } = options;
+    const { recoveryMs = RECOVERY_DEFAULTS.intervalMs, graceMs = RECOVERY_DEFAULTS.graceMs } =
+      options;
     const { logger } = node;
     const onError = (error: unknown): void => {
       logger.error({ err: error }, "a call of the transaction coordinator failed");
@@ -64,9 +84,19 @@ export class TransactionServer {
     const own = new Map(
       Array.from(keyspaces, ([name, each]) => [name, withoutForeignBranches(each)]),
     );
-    this.coordinator = new Coordinator({ group, ledger, keyspaces: own, onError });
+    this.replica = new GroupReplica(group, ledger, { onError });
+    this.coordinator = new Coordinator({
+      name: randomBytes(6).toString("hex"),
+      replica: this.replica,
+      timers: systemTimers,
+      keyspaces: own,
+      onError,
+    });
     this.participants = new Participants(ledger.participants, RECOVERY_CONNECTIONS);
     this.recovery = new Recovery({
+      ...RECOVERY_DEFAULTS,
+      ledgerName: randomInt(36 ** 8).toString(36),
+      isTemporary,
       coordinator: this.coordinator,
       participants: this.participants,
       onEvent: (event) => {
@@ -76,6 +106,7 @@ export class TransactionServer {
       intervalMs: recoveryMs,
       graceMs,
     });
+    this.ticker = setInterval(() => this.recovery.tick(), recoveryMs / 4).unref();
     this.metrics = new TransactionMetrics(node.metrics.registry, this.coordinator, this.recovery);
     this.routes = clientRoutes(this.coordinator, keyspaces, denialOf);
   }
@@ -97,7 +128,8 @@ export class TransactionServer {
   /** Transactions that have not ended everywhere, or have heuristic outcomes. */
   async list(): Promise<Listing> {
     const { coordinator, participants } = this;
-    return withLosses(await inspect(coordinator, participants), coordinator, participants);
+    const listing = await perform(inspect(coordinator, participants));
+    return perform(withLosses(listing, coordinator, participants));
   }
 
   /** "" for a transaction of this cluster. */
@@ -110,13 +142,13 @@ export class TransactionServer {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (ledger === this.coordinator.ledger.name && decider !== undefined) {
       return {
-        ...view(this.coordinator, tx),
-        ...(await inspectAtDecider(this.participants, tx, this.coordinator)),
+        ...viewOf(this.coordinator, tx),
+        ...(await perform(inspectAtDecider(this.participants, tx, this.coordinator))),
       };
     }
-    const { transactions } = await inspect(this.coordinator, this.participants);
+    const { transactions } = await perform(inspect(this.coordinator, this.participants));
     const found = transactions.find((each) => each.tx === tx);
-    return found ?? view(this.coordinator, tx);
+    return found ?? viewOf(this.coordinator, tx);
   }
 
   /**
@@ -148,7 +180,8 @@ export class TransactionServer {
     } catch (error) {
       return messageOf(error);
     }
-    if (!(await this.coordinator.refresh())) return "the ledger does not answer: try again";
+    if (!(await perform(this.coordinator.refresh())))
+      return "the ledger does not answer: try again";
     const before = ledger.participants.get(name);
     // Recovery would no longer see the branches and decisions of the former one.
     if (
@@ -169,7 +202,7 @@ export class TransactionServer {
    * @param isForced - Whether to remove it if it cannot list its branches. Recovery never ends those afterwards.
    */
   async unregister(name: string, isForced: boolean = false): Promise<Refusal> {
-    const { transactions, problems } = await inspect(this.coordinator, this.participants);
+    const { transactions, problems } = await perform(inspect(this.coordinator, this.participants));
     const open = transactions.find(({ tx }) => parseTxId(tx)?.decider === name);
     if (open !== undefined) {
       const waiting = open.branches.map(({ participant }) => participant).join(", ");
@@ -195,9 +228,9 @@ export class TransactionServer {
     if (refusal !== "") return refusal;
     const { decider } = parseTxId(tx)!;
     if (decider !== undefined) return this.abortAt(decider, tx);
-    const { outcome } = await this.coordinator.abort(tx);
+    const { outcome } = await perform(this.coordinator.abort(tx));
     if (outcome === "unknown") return "the ledger does not answer: try again";
-    return view(this.coordinator, tx);
+    return viewOf(this.coordinator, tx);
   }
 
   /** Aborts at the database that decides. Recovery applies the outcome at the other participants. */
@@ -205,14 +238,14 @@ export class TransactionServer {
     try {
       const outcome = await answerOf(
         decider,
-        outcomeAt(this.participants, tx, this.coordinator, true),
+        perform(outcomeAt(this.participants, tx, this.coordinator, true)),
       );
       if (outcome === undefined) {
         return mayBeForgotten(tx, this.coordinator.nowMs)
           ? `${decider} decided ${tx} more than a day ago, and has forgotten it: end the branches by hand`
           : `${decider}, which decides ${tx}, is not registered`;
       }
-      return { ...view(this.coordinator, tx), state: outcome };
+      return { ...viewOf(this.coordinator, tx), state: outcome };
     } catch (error) {
       return messageOf(error);
     }
@@ -233,7 +266,7 @@ export class TransactionServer {
       return this.execute({ type: "acknowledge", tx });
     }
     try {
-      const hadLosses = await forgetLosses(this.participants, tx, this.coordinator);
+      const hadLosses = await perform(forgetLosses(this.participants, tx, this.coordinator));
       return hadLosses ? "" : `${tx} needs no attention, or a participant does not answer`;
     } catch (error) {
       return messageOf(error);
@@ -241,17 +274,17 @@ export class TransactionServer {
   }
 
   async close(): Promise<void> {
-    this.recovery.close();
-    this.coordinator.close();
+    clearInterval(this.ticker);
+    this.replica.close();
     this.metrics.close();
     await this.participants.close();
   }
 
   private async execute(command: LedgerCommand): Promise<Refusal> {
-    const outcome = await this.coordinator.execute(command);
-    if (outcome.type !== "done")
+    const outcome = await perform(this.coordinator.execute(command));
+    if (outcome.type === "unanswered")
       return "the ledger does not answer; whether it was done is unknown";
-    return outcome.result.type === "refused" ? outcome.result.reason : "";
+    return outcome.type === "refused" ? outcome.reason : "";
   }
 }
 

@@ -7,15 +7,13 @@ import os from "node:os";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { Ledger, type Registration, txIdOf } from "@quorate/commit/ledger";
 import { Node } from "@quorate/host";
 import { HttpPort, json, readJson, type Route, router } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
 
-import { Ledger } from "./ledger/ledger.ts";
-import type { Registration } from "./ledger/records.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import { TransactionServer } from "./server.ts";
-import { txIdOf } from "./tx-id.ts";
 
 /** An account at a service that speaks the HTTP interface of participants. */
 export class Account {

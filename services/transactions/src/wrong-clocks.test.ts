@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { branchId, STEP_MS, txIdOf } from "@quorate/commit/ledger";
+
 import { Transactions } from "./client/index.ts";
-import { STEP_MS } from "./ledger/retained-keys.ts";
 import { Account, type Manager, startManager, until } from "./services.fixture.ts";
-import { branchId, txIdOf } from "./tx-id.ts";
 
 const DAY_MS = 86_400_000;
 

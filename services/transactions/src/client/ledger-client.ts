@@ -4,14 +4,19 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
+import {
+  type DecidedAnswer,
+  parseTxId,
+  PARTICIPANT_TYPES,
+  type Registration,
+} from "@quorate/commit/ledger";
 import { type ClientTls, JsonClient, operatorHeaders } from "@quorate/http";
 import * as v from "valibot";
 
-import { PARTICIPANT_TYPES, type Registration } from "../ledger/records.ts";
 import type { KeyRange } from "../participants/keyspace.ts";
 import { codeOf } from "../participants/participant.ts";
 import { pause } from "../time.ts";
-import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
+import { LEDGER_HEADER, WRONG_LEDGER } from "../ledger-header.ts";
 import { SilentNodes } from "./silent-nodes.ts";
 
 export interface ClusterView {
@@ -59,13 +64,6 @@ const clusterSchema = v.object({
   ),
   keyspaces: v.optional(v.array(v.string()), []),
 });
-
-export interface DecidedAnswer {
-  readonly outcome: Outcome | "forgotten";
-  readonly reason: string;
-  /** The participant or transaction that caused it. */
-  readonly by: string;
-}
 
 const outcomeSchema = v.object({
   outcome: v.picklist(["committed", "aborted", "unknown", "forgotten"]),

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { CommitRequest, DecidedAnswer } from "./ledger-client.ts";
+import type { DecidedAnswer } from "@quorate/commit/ledger";
+
+import type { CommitRequest } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
 
 /** Records the requests. It aborts the transaction `conflict`, and loses the shared answer to `lost`. */

@@ -9,12 +9,9 @@
 
 import { setImmediate as turn } from "node:timers/promises";
 
-import {
-  type CommitRequest,
-  type DecidedAnswer,
-  hasKeys,
-  type LedgerClient,
-} from "./ledger-client.ts";
+import type { DecidedAnswer } from "@quorate/commit/ledger";
+
+import { type CommitRequest, hasKeys, type LedgerClient } from "./ledger-client.ts";
 
 type Commits = Pick<LedgerClient, "commit" | "commitAll">;
 

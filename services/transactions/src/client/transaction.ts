@@ -1,17 +1,15 @@
 /** One attempt at a transaction: its branches and its work in key spaces. */
 
-import type { Outcome, TxId } from "@quorate/commit";
+import type { TxId } from "@quorate/commit";
+import { nameAt } from "@quorate/commit/ledger";
 
 import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import type { Branch, BranchLimits } from "../participants/participant.ts";
 import type { Participants } from "../participants/participants.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
-import { branchId } from "../tx-id.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
-import { within } from "../time.ts";
-import { deadlineOf } from "./time-limit.ts";
 
 type BranchOf<T extends OpenParticipant["type"]> = Awaited<
   ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>
@@ -27,15 +25,6 @@ export interface HttpWork {
   add(work: unknown): Promise<void>;
 }
 
-/** The branch that decides for the whole transaction. */
-export interface DecidingBranch {
-  /** Also the name of the transaction. */
-  readonly id: string;
-  readonly branch: Branch & Required<Pick<Branch, "commit">>;
-  /** A marker row for each other participant, by which `quorate tx show` finds it. */
-  readonly markers: readonly string[];
-}
-
 export interface TransactionOptions {
   readonly id: TxId;
   readonly participants: Participants;
@@ -49,19 +38,18 @@ export class Transaction {
   private readonly participants: Participants;
   private readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
-  private readonly branches = new Map<string, Promise<Branch>>();
+  /** For the client: the branches by participant. */
+  readonly branches: Map<string, Promise<Branch>> = new Map();
   /** Work in key spaces of this cluster, and in those of others. */
   private readonly spaces = new Map<string, KeyspaceWork>();
   private readonly remoteSpaces = new Map<string, KeyspaceWork>();
   /** The last query to each participant, until it has ended. */
   private readonly queries = new Map<string, Promise<unknown>>();
-  /** Prepares that have begun, by participant. */
-  private readonly prepares = new Map<string, Promise<void>>();
   /** Participants that were not registered when the work used them. */
   private missing: readonly string[] = [];
   private isClosed = false;
   /** The database that decides; undefined for the ledger. */
-  private decider: string | undefined;
+  private readonly decider: string | undefined;
 
   constructor({ id, participants, limits, readKeys, decider }: TransactionOptions) {
     this.id = id;
@@ -105,9 +93,9 @@ export class Transaction {
     return [...this.branches.keys()];
   }
 
-  /** Whether it has read or written keys of a key space of this cluster. */
+  /** Whether it has read or written keys of a key space. */
   get hasKeys(): boolean {
-    return [...this.spaces.values()].some((work) => !work.isEmpty);
+    return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
   }
 
   /** For the client: whether the work has used a name that was neither registered nor one of these key spaces. */
@@ -146,83 +134,8 @@ export class Transaction {
     );
   }
 
-  /**
-   * For the client: the branch that decides instead of the ledger. That is the participant named by the application, or
-   * the only participant. @throws Error if the named participant cannot decide
-   */
-  async deciding(): Promise<DecidingBranch | undefined> {
-    const { decider, hasKeys } = this;
-    const [name] = this.names;
-    if (decider === undefined && (name === undefined || this.branches.size > 1 || hasKeys)) return;
-    const participant = decider ?? name!;
-    const branch = await this.branches.get(participant);
-    const hasRemoteKeys = [...this.remoteSpaces.values()].some((work) => !work.isEmpty);
-    if (branch !== undefined && !hasKeys && !hasRemoteKeys && canCommit(branch)) {
-      this.decider = participant;
-      const others = this.names.filter((each) => each !== participant);
-      const markers = others.map((each) => branchId(branchId(this.id, each), participant));
-      return { id: branchId(this.id, participant), branch, markers };
-    }
-    if (decider === undefined) return;
-    throw new Error(
-      `${decider} cannot decide: it must be a database of the transaction, without key spaces`,
-    );
-  }
-
-  /** For the client: prepares all branches except the one that decides. @throws the first error */
-  async prepare(): Promise<void> {
-    for (const [name, branch] of this.branches) {
-      if (name === this.decider) continue;
-      this.prepares.set(
-        name,
-        branch.then((begun) => begun.prepare()),
-      );
-    }
-    await Promise.all(this.prepares.values());
-  }
-
-  /**
-   * For the client: commits or aborts all branches except the one that has decided. Resolves to the participants where
-   * that is left to recovery.
-   *
-   * @param deadlineMs - The time limit of the transaction, by `performance.now`.
-   */
-  async settle(outcome: Outcome, deadlineMs: number): Promise<readonly string[]> {
-    this.close();
-    const pending: string[] = [];
-    const endMs = deadlineOf("settle", deadlineMs);
-    const settle = async (name: string, begun: Promise<Branch>): Promise<void> => {
-      try {
-        await within(
-          endMs,
-          begun.then(async (branch) => {
-            // A rollback that overtakes the prepare would have no effect.
-            await this.prepares.get(name)?.catch(() => {});
-            return branch.settle(outcome);
-          }),
-        );
-      } catch {
-        pending.push(name);
-        // It may still wait for a connection, or its database for a standby.
-        begun.then((branch) => branch.abandon()).catch(() => {});
-      }
-    };
-    const open = [...this.branches].filter(([name]) => {
-      return outcome === "aborted" || name !== this.decider;
-    });
-    await Promise.all(open.map(([name, branch]) => settle(name, branch)));
-    return pending;
-  }
-
-  /** For the client: drops all connections. Recovery ends what is prepared. */
-  abandon(): void {
-    this.close();
-    for (const branch of this.branches.values()) {
-      branch.then((begun) => begun.abandon()).catch(() => {});
-    }
-  }
-
-  private close(): void {
+  /** For the client: rejects further work. */
+  close(): void {
     this.isClosed = true;
     for (const work of this.spaces.values()) work.close();
     for (const work of this.remoteSpaces.values()) work.close();
@@ -268,13 +181,6 @@ export class Transaction {
     if (participant.type !== type) {
       throw new Error(`${name} is a participant of type ${participant.type}, not ${type}`);
     }
-    const { id, decider, limits } = this;
-    // The name of the decider in the branch's name lets recovery find the decision.
-    const needsDecider = decider !== undefined && name !== decider;
-    return participant.begin(needsDecider ? branchId(id, decider) : id, limits);
+    return participant.begin(nameAt(name, this.id, this.decider), this.limits);
   }
-}
-
-function canCommit(branch: Branch): branch is DecidingBranch["branch"] {
-  return branch.commit !== undefined;
 }

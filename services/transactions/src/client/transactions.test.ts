@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { branchId, txIdOf } from "@quorate/commit/ledger";
+
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
-import { branchId, txIdOf } from "../tx-id.ts";
 import { type Transaction, TransactionAborted, Transactions } from "./index.ts";
 
 let manager: Manager;

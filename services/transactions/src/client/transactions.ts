@@ -1,33 +1,32 @@
 /**
  * The client of the transaction manager. It runs the work of a transaction on its own connections to the databases,
- * prepares the branches, requests the decision from the ledger, and commits. If the client fails in between, recovery
- * on the nodes ends the branches.
+ * and drives the steps of its `Commit`. After a conflict or a lost connection it runs the work again.
  */
 
 import { randomInt } from "node:crypto";
 
 import type { Outcome, TxId } from "@quorate/commit";
+import {
+  Commit,
+  type DecidedAnswer,
+  type Ending,
+  MAX_TIMEOUT_MS,
+  parseTxId,
+  type Registration,
+  resolveOutcome,
+  txIdOf,
+} from "@quorate/commit/ledger";
 import type { ClientTls } from "@quorate/http";
 
-import type { Registration } from "../ledger/records.ts";
-import type { Participant } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
-import { MAX_TIMEOUT_MS, parseTxId, txIdOf } from "../tx-id.ts";
 import { TransactionAborted } from "./aborted.ts";
-import {
-  BadRequest,
-  type ClusterView,
-  type DecidedAnswer,
-  LedgerClient,
-  OtherCluster,
-} from "./ledger-client.ts";
-import { commitLast, resolveOutcome } from "./deciding-branch.ts";
+import { BadRequest, type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
 import type { ReadKeys } from "./keyspace-work.ts";
 import { SharedRequests } from "./shared-requests.ts";
 import { isTemporary } from "../participants/temporary.ts";
+import { perform, systemTimers } from "../tasks.ts";
 import { pause, within } from "../time.ts";
-import { deadlineOf } from "./time-limit.ts";
-import { type DecidingBranch, Transaction } from "./transaction.ts";
+import { Transaction } from "./transaction.ts";
 
 export interface TransactionsOptions {
   /** `host:port` of the nodes' HTTP ports. */
@@ -134,7 +133,8 @@ export class Transactions {
       const { view } = await this.cluster(deadlineMs);
       // Its participant of the same name may be another database.
       if (view.ledger !== name.ledger) throw new OtherCluster(this.endpoints, name.ledger);
-      return resolveOutcome(tx, this.participants, view.timeMs, deadlineMs);
+      const driver = { participants: this.participants, timers: systemTimers };
+      return perform(resolveOutcome(driver, tx, view.timeMs, deadlineMs));
     });
   }
 
@@ -216,67 +216,35 @@ export class Transactions {
     decidedBy: string | undefined,
     deadlineMs: number,
   ): Promise<RunResult<T>> {
+    const newCommit = (): Commit => {
+      const { id, branches, hasKeys } = tx;
+      return new Commit(
+        { id, key, decidedBy, deadlineMs, branches, hasKeys },
+        {
+          timers: systemTimers,
+          participants: this.participants,
+          commit: () => this.requestCommit(tx, key, deadlineMs),
+          abort: (endMs) => this.ledger.abort(id, endMs),
+        },
+      );
+    };
+    let commit: Commit | undefined;
     let value: T;
     try {
       value = await within(deadlineMs, work(tx));
       tx.endWork();
-      // With an idempotency key, only the ledger can decide.
-      const last = key === "" ? await tx.deciding() : undefined;
-      await this.requests.prepare(() => within(deadlineMs, tx.prepare()));
-      if (last !== undefined) return await this.commitAt(last, tx, value, deadlineMs);
+      commit = newCommit();
+      const preparing = commit.prepare();
+      await this.requests.prepare(() => perform(preparing));
     } catch (error) {
-      const pending = await tx.settle("aborted", deadlineMs);
-      // With this abort, recovery does not wait for the deadline.
-      if (pending.some((name) => name !== decidedBy)) {
-        this.recordAbort(tx.id, decidedBy, deadlineMs).catch(() => {});
-      }
+      tx.close();
+      await perform((commit ?? newCommit()).abort());
       throw error;
     }
-    const { id, names, hasKeys } = tx;
-    const committed = { outcome: "committed", tx: id, value } as const;
-    if (names.length === 0 && !hasKeys) return { ...committed, pending: [] };
-    const answer = await this.decide(tx, key, deadlineMs);
-    if (answer?.outcome === "committed") {
-      return { ...committed, pending: await tx.settle("committed", deadlineMs) };
-    }
-    if (answer?.outcome !== "aborted") {
-      tx.abandon();
-      return { outcome: "unknown", tx: id };
-    }
-    await tx.settle("aborted", deadlineMs);
-    const { reason, by } = answer;
-    if (reason === "repeated")
-      return { outcome: "committed", tx: by, value: undefined, pending: [] };
+    const ending = await perform(commit.decide());
     // The reason may be an outdated list of participants.
-    this.known = undefined;
-    throw new TransactionAborted(id, reason, by);
-  }
-
-  /** Aborts a transaction at the ledger, or at the database that decides it. */
-  private async recordAbort(
-    tx: TxId,
-    decidedBy: string | undefined,
-    deadlineMs: number,
-  ): Promise<void> {
-    if (decidedBy === undefined) return void (await this.ledger.abort(tx, deadlineMs));
-    const decider: Participant | undefined = await this.participants.get(decidedBy);
-    await decider?.decide?.(tx);
-  }
-
-  /** Commits the deciding branch, then the others. @throws if nothing was committed */
-  private async commitAt<T>(
-    last: DecidingBranch,
-    tx: Transaction,
-    value: T,
-    deadlineMs: number,
-  ): Promise<RunResult<T>> {
-    const outcome = await commitLast(last, this.participants, deadlineMs);
-    const { id } = last;
-    if (outcome === "committed") {
-      return { outcome, tx: id, value, pending: await tx.settle(outcome, deadlineMs) };
-    }
-    tx.abandon();
-    return { outcome, tx: id };
+    if (ending.type === "aborted" && ending.reason !== "lost") this.known = undefined;
+    return resultOf(ending, value);
   }
 
   private async begin(deadlineMs: number, decider: string | undefined): Promise<Transaction> {
@@ -322,28 +290,29 @@ export class Transactions {
     return this.known;
   }
 
-  /**
-   * Requests a commit from the ledger, and an abort if there is no answer in time. Undefined if neither is answered.
-   */
-  private async decide(
+  private async requestCommit(
     tx: Transaction,
     key: string,
     deadlineMs: number,
-  ): Promise<DecidedAnswer | undefined> {
+  ): Promise<DecidedAnswer> {
     const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
     const { lostAnswers } = this.ledger;
     try {
-      // A shared request may wait for transactions with later deadlines.
-      return await within(deadlineMs, this.requests.commit(request, deadlineMs));
+      return await this.requests.commit(request, deadlineMs);
     } catch (error) {
-      if (error instanceof OtherCluster && this.ledger.lostAnswers === lostAnswers) {
-        // The ledger of the transaction has not received the request, so it cannot commit.
-        return { outcome: "aborted", reason: "foreign", by: "" };
-      }
-      const reason = error instanceof BadRequest ? error.message : "unavailable";
-      const endMs = deadlineOf("resolve", deadlineMs);
-      const answer = await this.ledger.abort(tx.id, endMs).catch(() => undefined);
-      return answer && { ...answer, reason };
+      if (!(error instanceof OtherCluster) || this.ledger.lostAnswers !== lostAnswers) throw error;
+      // The ledger of the transaction has not received the request, so it cannot commit.
+      return { outcome: "aborted", reason: "foreign", by: "" };
     }
   }
+}
+
+/** @throws TransactionAborted */
+function resultOf<T>(ending: Ending, value: T): RunResult<T> {
+  const { type, tx } = ending;
+  if (type === "committed") return { outcome: type, tx, value, pending: ending.pending };
+  if (type === "repeated") return { outcome: "committed", tx, value: undefined, pending: [] };
+  if (type === "unknown") return { outcome: type, tx };
+  const { reason, by, cause } = ending;
+  throw new TransactionAborted(tx, cause instanceof BadRequest ? cause.message : reason, by);
 }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 
+import { branchId } from "@quorate/commit/ledger";
 import { JsonClient } from "@quorate/http";
 
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
-import { branchId } from "../tx-id.ts";
 import { Transactions } from "./index.ts";
 
 /** Two clusters with the same participants. */

@@ -3,16 +3,21 @@
 import type { IncomingMessage } from "node:http";
 import { setImmediate as otherEvents } from "node:timers/promises";
 
+import {
+  type CommitRequest,
+  type Coordinator,
+  KEYSPACE,
+  messageOf,
+  parseTxId,
+} from "@quorate/commit/ledger";
 import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
 import { OneAtATime } from "@quorate/kernel";
 import type { OperatorDenial } from "@quorate/net";
 import * as v from "valibot";
 
-import { KEYSPACE } from "../ledger/ledger.ts";
 import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
-import { messageOf } from "../participants/participant.ts";
-import { LEDGER_HEADER, parseTxId, WRONG_LEDGER } from "../tx-id.ts";
-import type { CommitRequest, Coordinator } from "./coordinator.ts";
+import { LEDGER_HEADER, WRONG_LEDGER } from "../ledger-header.ts";
+import { perform } from "../tasks.ts";
 import { ForeignBranches } from "./foreign-branches.ts";
 
 const BODY_BYTES = 3 << 19;
@@ -59,7 +64,7 @@ const commitSchema = v.pipe(
     participants: v.pipe(v.array(registered), v.maxLength(1000)),
     keyspaces: v.optional(v.record(text, workSchema), {}),
   }),
-  v.transform(({ tx, key: once, participants, keyspaces }): CommitRequest => {
+  v.transform(({ tx, key: once, participants, keyspaces }): CommitRequest<KeyWork> => {
     const work = Object.entries(keyspaces) as [string, KeyWork][];
     return { tx, key: once, participants, keyspaces: new Map(work) };
   }),
@@ -83,19 +88,22 @@ export function clientRoutes(
   const routes = new Map<string, Route>([
     ...viewRoutes(coordinator, denialOf),
     // Idempotent across all nodes.
-    ["/transactions/commit", post(commitSchema, (request) => coordinator.commit(request))],
+    ["/transactions/commit", post(commitSchema, (request) => perform(coordinator.commit(request)))],
     // The transactions share their rounds of consensus, and each has its own outcome.
     [
       "/transactions/commit-all",
       post(commitAllSchema, ({ transactions }) => {
-        return Promise.all(transactions.map((request) => coordinator.commit(request)));
+        return Promise.all(transactions.map((request) => perform(coordinator.commit(request))));
       }),
     ],
-    ["/transactions/abort", post(v.strictObject({ tx: text }), ({ tx }) => coordinator.abort(tx))],
+    [
+      "/transactions/abort",
+      post(v.strictObject({ tx: text }), ({ tx }) => perform(coordinator.abort(tx))),
+    ],
     [
       "/transactions/committed",
       post(v.strictObject({ key: text }), async ({ key: once }) => {
-        if (!(await coordinator.refresh())) return undefined;
+        if (!(await perform(coordinator.refresh()))) return undefined;
         return { tx: ledger.committedWith(once) ?? null };
       }),
     ],
@@ -128,7 +136,7 @@ function viewRoutes(
     return describe(coordinator, denialOf(socket, (name) => headers[name]) === undefined);
   };
   const latest = async (request: IncomingMessage): Promise<HttpResponse> => {
-    if (await coordinator.refresh()) return local(request);
+    if (await perform(coordinator.refresh())) return local(request);
     return json(503, { error: "the ledger has no quorum", code: "unavailable" });
   };
   return [

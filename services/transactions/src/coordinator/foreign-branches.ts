@@ -4,9 +4,9 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
+import { type KeyPrepared, parseTxId } from "@quorate/commit/ledger";
 
-import type { KeyPrepared, Keyspace, KeyWork } from "../participants/keyspace.ts";
-import { parseTxId } from "../tx-id.ts";
+import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 
 const PREFIX = "foreign:";
 /** A client sends the prepare of such a branch only once, so there is no second attempt. */

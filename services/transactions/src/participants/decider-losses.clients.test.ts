@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
+import { branchId } from "@quorate/commit/ledger";
+
 import { until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
-import { branchId } from "../tx-id.ts";
 import {
   admin,
   connectAdmin,

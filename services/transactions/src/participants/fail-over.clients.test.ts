@@ -5,10 +5,11 @@ import { after, before, test, type TestContext } from "node:test";
 
 import pg from "pg";
 
+import { branchId, txIdOf } from "@quorate/commit/ledger";
+
 import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
-import { branchId, txIdOf } from "../tx-id.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
 import {

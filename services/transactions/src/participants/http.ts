@@ -4,13 +4,12 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
+import { messageOf, parseTxId } from "@quorate/commit/ledger";
 import * as v from "valibot";
 
-import { parseTxId } from "../tx-id.ts";
 import { checkIdentity } from "./identity.ts";
 import {
   type Branch,
-  messageOf,
   type Participant,
   ParticipantError,
   type ParticipantOptions,

@@ -4,10 +4,11 @@
 
 import fs from "node:fs";
 
+import { messageOf } from "@quorate/commit/ledger";
 import type { ClientTls } from "@quorate/http";
 import { parseAddress } from "@quorate/net";
 
-import { messageOf, ParticipantError } from "./participant.ts";
+import { ParticipantError } from "./participant.ts";
 
 export interface KeyspaceAddress {
   readonly endpoints: readonly string[];

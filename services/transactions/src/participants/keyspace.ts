@@ -1,8 +1,8 @@
 /** A replicated key space of the cluster as a participant. The coordinator accesses the replica on its own node. */
 
-import type { TxId } from "@quorate/commit";
+import type { KeyResource } from "@quorate/commit/ledger";
 
-import type { Recoverable } from "./participant.ts";
+import type { Promised } from "./participant.ts";
 
 /** Keys of a key space. */
 export interface KeyRange {
@@ -33,30 +33,10 @@ type KeyValues =
   /** The range is too large. */
   | { readonly refused: string };
 
-export type KeyPrepared =
-  | "prepared"
-  /** A key has changed, or another transaction or attempt has locked it. This attempt has prepared nothing. */
-  | "conflict"
-  /** The key space has reached its quota. Nothing is prepared. */
-  | "full"
-  /** The ranges that the transaction has read have too many keys. Nothing is prepared. */
-  | "tooLarge"
-  /** A given lease does not exist. Nothing is prepared. */
-  | "noLease"
-  /** The key space has users and roles, and clients of transactions cannot authenticate. Nothing is prepared. */
-  | "restricted"
-  /** There was no answer: the transaction may be prepared or not. */
-  | "unknown";
-
-/**
- * If a client repeats its request at another node, two coordinators may prepare the same transaction: each is an
- * attempt.
- */
-export interface Keyspace extends Recoverable {
+export interface Keyspace extends Promised<KeyResource<KeyWork>> {
   /**
    * Reads the latest values. Waits for the outcome of prepared transactions that write the keys. @throws Error without
    * a quorum
    */
   read(range: KeyRange): Promise<KeyValues>;
-  prepare(tx: TxId, attempt: string, work: KeyWork): Promise<KeyPrepared>;
 }

@@ -6,6 +6,8 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { messageOf } from "@quorate/commit/ledger";
+
 import { until } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import {
@@ -20,7 +22,6 @@ import {
   untilNothingIsInDoubt,
 } from "./mariadb.fixture.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
-import { messageOf } from "./participant.ts";
 
 async function closing(t: TestContext, tx: string): Promise<MariaDbBranch> {
   const branch = await prepared(tx);

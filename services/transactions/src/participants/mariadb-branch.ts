@@ -3,9 +3,9 @@
 import type { Socket } from "node:net";
 
 import type { Outcome, TxId } from "@quorate/commit";
+import { branchId } from "@quorate/commit/ledger";
 import type { PoolConnection, QueryOptions, QueryResult, RowDataPacket } from "mysql2/promise";
 
-import { branchId } from "../tx-id.ts";
 import { mariaDbKeyword } from "./keywords.ts";
 import { type Branch, codeOf, destroyAfter } from "./participant.ts";
 

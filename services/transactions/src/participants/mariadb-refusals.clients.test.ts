@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { messageOf } from "@quorate/commit/ledger";
+
 import { until } from "../services.fixture.ts";
 import {
   admin,
@@ -14,7 +16,6 @@ import {
   rows,
   untilNothingIsInDoubt,
 } from "./mariadb.fixture.ts";
-import { messageOf } from "./participant.ts";
 
 const limits = { lockMs: 30_000, idleMs: 60_000 };
 const ENDED = /^stock: a transaction of this name has already committed or aborted/;

@@ -14,19 +14,16 @@ import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 
 import type { Outcome, TxId } from "@quorate/commit";
+import { ANSWER_MS, branchId, type Marker, messageOf, txOfBranch } from "@quorate/commit/ledger";
 import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "mysql2/promise";
 
-import { branchId, txOfBranch } from "../tx-id.ts";
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
 import { endOf, giveBack, MariaDbBranch, socketOf, xid } from "./mariadb-branch.ts";
 import {
-  ANSWER_MS,
   type BranchLimits,
   codeOf,
   destroyAfter,
-  type Marker,
-  messageOf,
   type Participant,
   ParticipantError,
   type ParticipantOptions,

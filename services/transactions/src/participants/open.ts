@@ -2,10 +2,11 @@
 
 import fs from "node:fs";
 
-import type { ParticipantType, Registration } from "../ledger/records.ts";
+import { messageOf, type ParticipantType, type Registration } from "@quorate/commit/ledger";
+
 import type { HttpParticipant } from "./http.ts";
 import type { MariaDbParticipant } from "./mariadb.ts";
-import { codeOf, messageOf, ParticipantError, type ParticipantOptions } from "./participant.ts";
+import { codeOf, ParticipantError, type ParticipantOptions } from "./participant.ts";
 import type { PostgresParticipant } from "./postgres.ts";
 import type { RemoteKeyspace } from "./remote-keyspace.ts";
 

@@ -1,27 +1,26 @@
-/** The interface between the coordinator and participants of all types. */
+/** What the drivers of all types of participants have in common. */
 
 import type { Duplex } from "node:stream";
 
-import type { Outcome, TxId } from "@quorate/commit";
+import {
+  ANSWER_MS,
+  noAnswerWithin,
+  type Reply,
+  type Resource,
+  type ResourceBranch,
+} from "@quorate/commit/ledger";
 
 import { TimeLimit, within } from "../time.ts";
 
-/** The part of a participant that recovery uses for databases and key spaces. */
-export interface Recoverable {
-  /** Transactions of the ledger with a prepared branch here. */
-  inDoubt(ledger: string): Promise<readonly TxId[]>;
-  /**
-   * Ends a prepared branch. Succeeds if there is no such branch. Success does not prove that the branch has ended; only
-   * {@link inDoubt} and {@link Participant.committed} show that.
-   *
-   * @param attempt - For key spaces: the attempt that has committed, since another one may have prepared the
-   *   transaction again.
-   * @throws ParticipantError if it cannot be ended now.
-   */
-  settle(tx: TxId, outcome: Outcome, attempt: string): Promise<void>;
-}
+/** An interface of the protocol as a driver implements it: its replies are promises. */
+export type Promised<Port> = { [Name in keyof Port]: PromisedMethod<Port[Name]> };
+type PromisedMethod<Method> = Method extends (...values: infer Values) => Reply<infer T>
+  ? (...values: Values) => Promise<T>
+  : Method;
 
-export interface Participant extends Recoverable {
+export type Branch = Promised<ResourceBranch>;
+
+export interface Participant extends Promised<Resource> {
   /**
    * Checks that the database or service supports prepared transactions, and creates its tables. Resolves to its identity.
    * @param ledger - The name of the ledger that registers it.
@@ -30,59 +29,10 @@ export interface Participant extends Recoverable {
   check(ledger: string): Promise<string>;
   /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
   warnings?(): Promise<readonly string[]>;
-  /**
-   * For databases with replicas that respond to {@link inDoubt}. A commit that a replica lacks may only be late.
-   * @throws ParticipantError if the server may be a replica
-   */
-  checkPrimary?(): Promise<void>;
-  /** Returns those of `txs` that have committed here. */
-  committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>>;
-  /** Transactions that committed here more than `ageMs` ago and still have a marker row. The list may be incomplete. */
-  markers(ledger: string, ageMs: number): Promise<readonly TxId[]>;
-  /** For databases: at most `count` marker rows, those with the latest deadlines. */
-  latestMarkers?(ledger: string, count: number): Promise<readonly Marker[]>;
-  /** Removes the marker rows of the transactions, and decisions of this participant that are older than `ageMs`. */
-  forget(txs: readonly TxId[], ageMs: number): Promise<void>;
-  /**
-   * The outcome of a transaction that this participant decides. Aborts it if it has not committed yet. It always
-   * writes, and so waits until a synchronous replica has the outcome. Only for participants with {@link Branch.commit}.
-   */
-  decide?(tx: TxId): Promise<Outcome>;
-  /** Whether {@link decide} has aborted the transaction. Only reads, so a replica may still lack the abort. */
-  isRefused?(tx: TxId): Promise<boolean>;
   /** Waits for running calls, and closes the connections. */
   close(): Promise<void>;
   /** Closes the sockets of all connections at once. Running calls fail. */
   destroy?(): void;
-}
-
-/** The marker row of a commit. */
-export interface Marker {
-  /** The name of the row without that of its database. */
-  readonly tx: TxId;
-  /** Whether the database has decided the transaction. */
-  readonly isDecision: boolean;
-}
-
-/** The work of one transaction at one participant, on a connection of its own. */
-export interface Branch {
-  /** Makes the work durable without committing it. After an error the branch can only be aborted. */
-  prepare(): Promise<void>;
-  /**
-   * Commits in one phase, which decides the whole transaction. Resolves to `unknown` if the answer was lost: call
-   * {@link Participant.decide} then.
-   *
-   * @param markers - Names of further marker rows that are committed with the decision.
-   * @throws if nothing was committed
-   */
-  commit?(markers: readonly string[]): Promise<"committed" | "unknown">;
-  /**
-   * Commits or aborts the branch. An abort is possible before it is prepared. @throws if it may not have ended;
-   * recovery ends it then
-   */
-  settle(outcome: Outcome): Promise<void>;
-  /** Closes the connection without waiting. Unprepared work is rolled back. */
-  abandon(): void;
 }
 
 /** Times of a branch in milliseconds. */
@@ -115,8 +65,6 @@ export class ParticipantError extends Error {
   }
 }
 
-/** Time for a participant to list its branches, or to answer a command of an administrator. */
-export const ANSWER_MS = 5000;
 /**
  * Time for other queries outside a branch. They may wait for a synchronous standby, and the server keeps such a session
  * after its connection is closed, so a short limit would add sessions quickly.
@@ -149,30 +97,10 @@ export function destroyAfter(socket: Duplex, limitMs: number): NodeJS.Timeout {
   }, limitMs).unref();
 }
 
-function noAnswerWithin(limitMs: number): string {
-  return `no answer within ${limitMs / 1000} s: check that the server runs and waits for no lock or synchronous standby, then try again`;
-}
-
 /** Closes the connections of a participant, also if it does not answer. */
 export async function shutDown(participant: Participant): Promise<void> {
   await within(performance.now() + CLOSE_MS, participant.close()).catch(() => {});
   participant.destroy?.();
-}
-
-/** Maximum number of transactions in one query. */
-const BATCH = 1000;
-
-/** {@link Participant.committed} in batches: one query for all transactions could exceed the packet limit of the database. */
-export async function committedAt(
-  participant: Participant,
-  txs: readonly TxId[],
-): Promise<ReadonlySet<TxId>> {
-  const committed = new Set<TxId>();
-  for (let start = 0; start < txs.length; start += BATCH) {
-    const some = await participant.committed(txs.slice(start, start + BATCH));
-    for (const tx of some) committed.add(tx);
-  }
-  return committed;
 }
 
 /** The address of a database with its password. */
@@ -185,8 +113,4 @@ export function withPassword(url: string, password: string | undefined): string 
 /** The code of a database's or socket's error: SQLSTATE, errno or the name that Node gives. */
 export function codeOf(error: unknown): string {
   return error instanceof Error && "code" in error ? String(error.code) : "";
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

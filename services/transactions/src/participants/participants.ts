@@ -3,7 +3,8 @@
  * registration changes.
  */
 
-import type { Registration } from "../ledger/records.ts";
+import type { Registration } from "@quorate/commit/ledger";
+
 import { type OpenParticipant, openParticipant } from "./open.ts";
 import { ParticipantError, shutDown } from "./participant.ts";
 

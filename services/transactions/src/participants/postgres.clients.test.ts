@@ -7,10 +7,11 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import pg from "pg";
 
+import { branchId } from "@quorate/commit/ledger";
+
 import { type Transaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
 import { PostgresServer } from "../testing/index.ts";
-import { branchId } from "../tx-id.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 const server = new PostgresServer();

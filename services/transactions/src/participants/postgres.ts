@@ -9,17 +9,14 @@
 import { randomUUID } from "node:crypto";
 
 import type { Outcome, TxId } from "@quorate/commit";
+import { ANSWER_MS, branchId, type Marker, messageOf, txOfBranch } from "@quorate/commit/ledger";
 import pg from "pg";
 
-import { branchId, txOfBranch } from "../tx-id.ts";
 import { lossWarning } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
 import {
-  ANSWER_MS,
   type BranchLimits,
   codeOf,
-  type Marker,
-  messageOf,
   type Participant,
   ParticipantError,
   type ParticipantOptions,

@@ -4,6 +4,7 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
+import { ANSWER_MS, branchId, messageOf, txOfBranch } from "@quorate/commit/ledger";
 
 import { TransactionAborted } from "../client/aborted.ts";
 import {
@@ -14,15 +15,12 @@ import {
   OtherCluster,
 } from "../client/ledger-client.ts";
 import { within } from "../time.ts";
-import { branchId, txOfBranch } from "../tx-id.ts";
 import { checkIdentity } from "./identity.ts";
 import { type KeyspaceAddress, readKeyspaceAddress } from "./keyspace-address.ts";
 import type { KeyRange } from "./keyspace.ts";
 import {
-  ANSWER_MS,
   type Branch,
   codeOf,
-  messageOf,
   type Participant,
   ParticipantError,
   type ParticipantOptions,

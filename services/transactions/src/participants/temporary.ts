@@ -1,6 +1,8 @@
 /** Temporary errors of databases and connections, after which another attempt may succeed. */
 
-import { codeOf, messageOf } from "./participant.ts";
+import { messageOf } from "@quorate/commit/ledger";
+
+import { codeOf } from "./participant.ts";
 
 const CODES = new Set([
   // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start.

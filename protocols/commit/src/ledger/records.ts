@@ -1,7 +1,8 @@
 /** The coordinator's records, and their encoding in snapshots. */
 
-import type { Outcome, TxId } from "@quorate/commit";
 import { type Codec, list, oneOf, struct, text, uint } from "@quorate/kernel";
+
+import type { Outcome, TxId } from "../outcome.ts";
 
 /** A database, a service or a key space of another cluster that takes part in transactions. */
 export interface Registration {

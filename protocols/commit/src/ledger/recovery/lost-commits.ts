@@ -7,31 +7,31 @@
  * and recovery commits the prepared ones again. So a poll usually reads only that row.
  */
 
-import type { TxId } from "@quorate/commit";
-
-import { committedAt, type Participant } from "../participants/participant.ts";
-import { mayBeForgotten } from "../tx-id.ts";
-import type { Coordinator } from "./coordinator.ts";
+import type { TxId } from "../../outcome.ts";
+import type { Coordinator } from "../coordinator.ts";
+import { mayBeForgotten } from "../names.ts";
+import { committedAt, type Resource } from "../resource.ts";
+import { type Task, wait } from "../task.ts";
 
 /**
  * Those of the latest confirmed commits that are neither committed nor prepared at the participant. Call it before
  * recovery confirms a commit there, or commits the latest confirmed one again, which would restore its marker row.
  */
-export async function lostCommits(
+export function* lostCommits(
   coordinator: Pick<Coordinator, "ledger" | "nowMs">,
   name: string,
-  participant: Participant,
-): Promise<readonly TxId[]> {
+  participant: Resource,
+): Task<readonly TxId[]> {
   const { ledger } = coordinator;
   const latest = ledger.latestConfirmedAt(name);
   if (latest === undefined || mayBeForgotten(latest, coordinator.nowMs)) return [];
-  if ((await participant.committed([latest])).has(latest)) return [];
+  if ((yield* wait(participant.committed([latest]))).has(latest)) return [];
   const confirmed = ledger.confirmedAt(name);
-  const committed = await committedAt(participant, confirmed);
-  const prepared = new Set(await participant.inDoubt(ledger.name));
+  const committed = yield* committedAt(participant, confirmed);
+  const prepared = new Set(yield* wait(participant.inDoubt(ledger.name)));
   const lost = confirmed.filter(
     (tx) => !committed.has(tx) && !prepared.has(tx) && !mayBeForgotten(tx, coordinator.nowMs),
   );
-  if (lost.length > 0) await participant.checkPrimary?.();
+  if (lost.length > 0) yield* wait(participant.checkPrimary?.());
   return lost;
 }

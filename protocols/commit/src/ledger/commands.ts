@@ -1,8 +1,8 @@
 /** Commands of the ledger and their results. Tags are on disks: append, never renumber. */
 
-import type { Outcome, TxId } from "@quorate/commit";
 import { type Codec, list, oneOf, struct, text, union } from "@quorate/kernel";
 
+import type { Outcome, TxId } from "../outcome.ts";
 import { type BranchState, type Registration, registrationCodec } from "./records.ts";
 
 /** A change of a branch's state. */

@@ -8,22 +8,21 @@
  * The row is the only record of a loss, so an acknowledgement removes it.
  */
 
-import type { TxId } from "@quorate/commit";
-
+import type { TxId } from "../../outcome.ts";
+import type { Coordinator } from "../coordinator.ts";
+import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import {
-  answerOf,
+  answerFrom,
   committedAt,
   type Marker,
-  messageOf,
-  type Participant,
-} from "../participants/participant.ts";
-import type { Participants } from "../participants/participants.ts";
-import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../tx-id.ts";
-import type { Coordinator } from "./coordinator.ts";
+  type Resource,
+  type Resources,
+} from "../resource.ts";
+import { messageOf, type Task, together, wait } from "../task.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
-import { type Listing, type TxView, view } from "./inspection.ts";
+import { type Listing, type TxView, viewOf } from "./inspection.ts";
 
-type Clock = Pick<Coordinator, "ledger" | "nowMs">;
+type Clock = Pick<Coordinator, "ledger" | "nowMs" | "timers">;
 
 /** A branch that has ended against the outcome at the deciding database. */
 interface Loss {
@@ -38,72 +37,76 @@ const CHECKED = 10_000;
 const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
 
 /** Adds the losses to a listing. Participants that have not answered for the listing are left out. */
-export async function withLosses(
+export function* withLosses(
   listing: Listing,
   coordinator: Clock,
-  participants: Participants,
-): Promise<Listing> {
+  participants: Resources,
+): Task<Listing> {
   const problems = { ...listing.problems };
   const names = participants.names.filter((name) => !Object.hasOwn(problems, name));
-  const ask = async <T>(name: string, query: (at: Participant) => Promise<readonly T[]>) => {
+  const read = function* <T>(
+    name: string,
+    query: (at: Resource) => Task<readonly T[]>,
+  ): Task<readonly T[]> {
     try {
-      const participant = await participants.get(name);
-      return participant === undefined ? [] : await answerOf(name, query(participant));
+      const participant = yield* wait(participants.get(name));
+      return participant === undefined
+        ? []
+        : yield* answerFrom(coordinator.timers, name, query(participant));
     } catch (error) {
       problems[name] = messageOf(error);
       return [];
     }
   };
-  const found = names.map(async (name) => {
-    const markers = await ask(name, async (at) => {
-      return (await at.latestMarkers?.(coordinator.ledger.name, CHECKED)) ?? [];
+  const found = names.map(function* (name) {
+    const markers = yield* read(name, function* (at) {
+      return (yield* wait(at.latestMarkers?.(coordinator.ledger.name, CHECKED))) ?? [];
     });
-    const checks = names.map(async (other) => {
+    const checks = names.map(function* (other) {
       const named = markers.filter(({ tx }) => parseTxId(tx)!.decider === other);
-      return named.length === 0 ? [] : ask(other, (at) => compare(name, named, at, coordinator));
+      return named.length === 0
+        ? []
+        : yield* read(other, (at) => compare(name, named, at, coordinator));
     });
-    return (await Promise.all(checks)).flat();
+    return (yield* together(checks)).flat();
   });
   const views = new Map<TxId, TxView>(listing.transactions.map((each) => [each.tx, each]));
-  for (const { tx, state, participant } of (await Promise.all(found)).flat()) {
+  for (const { tx, state, participant } of (yield* together(found)).flat()) {
     const others = views.get(tx)?.branches.filter((each) => each.participant !== participant) ?? [];
     const branches = [...others, { participant, state: "contrary" } as const];
-    views.set(tx, { ...view(coordinator, tx, branches), state });
+    views.set(tx, { ...viewOf(coordinator, tx, branches), state });
   }
   return { transactions: [...views.values()], problems };
 }
 
 /**
- * Removes the marker rows that show the losses of a transaction. Resolves to whether it had any.
- * @throws ParticipantError
+ * Removes the marker rows that show the losses of a transaction. Returns whether it had any.
+ * @throws the participant's error
  */
-export async function forgetLosses(
-  participants: Participants,
-  tx: TxId,
-  clock: Clock,
-): Promise<boolean> {
+export function* forgetLosses(participants: Resources, tx: TxId, clock: Clock): Task<boolean> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
-  const { state, branches } = await inspectAtDecider(participants, tx, clock);
+  const { state, branches } = yield* inspectAtDecider(participants, tx, clock);
   const contrary = branches.filter((branch) => branch.state === "contrary");
   for (const { participant } of contrary) {
     const [name, row] =
       state === "committed" ? [decider, branchId(id, participant)] : [participant, tx];
-    const database: Participant | undefined = await participants.get(name);
-    if (database !== undefined) await answerOf(name, database.forget([row], KEEP_DECISIONS_MS));
+    const database = yield* wait(participants.get(name));
+    if (database !== undefined)
+      yield* answerFrom(clock.timers, name, wait(database.forget([row], KEEP_DECISIONS_MS)));
   }
   return contrary.length > 0;
 }
 
 /**
  * @param markers - Rows of the database `name` that name the participant `other`.
- * @throws ParticipantError, also if `other` lacks commits and may be a replica
+ * @throws the participant's error, also if `other` lacks commits and may be a replica
  */
-async function compare(
+function* compare(
   name: string,
   markers: readonly Marker[],
-  other: Participant,
+  other: Resource,
   { ledger, nowMs }: Clock,
-): Promise<readonly Loss[]> {
+): Task<readonly Loss[]> {
   // For each row, the transaction that `other` must have, and the loss if it does not.
   const expected = new Map<TxId, Loss>();
   for (const { tx: row, isDecision } of markers) {
@@ -117,8 +120,8 @@ async function compare(
     }
   }
   // In this order, a branch that commits between the queries does not appear as lost.
-  for (const tx of await other.inDoubt(ledger.name)) expected.delete(tx);
-  for (const tx of await committedAt(other, [...expected.keys()])) expected.delete(tx);
-  if (expected.size > 0) await other.checkPrimary?.();
+  for (const tx of yield* wait(other.inDoubt(ledger.name))) expected.delete(tx);
+  for (const tx of yield* committedAt(other, [...expected.keys()])) expected.delete(tx);
+  if (expected.size > 0) yield* wait(other.checkPrimary?.());
   return [...expected.values()];
 }

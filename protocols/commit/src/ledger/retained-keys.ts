@@ -2,12 +2,11 @@
  * Idempotency keys that may have expired too early. The ledger drops a decision and its key after a day by the time of
  * the log, which one command from a wrong clock moves forward. The ledger cannot tell such a step from a time without
  * commands, so after either it retains the dropped keys here, until a day has passed without another step.
- *
- * No result of a command depends on these keys, and they are not a part of the digest: replicas of earlier releases lack
- * them, and must make the same decisions. Instead, a coordinator reads them before it proposes a commit.
  */
 
-import type { TxId } from "@quorate/commit";
+import { type Codec, struct, text } from "@quorate/kernel";
+
+import type { TxId } from "../outcome.ts";
 
 /** Finished decisions and their keys are stored for a day. */
 export const REMEMBERED_MS = 86_400_000;
@@ -18,6 +17,8 @@ export interface RetainedKey {
   readonly key: string;
   readonly tx: TxId;
 }
+
+export const retainedKeyCodec: Codec<RetainedKey> = struct<RetainedKey>({ key: text, tx: text });
 
 export class RetainedKeys {
   /** A day after the last step, by the time of the log; 0 once that time has passed. */

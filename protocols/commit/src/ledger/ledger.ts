@@ -8,7 +8,6 @@
  * all nodes always return the same outcome of a transaction.
  */
 
-import type { TxId } from "@quorate/commit";
 import {
   type Applied,
   ImageSink,
@@ -28,7 +27,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import { MAX_TIMEOUT_MS, parseTxId } from "../tx-id.ts";
+import type { TxId } from "../outcome.ts";
 import {
   type AbortReason,
   type BranchReport,
@@ -38,7 +37,7 @@ import {
   resultCodec,
   type TxState,
 } from "./commands.ts";
-import { type LedgerImage, LedgerReader, LedgerRows } from "./image.ts";
+import { MAX_TIMEOUT_MS, parseTxId } from "./names.ts";
 import {
   type Decision,
   decisionCodec,
@@ -47,7 +46,8 @@ import {
   type Registration,
   registrationCodec,
 } from "./records.ts";
-import { REMEMBERED_MS, RetainedKeys } from "./retained-keys.ts";
+import { REMEMBERED_MS, retainedKeyCodec, RetainedKeys } from "./retained-keys.ts";
+import { LedgerReader, LedgerRows, type LedgerSnapshot } from "./snapshot.ts";
 
 /** Maximum number of finished decisions and retained keys together. */
 const REMEMBERED = 1_000_000;
@@ -94,7 +94,7 @@ export class Ledger implements StateMachine<LedgerResult> {
       return this.execute(decode(commandCodec, command));
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
-      return { type: "refused", reason: "the command is of another release" };
+      return { type: "refused", reason: "the command is malformed" };
     }
   }
 
@@ -107,7 +107,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     return this.keys.size + this.retained.size > 0;
   }
 
-  /** The transaction that has committed with an idempotency key. Commands must not use this: see {@link RetainedKeys}. */
+  /** The transaction that has committed with an idempotency key. */
   committedWith(key: string): TxId | undefined {
     return this.keys.get(key) ?? this.retained.get(key);
   }
@@ -141,8 +141,15 @@ export class Ledger implements StateMachine<LedgerResult> {
   snapshot(): SnapshotSource {
     const { name, participants, unfinished, finished, forgottenMs, timeMs } = this;
     const decisions = [...finished.values(), ...unfinished.values()];
-    const header = { name, forgottenMs, timeMs, participants: [...participants.values()] };
-    const retained = { untilMs: this.retained.untilMs, keys: this.retained.list() };
+    const { untilMs: retainedUntilMs } = this.retained;
+    const header = {
+      name,
+      forgottenMs,
+      timeMs,
+      retainedUntilMs,
+      participants: [...participants.values()],
+    };
+    const retained = this.retained.list();
     return new ImageSource(new LedgerRows({ header, decisions, retained }));
   }
 
@@ -152,7 +159,7 @@ export class Ledger implements StateMachine<LedgerResult> {
 
   install(state: SnapshotSink): void {
     // `receive` created it.
-    const { header, decisions, retained }: LedgerImage = (state as ImageSink<LedgerReader>).rows;
+    const { header, decisions, retained }: LedgerSnapshot = (state as ImageSink<LedgerReader>).rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
     this.confirmed.clear();
     this.latest.clear();
@@ -160,7 +167,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.name = header.name;
     this.forgottenMs = header.forgottenMs;
     this.timeMs = header.timeMs;
-    this.retained = new RetainedKeys(retained.untilMs, retained.keys);
+    this.retained = new RetainedKeys(header.retainedUntilMs, retained);
     for (const each of header.participants) this.participants.set(each.name, each);
     for (const each of decisions) this.record(each);
     // The order of the snapshot is nearly that of the decisions.
@@ -178,6 +185,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     for (const decisions of [this.unfinished, this.finished]) {
       for (const decision of decisions.values()) sum += checksumOf(encode(decisionCodec, decision));
     }
+    for (const key of this.retained.list()) sum += checksumOf(encode(retainedKeyCodec, key));
     return sum;
   }
 
@@ -217,10 +225,10 @@ export class Ledger implements StateMachine<LedgerResult> {
     return DONE;
   }
 
-  private commit(command: Extract<LedgerCommand, { type: "commit" }>): LedgerResult {
+  protected commit(command: Extract<LedgerCommand, { type: "commit" }>): LedgerResult {
     const { tx, attempt, key, participants } = command;
     const known = this.decision(tx);
-    const earlier = key === "" ? undefined : this.keys.get(key);
+    const earlier = this.committedWith(key);
     if (known?.outcome === "aborted" && earlier !== undefined) return aborted("repeated", earlier);
     if (known !== undefined) return resultOf(known);
     const { ledger, deadlineMs = 0, decider } = parseTxId(tx) ?? {};
@@ -254,7 +262,7 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   /** Aborts an undecided transaction, for good. */
-  private refuse(tx: TxId, reason: AbortReason, by?: string): LedgerResult {
+  protected refuse(tx: TxId, reason: AbortReason, by?: string): LedgerResult {
     this.recordAbort(tx, []);
     return aborted(reason, by);
   }

@@ -3,11 +3,10 @@
  * shows its outcome, which is compared with the decision of the ledger.
  */
 
-import type { TxId } from "@quorate/commit";
-
-import type { BranchReport, TxState } from "../ledger/commands.ts";
-import type { Ledger } from "../ledger/ledger.ts";
-import { mayBeForgotten, parseTxId } from "../tx-id.ts";
+import type { TxId } from "../../outcome.ts";
+import type { BranchReport, TxState } from "../commands.ts";
+import type { Ledger } from "../ledger.ts";
+import { mayBeForgotten, parseTxId } from "../names.ts";
 
 /**
  * Transactions that were committed before `beforeMs`, without a confirmed commit at the participant. MariaDB may omit a

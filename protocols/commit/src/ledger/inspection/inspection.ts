@@ -1,14 +1,13 @@
 /** The list of unfinished transactions for administrators. */
 
-import type { TxId } from "@quorate/commit";
-
-import type { TxState } from "../ledger/commands.ts";
-import { KEYSPACE } from "../ledger/ledger.ts";
-import type { BranchState } from "../ledger/records.ts";
-import { answerOf, messageOf } from "../participants/participant.ts";
-import { parseTxId } from "../tx-id.ts";
-import type { Coordinator } from "./coordinator.ts";
-import type { Participants } from "../participants/participants.ts";
+import type { TxId } from "../../outcome.ts";
+import type { TxState } from "../commands.ts";
+import type { Coordinator } from "../coordinator.ts";
+import { KEYSPACE } from "../ledger.ts";
+import { parseTxId } from "../names.ts";
+import type { BranchState } from "../records.ts";
+import { answerFrom, type Resources } from "../resource.ts";
+import { messageOf, type Task, together, wait } from "../task.ts";
 
 export interface BranchView {
   readonly participant: string;
@@ -35,10 +34,7 @@ export interface Listing {
 const CONFIRMED_MS = 10_000;
 
 /** Merges the prepared branches of all participants with the unfinished transactions of the ledger. */
-export async function inspect(
-  coordinator: Coordinator,
-  participants: Participants,
-): Promise<Listing> {
+export function* inspect(coordinator: Coordinator, participants: Resources): Task<Listing> {
   const { ledger, keyspaces } = coordinator;
   const problems: Record<string, string> = {};
   const branches = new Map<TxId, Map<string, BranchView["state"]>>();
@@ -46,29 +42,31 @@ export async function inspect(
     const known = branches.get(tx) ?? new Map<string, BranchView["state"]>();
     branches.set(tx, known.set(participant, state));
   };
-  await coordinator.refresh();
+  yield* coordinator.refresh();
   const confirmedMs = coordinator.nowMs - CONFIRMED_MS;
   for (const { tx, timeMs, branches: recorded } of ledger.unfinished.values()) {
     for (const { participant, state } of recorded) {
       if (state !== "pending" || timeMs < confirmedMs) add(tx, participant, state);
     }
   }
-  const ask = async (name: string): Promise<void> => {
+  const list = function* (name: string): Task<void> {
     try {
       const participant = name.startsWith(KEYSPACE)
         ? keyspaces.get(name.slice(KEYSPACE.length))
-        : await participants.get(name);
+        : yield* wait(participants.get(name));
       const prepared =
-        participant === undefined ? [] : await answerOf(name, participant.inDoubt(ledger.name));
+        participant === undefined
+          ? []
+          : yield* answerFrom(coordinator.timers, name, wait(participant.inDoubt(ledger.name)));
       for (const tx of prepared) add(tx, name, "prepared");
     } catch (error) {
       problems[name] = messageOf(error);
     }
   };
   const spaces = Array.from(keyspaces.keys(), (name) => KEYSPACE + name);
-  await Promise.all([...participants.names, ...spaces].map(ask));
+  yield* together([...participants.names, ...spaces].map(list));
   const transactions = Array.from(branches, ([tx, states]) => {
-    return view(
+    return viewOf(
       coordinator,
       tx,
       Array.from(states, ([participant, state]) => ({ participant, state })),
@@ -78,7 +76,7 @@ export async function inspect(
 }
 
 /** The ledger's record of one transaction, finished or not. */
-export function view(
+export function viewOf(
   { ledger }: Pick<Coordinator, "ledger">,
   tx: TxId,
   branches?: readonly BranchView[],

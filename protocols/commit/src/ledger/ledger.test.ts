@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ImageSink, type SnapshotSink, type SnapshotSource } from "@quorate/consensus";
+import type { SnapshotSink, SnapshotSource } from "@quorate/consensus";
 
-import { txIdOf } from "../tx-id.ts";
 import type { LedgerCommand, LedgerResult } from "./commands.ts";
-import { LedgerReader } from "./image.ts";
 import { encodeCommand, Ledger } from "./ledger.ts";
+import { txIdOf } from "./names.ts";
 
 const NOW = 1_800_000_000_000;
 const DAY = 86_400_000;
@@ -177,20 +176,15 @@ test("a snapshot restores retained keys, and the step for keys that are dropped 
   );
 });
 
-test("a replica that skips the retained keys of a snapshot makes the same decisions", () => {
-  const [home, earlier] = [new TestLedger(), new TestLedger()];
+test("a replica from a snapshot refuses a retained key, too", () => {
+  const home = new TestLedger();
   home.finish(tx("1"), "invoice");
   home.step(2 * DAY);
-  const reader = Object.assign(new LedgerReader(), { readPadding: () => {} });
-  earlier.ledger.install(copied(home.ledger.snapshot(), new ImageSink(reader)));
-  earlier.timeMs = home.timeMs;
-  assert.deepEqual(
-    [home, earlier].map(({ ledger }) => ledger.committedWith("invoice")),
-    [tx("1"), undefined],
-  );
-  const again = tx("2", 2 * DAY + 10_000);
-  assert.deepEqual(home.commit(again, "invoice"), earlier.commit(again, "invoice"));
-  assert.equal(home.ledger.digest(), earlier.ledger.digest());
+  const digest = home.ledger.digest();
+  home.restart();
+  assert.equal(home.ledger.digest(), digest);
+  const again = home.commit(tx("2", 2 * DAY + 10_000), "invoice");
+  assert.deepEqual(again, { type: "aborted", reason: "repeated", by: tx("1") });
 });
 
 test("old decisions are dropped again after all were, but not one that has become heuristic", () => {

@@ -7,7 +7,7 @@
  * commit after it, so recovery may then abort an undecided one.
  */
 
-import type { TxId } from "@quorate/commit";
+import type { TxId } from "../outcome.ts";
 
 /** The longest time that a transaction may take. */
 export const MAX_TIMEOUT_MS = 3_600_000;
@@ -34,11 +34,6 @@ export function parseTxId(tx: string): TxName | undefined {
 
 const TX =
   /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
-
-/** A client names its ledger in this HTTP header. Nodes of other clusters reject the request with {@link WRONG_LEDGER}. */
-export const LEDGER_HEADER = "quorate-ledger";
-/** The status Misdirected Request. */
-export const WRONG_LEDGER = 421;
 
 /** Names of participants and key spaces. */
 export const PARTICIPANT_NAME: RegExp = /^[a-z0-9][a-z0-9_-]{0,31}$/;

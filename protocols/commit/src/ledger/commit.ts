@@ -1,0 +1,249 @@
+/**
+ * The steps with which a client ends a transaction: it prepares the branches, requests the decision, and applies it. If
+ * the client fails in between, recovery ends the branches.
+ *
+ * The ledger decides, or a database: the only participant, or one that the application names. When all other branches
+ * are prepared, that database commits its own in one phase, and the marker row is the record of the decision. If the
+ * answer is lost, the row shows the outcome; without one, a row that refuses the transaction is inserted under its name.
+ * This is the last agent of Samaras et al., _Two-phase commit optimizations and tradeoffs in the commercial environment_
+ * (1993).
+ */
+
+import type { Outcome, TxId } from "../outcome.ts";
+import { resolveOutcome } from "./decider.ts";
+import { branchId } from "./names.ts";
+import type { ResourceBranch, Resources } from "./resource.ts";
+import { orElse, type Reply, start, type Task, together, wait } from "./task.ts";
+import { Timeout, type Timers, withDeadline } from "./timers.ts";
+
+/** One attempt at a transaction. */
+export interface Attempt {
+  readonly id: TxId;
+  /** The idempotency key; "" without one. */
+  readonly key: string;
+  /** The database that the application has chosen to decide. */
+  readonly decidedBy: string | undefined;
+  /** The time limit. */
+  readonly deadlineMs: number;
+  /** The branches by participant, each begun under the name from {@link nameAt}. */
+  readonly branches: ReadonlyMap<string, Reply<ResourceBranch>>;
+  /** Whether the work has used key spaces, of this cluster or another. */
+  readonly hasKeys: boolean;
+}
+
+export interface DecidedAnswer {
+  readonly outcome: Outcome | "forgotten";
+  readonly reason: string;
+  /** The participant or transaction that caused it. */
+  readonly by: string;
+}
+
+/** The requests of a commit besides those to its branches. Those to the ledger fail unless a node returns the outcome. */
+export interface CommitDriver {
+  readonly timers: Timers;
+  readonly participants: Pick<Resources, "get">;
+  /** Sends the attempt to a coordinator, with its work in key spaces. The request may be repeated at several nodes. */
+  commit(): Reply<DecidedAnswer>;
+  /** Aborts the attempt at the ledger unless it is decided. */
+  abort(deadlineMs: number): Reply<DecidedAnswer>;
+}
+
+export type Ending =
+  /** `pending`: participants at which the commit is left to recovery. */
+  | { readonly type: "committed"; readonly tx: TxId; readonly pending: readonly string[] }
+  /** The attempt was aborted, since `tx` has committed with its idempotency key. */
+  | { readonly type: "repeated"; readonly tx: TxId }
+  /** `cause`: the error of a request to commit that got no outcome. */
+  | {
+      readonly type: "aborted";
+      readonly tx: TxId;
+      readonly reason: string;
+      readonly by: string;
+      readonly cause?: unknown;
+    }
+  | { readonly type: "unknown"; readonly tx: TxId };
+
+/**
+ * The timeouts of the last steps. They may go beyond the time limit, since a known outcome and released locks are worth a
+ * short wait. Each step must end before the next one, so a silent step leaves time for the rest.
+ */
+const STEPS = {
+  /** The commit at the database that decides. */
+  commit: { timeoutMs: 5000, beyondMs: 2000 },
+  /** The queries for the outcome of an unanswered commit. */
+  resolve: { timeoutMs: 10_000, beyondMs: 4000 },
+  /** The commit or rollback of the other branches. */
+  settle: { timeoutMs: 5000, beyondMs: 5000 },
+} as const;
+
+/** Run {@link prepare} and then {@link decide}, or {@link abort} if the work or the prepare has failed. */
+export class Commit {
+  private readonly attempt: Attempt;
+  private readonly driver: CommitDriver;
+  /** Prepares that have begun, by participant. */
+  private readonly prepares = new Map<string, Reply<void>>();
+  /** The database that decides; undefined for the ledger. */
+  private decider: string | undefined;
+
+  constructor(attempt: Attempt, driver: CommitDriver) {
+    this.attempt = attempt;
+    this.driver = driver;
+  }
+
+  /** Prepares all branches except one that decides. @throws the first error of a branch, or Timeout */
+  *prepare(): Task<void> {
+    const { branches, deadlineMs } = this.attempt;
+    this.decider = yield* this.chooseDecider();
+    for (const [name, branch] of branches) {
+      if (name !== this.decider) this.prepares.set(name, start(prepareBranch(branch)));
+    }
+    if (this.prepares.size === 0) return;
+    const prepared = Array.from(this.prepares.values(), (reply) => wait(reply));
+    yield* withDeadline(this.driver.timers, deadlineMs, together(prepared));
+  }
+
+  /** Requests the decision and applies it. @throws the error of a deciding database that has not committed */
+  decide(): Task<Ending> {
+    return this.decider === undefined ? this.decideAtLedger() : this.decideAt(this.decider);
+  }
+
+  /** Rolls back all branches of a transaction that cannot commit. */
+  *abort(): Task<void> {
+    const pending = yield* this.settle("aborted");
+    // With this record, recovery does not wait for the deadline.
+    if (pending.some((name) => name !== this.attempt.decidedBy)) start(this.recordAbort());
+  }
+
+  private *chooseDecider(): Task<string | undefined> {
+    const { key, decidedBy, branches, hasKeys } = this.attempt;
+    // Only the ledger stores idempotency keys.
+    const [only] = branches.size === 1 && key === "" ? branches.keys() : [];
+    const name = decidedBy ?? only;
+    const branch = name === undefined || hasKeys ? undefined : yield* wait(branches.get(name));
+    if (branch?.commit !== undefined) return name;
+    if (decidedBy === undefined) return undefined;
+    throw new Error(
+      `${decidedBy} cannot decide: it must be a database of the transaction, without key spaces`,
+    );
+  }
+
+  private *decideAtLedger(): Task<Ending> {
+    const { id: tx, branches, hasKeys, deadlineMs } = this.attempt;
+    const { driver } = this;
+    if (branches.size === 0 && !hasKeys) return { type: "committed", tx, pending: [] };
+    let answer: DecidedAnswer | undefined;
+    let cause: unknown;
+    try {
+      answer = yield* withDeadline(driver.timers, deadlineMs, wait(driver.commit()));
+    } catch (error) {
+      // The request may still arrive, so only the ledger can abort now.
+      answer = yield* orElse(wait(driver.abort(this.deadlineOf("resolve"))), undefined);
+      answer &&= { ...answer, reason: "unavailable" };
+      cause = error;
+    }
+    if (answer?.outcome === "committed") return yield* this.finish(tx);
+    if (answer?.outcome !== "aborted") return this.leaveToRecovery(tx);
+    yield* this.settle("aborted");
+    const { reason, by } = answer;
+    return reason === "repeated"
+      ? { type: reason, tx: by }
+      : { type: "aborted", tx, reason, by, cause };
+  }
+
+  private *decideAt(decider: string): Task<Ending> {
+    const { id, branches } = this.attempt;
+    const tx = branchId(id, decider);
+    const branch = yield* wait(branches.get(decider)!);
+    // By these rows `quorate tx show` finds the other participants.
+    const markers = Array.from(this.prepares.keys(), (name) =>
+      branchId(branchId(id, name), decider),
+    );
+    let answer: "committed" | "unknown" = "unknown";
+    try {
+      const endMs = this.deadlineOf("commit");
+      answer = yield* withDeadline(this.driver.timers, endMs, wait(branch.commit!(markers)));
+    } catch (error) {
+      if (!(error instanceof Timeout)) {
+        yield* this.abort();
+        throw error;
+      }
+    }
+    if (answer === "committed") return yield* this.finish(tx);
+    branch.abandon();
+    const outcome = yield* this.resolve(tx);
+    if (outcome === "committed") return yield* this.finish(tx);
+    if (outcome !== "aborted") return this.leaveToRecovery(tx);
+    yield* this.abort();
+    return { type: "aborted", tx, reason: "lost", by: decider };
+  }
+
+  /** The outcome of a commit in one phase without an answer. */
+  protected resolve(tx: TxId): Task<Outcome | "forgotten" | "unknown"> {
+    const { driver } = this;
+    return orElse(
+      resolveOutcome(driver, tx, driver.timers.wallMs(), this.deadlineOf("resolve")),
+      "unknown",
+    );
+  }
+
+  private *finish(tx: TxId): Task<Ending> {
+    return { type: "committed", tx, pending: yield* this.settle("committed") };
+  }
+
+  private leaveToRecovery(tx: TxId): Ending {
+    for (const branch of this.attempt.branches.values()) abandon(branch);
+    return { type: "unknown", tx };
+  }
+
+  /** Ends the open branches. Returns the participants at which that is left to recovery. */
+  private *settle(outcome: Outcome): Task<readonly string[]> {
+    const open = new Map(this.attempt.branches);
+    if (outcome === "committed") open.delete(this.decider ?? "");
+    if (open.size === 0) return [];
+    const { prepares } = this;
+    const tasks = Array.from(open, function* ([name, begun]): Task<void> {
+      try {
+        const branch = yield* wait(begun);
+        // A rollback that overtakes the prepare would have no effect.
+        yield* orElse(wait(prepares.get(name)), undefined);
+        yield* wait(branch.settle(outcome));
+        open.delete(name);
+      } catch {
+        abandon(begun);
+      }
+    });
+    yield* orElse(withDeadline(this.driver.timers, this.deadlineOf("settle"), together(tasks)), []);
+    // These may still wait for a connection, or their databases for a standby.
+    for (const branch of open.values()) abandon(branch);
+    return [...open.keys()];
+  }
+
+  private *recordAbort(): Task<void> {
+    const { id, decidedBy, deadlineMs } = this.attempt;
+    if (decidedBy === undefined) return void (yield* wait(this.driver.abort(deadlineMs)));
+    const decider = yield* wait(this.driver.participants.get(decidedBy));
+    yield* wait(decider?.decide?.(id));
+  }
+
+  /** The deadline of a step that begins now. */
+  protected deadlineOf(step: keyof typeof STEPS): number {
+    const { timeoutMs, beyondMs } = STEPS[step];
+    return Math.min(this.driver.timers.now() + timeoutMs, this.attempt.deadlineMs + beyondMs);
+  }
+}
+
+/** The name of a transaction at a participant. With the deciding database in it, recovery finds the decision. */
+export function nameAt(participant: string, id: TxId, decidedBy: string | undefined): TxId {
+  return decidedBy === undefined || decidedBy === participant ? id : branchId(id, decidedBy);
+}
+
+function* prepareBranch(begun: Reply<ResourceBranch>): Task<void> {
+  yield* wait((yield* wait(begun)).prepare());
+}
+
+function abandon(begun: Reply<ResourceBranch>): void {
+  begun.then(
+    (branch) => branch.abandon(),
+    () => {},
+  );
+}

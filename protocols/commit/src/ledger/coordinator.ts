@@ -1,0 +1,198 @@
+/**
+ * Commits transactions for clients: prepares the branches in key spaces, records the decision in the ledger, and
+ * commits or aborts those branches. Clients do the same for databases, before and after this request.
+ */
+
+import type { TxId } from "../outcome.ts";
+import type { AbortReason, LedgerCommand, LedgerResult } from "./commands.ts";
+import { KEYSPACE, type Ledger } from "./ledger.ts";
+import { parseTxId } from "./names.ts";
+import type { KeyPrepared, KeyResource } from "./resource.ts";
+import { type Reply, type Task, together, wait } from "./task.ts";
+import type { Timers } from "./timers.ts";
+
+export interface CommitRequest<Work> {
+  readonly tx: TxId;
+  /** The idempotency key; "" without one. */
+  readonly key: string;
+  /** Participants that have prepared. */
+  readonly participants: readonly string[];
+  /** Unprepared work by key space. */
+  readonly keyspaces: ReadonlyMap<string, Work>;
+}
+
+export interface Refusal {
+  readonly outcome: "aborted";
+  readonly reason: AbortReason | Exclude<KeyPrepared, "prepared" | "unknown"> | "unavailable";
+  /** The transaction, participant or key space that caused it. */
+  readonly by: string;
+}
+
+export type CommitAnswer =
+  | { readonly outcome: "committed" }
+  | Refusal
+  /** The ledger does not answer. Repeat the request for the outcome; recovery ends the branches. */
+  | { readonly outcome: "unknown"; readonly reason: string }
+  /** The decision is so old that its record was removed. */
+  | { readonly outcome: "forgotten" };
+
+/** The result of a command. Without an answer it may still be executed. */
+export type Executed = LedgerResult | { readonly type: "unanswered"; readonly reason: string };
+
+/** The replica of the ledger on this node. */
+export interface LedgerReplica {
+  readonly ledger: Ledger;
+  readonly isLeader: boolean;
+  /** The time of day for deadlines: that of this node, or that of the ledger if it is ahead. */
+  readonly nowMs: number;
+  execute(command: LedgerCommand): Reply<Executed>;
+  /** Applies all decisions made before the call to {@link ledger}. Replies whether that succeeded. */
+  refresh(): Reply<boolean>;
+}
+
+export interface CoordinatorOptions<Work> {
+  /** Another one on each node and after each start. */
+  readonly name: string;
+  readonly replica: LedgerReplica;
+  readonly keyspaces: ReadonlyMap<string, KeyResource<Work>>;
+  readonly timers: Timers;
+  readonly onError: (error: unknown) => void;
+}
+
+/** `Work`: the reads and writes of a transaction in a key space. */
+export class Coordinator<Work = unknown> {
+  readonly ledger: Ledger;
+  readonly keyspaces: ReadonlyMap<string, KeyResource<Work>>;
+  readonly timers: Timers;
+  /** Answers since the start, for metrics. */
+  readonly counts = { committed: 0, aborted: 0, unknown: 0, forgotten: 0 };
+  private readonly name: string;
+  private attempts = 0;
+  private readonly replica: LedgerReplica;
+  private readonly onError: (error: unknown) => void;
+
+  constructor({ name, replica, keyspaces, timers, onError }: CoordinatorOptions<Work>) {
+    this.name = name;
+    this.replica = replica;
+    this.ledger = replica.ledger;
+    this.keyspaces = keyspaces;
+    this.timers = timers;
+    this.onError = onError;
+  }
+
+  get isLeader(): boolean {
+    return this.replica.isLeader;
+  }
+
+  get nowMs(): number {
+    return this.replica.nowMs;
+  }
+
+  /** Idempotent across all nodes: every answer has the same outcome. */
+  *commit(request: CommitRequest<Work>): Task<CommitAnswer> {
+    const answer = yield* this.decide(request);
+    this.counts[answer.outcome]++;
+    return answer;
+  }
+
+  /** Aborts a transaction if it is undecided. Returns its outcome. */
+  *abort(tx: TxId): Task<CommitAnswer> {
+    const result = yield* this.execute({ type: "abort", tx });
+    const reason = result.type === "unanswered" ? "" : this.whyForeign(tx);
+    if (reason !== "") return { outcome: "unknown", reason };
+    // Its coordinator may have failed after it prepared key spaces.
+    this.settle(tx, this.keyspaces.keys(), result);
+    return answerOf(result);
+  }
+
+  /** "" for a transaction of this ledger. Any other may have committed elsewhere, so it must not be reported as aborted. */
+  whyForeign(tx: TxId): string {
+    const { name } = this.ledger;
+    if (parseTxId(tx)?.ledger === name) return "";
+    return `${tx} is not a transaction of this cluster, with the ledger ${name}`;
+  }
+
+  execute(command: LedgerCommand): Task<Executed> {
+    return wait(this.replica.execute(command));
+  }
+
+  refresh(): Task<boolean> {
+    return wait(this.replica.refresh());
+  }
+
+  private *decide({ tx, key, participants, keyspaces }: CommitRequest<Work>): Task<CommitAnswer> {
+    const { ledger } = this;
+    if (ledger.name === "") return { outcome: "unknown", reason: "the ledger has no name yet" };
+    // Recovery ignores names of other ledgers, so nothing may be prepared under one.
+    const reason = this.whyForeign(tx);
+    if (reason !== "") return { outcome: "unknown", reason };
+    const names = [...keyspaces.keys()];
+    const attempt = `${this.name}.${(this.attempts++).toString(36)}`;
+    const isDecided = ledger.decision(tx) !== undefined;
+    const refusal =
+      this.checkKey(tx, key) ??
+      (isDecided ? undefined : yield* this.prepare(tx, attempt, keyspaces));
+    const all = [...participants, ...names.map((name) => KEYSPACE + name)];
+    // Another coordinator may have committed the transaction, so an abort is recorded before branches are rolled back.
+    const command: LedgerCommand =
+      refusal === undefined
+        ? { type: "commit", tx, attempt, key, participants: all }
+        : { type: "abort", tx };
+    const result = yield* this.execute(command);
+    // The client need not wait for this, since reads of prepared keys wait for the outcome.
+    this.settle(tx, names, result);
+    const answer = answerOf(result);
+    return answer.outcome === "aborted" ? (refusal ?? answer) : answer;
+  }
+
+  /** The ledger checks the idempotency key, too. This check spares the prepares, which could end in a conflict. */
+  private checkKey(tx: TxId, key: string): Refusal | undefined {
+    const earlier = this.ledger.committedWith(key);
+    return earlier === undefined || earlier === tx ? undefined : aborted("repeated", earlier);
+  }
+
+  /** Returns the reason for an abort; undefined once all key spaces have prepared. */
+  protected *prepare(
+    tx: TxId,
+    attempt: string,
+    keyspaces: ReadonlyMap<string, Work>,
+  ): Task<CommitAnswer | undefined> {
+    const missing = [...keyspaces.keys()].find((name) => !this.keyspaces.has(name));
+    if (missing !== undefined) return aborted("unknownParticipant", missing);
+    const votes = Array.from(keyspaces, ([by, work]) => {
+      return { by, reply: this.keyspaces.get(by)!.prepare(tx, attempt, work) };
+    });
+    const answers = yield* together(votes.map(({ reply }) => wait(reply)));
+    for (const [index, vote] of answers.entries()) {
+      const { by } = votes[index]!;
+      if (vote !== "prepared") return aborted(vote === "unknown" ? "unavailable" : vote, by);
+    }
+    return undefined;
+  }
+
+  /** Applies a known outcome in key spaces. If that fails, recovery repeats it. */
+  private settle(tx: TxId, names: Iterable<string>, result: Executed): void {
+    if (result.type !== "committed" && result.type !== "aborted") return;
+    const attempt = result.type === "committed" ? result.attempt : "";
+    for (const name of names) {
+      const settled = this.keyspaces.get(name)?.settle(tx, result.type, attempt);
+      settled?.then(() => undefined, this.onError);
+    }
+  }
+}
+
+function answerOf(result: Executed): CommitAnswer {
+  switch (result.type) {
+    case "committed":
+    case "forgotten":
+      return { outcome: result.type };
+    case "aborted":
+      return aborted(result.reason, result.by);
+    default:
+      return { outcome: "unknown", reason: "reason" in result ? result.reason : result.type };
+  }
+}
+
+function aborted(reason: Refusal["reason"], by: string = ""): Refusal {
+  return { outcome: "aborted", reason, by };
+}

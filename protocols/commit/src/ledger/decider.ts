@@ -1,0 +1,65 @@
+/** Transactions that a database decides instead of the ledger: the marker row of its branch is the decision. */
+
+import type { Outcome, TxId } from "../outcome.ts";
+import { mayBeForgotten, parseBranchId, parseTxId } from "./names.ts";
+import type { Resources } from "./resource.ts";
+import { messageOf, type Task, wait } from "./task.ts";
+import { sleep, type Timers, withDeadline } from "./timers.ts";
+
+const RETRY_MS = 100;
+
+/**
+ * The outcome of such a transaction. Undefined while its client may still commit it, and if its database is not
+ * registered. After a day the row may have been removed, so a missing row no longer proves an abort, and the outcome
+ * may stay undefined.
+ *
+ * @param clock - The clock of the ledger.
+ * @param isOver - Aborts the transaction if it has not committed yet.
+ * @throws if the database does not answer
+ */
+export function* outcomeAt(
+  participants: Pick<Resources, "get">,
+  tx: TxId,
+  clock: { readonly nowMs: number },
+  isOver: boolean = parseTxId(tx)!.deadlineMs < clock.nowMs,
+): Task<Outcome | undefined> {
+  const branch = parseBranchId(tx)!;
+  const decider = yield* wait(participants.get(branch.participant));
+  if (isOver && !mayBeForgotten(tx, clock.nowMs)) return yield* wait(decider?.decide?.(branch.tx));
+  const isCommitted = (yield* wait(decider?.committed([branch.tx])))?.has(branch.tx) === true;
+  // The client or an administrator may have aborted the transaction before its deadline.
+  const isDecided = isCommitted || (yield* wait(decider?.isRefused?.(branch.tx))) === true;
+  if (mayBeForgotten(tx, clock.nowMs)) return isCommitted ? "committed" : undefined;
+  // After a restart a database shows rows that its synchronous replica lacks. `decide` waits for the replica.
+  return isDecided ? yield* wait(decider?.decide?.(branch.tx)) : undefined;
+}
+
+/**
+ * For clients: aborts such a transaction unless it has committed, and repeats the request until it has the outcome.
+ *
+ * @param nowMs - The time of day, for the age of the transaction.
+ * @throws Error if the database has not answered at `deadlineMs`
+ */
+export function* resolveOutcome(
+  {
+    participants,
+    timers,
+  }: { readonly participants: Pick<Resources, "get">; readonly timers: Timers },
+  tx: TxId,
+  nowMs: number,
+  deadlineMs: number,
+): Task<Outcome | "forgotten"> {
+  const { tx: id, participant: name } = parseBranchId(tx)!;
+  if (mayBeForgotten(tx, nowMs)) return "forgotten";
+  for (;;) {
+    try {
+      const decider = yield* wait(participants.get(name));
+      if (decider?.decide === undefined) throw new Error(`there is no database ${name}`);
+      return yield* withDeadline(timers, deadlineMs, wait(decider.decide(id)));
+    } catch (error) {
+      const reason = `the outcome of ${tx} is not known yet: ${messageOf(error)}`;
+      if (timers.now() >= deadlineMs) throw new Error(reason, { cause: error });
+      yield* sleep(timers, RETRY_MS);
+    }
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The state of a transaction that a database decides, for administrators. The ledger has no record of it, so the state
+ * is read from marker rows. With its decision the database commits a row for each other participant.
+ */
+
+import type { TxId } from "../../outcome.ts";
+import type { Coordinator } from "../coordinator.ts";
+import { outcomeAt } from "../decider.ts";
+import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
+import { ANSWER_MS, answerFrom, committedAt, type Resources } from "../resource.ts";
+import { orElse, type Task, together, wait } from "../task.ts";
+import { withDeadline } from "../timers.ts";
+import type { BranchView, TxView } from "./inspection.ts";
+
+type Found = "prepared" | "committed" | "missing" | "unreachable";
+
+/** The state is `undecided` also while the deciding database does not answer. */
+export function* inspectAtDecider(
+  participants: Resources,
+  tx: TxId,
+  clock: Pick<Coordinator, "nowMs" | "timers">,
+): Task<Pick<TxView, "state" | "branches">> {
+  const { tx: id, participant: decider } = parseBranchId(tx)!;
+  const others = participants.names.filter((name) => name !== decider);
+  const { timers } = clock;
+  const endMs = timers.now() + ANSWER_MS;
+  // The order of the queries follows the protocol, so that a running transaction does not appear as lost.
+  const outcome = yield* orElse(
+    withDeadline(timers, endMs, outcomeAt(participants, tx, clock)),
+    "undecided",
+  );
+  const isOld = mayBeForgotten(tx, clock.nowMs);
+  const markers = outcome === "committed" && !isOld ? others.map((name) => branchId(id, name)) : [];
+  const read = function* (): Task<ReadonlySet<TxId> | undefined> {
+    const database = yield* wait(participants.get(decider));
+    return database && (yield* committedAt(database, markers));
+  };
+  const recorded = yield* orElse(withDeadline(timers, endMs, read()), undefined);
+  const views = others.map(function* (participant): Task<readonly BranchView[]> {
+    const query = answerFrom(timers, participant, find(participants, participant, tx));
+    const found = yield* orElse(query, "unreachable");
+    if (found === "prepared") return [{ participant, state: found }];
+    if (found === "committed") {
+      return [{ participant, state: outcome === "aborted" ? "contrary" : "done" }];
+    }
+    if (recorded?.has(branchId(id, participant)) !== true) return [];
+    return [{ participant, state: found === "missing" ? "contrary" : "pending" }];
+  });
+  const own = outcome === "committed" ? [{ participant: decider, state: "done" } as const] : [];
+  const branches = [...own, ...(yield* together(views)).flat()];
+  return { state: outcome ?? (isOld ? "forgotten" : "undecided"), branches };
+}
+
+/** @throws the participant's error */
+function* find(participants: Resources, name: string, tx: TxId): Task<Found> {
+  const participant = yield* wait(participants.get(name));
+  if (participant === undefined) return "unreachable";
+  if ((yield* wait(participant.inDoubt(parseTxId(tx)!.ledger))).includes(tx)) return "prepared";
+  return (yield* wait(participant.committed([tx]))).has(tx) ? "committed" : "missing";
+}

@@ -1,0 +1,48 @@
+/**
+ * The queries of recovery to deciding databases, for the prepared branches of one participant. They run beside the
+ * polls of that participant: a database that hangs, or waits for its standby, delays only the transactions it decides.
+ */
+
+import type { Outcome, TxId } from "../../outcome.ts";
+import { outcomeAt } from "../decider.ts";
+import { parseTxId } from "../names.ts";
+import { orElse, type Task, together } from "../task.ts";
+import { withDeadline } from "../timers.ts";
+import type { RecoveryOptions } from "./options.ts";
+
+export class DeciderQueries {
+  /** Databases with a running query. */
+  private readonly busy = new Set<string>();
+  /** Outcomes that were received and not returned yet. */
+  private received = new Map<TxId, Outcome>();
+
+  /**
+   * Starts queries for `txs`, and returns the outcomes that are known after a quarter of the polling interval. A later
+   * call returns the others. Transactions past their deadline are aborted unless they have committed.
+   */
+  *outcomes(options: RecoveryOptions, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
+    const { timers } = options.coordinator;
+    const open = txs.filter((tx) => !this.received.has(tx));
+    const deciders = new Set(open.map((tx) => parseTxId(tx)!.decider!));
+    const queries = Array.from(deciders, (decider) => this.query(options, decider, open));
+    const endMs = timers.now() + options.intervalMs / 4;
+    if (queries.length > 0) yield* orElse(withDeadline(timers, endMs, together(queries)), []);
+    const { received } = this;
+    this.received = new Map();
+    return new Map(txs.flatMap((tx) => (received.has(tx) ? [[tx, received.get(tx)!]] : [])));
+  }
+
+  private *query(options: RecoveryOptions, decider: string, txs: readonly TxId[]): Task<void> {
+    const { coordinator, participants, pollMs } = options;
+    const { timers } = coordinator;
+    if (this.busy.has(decider)) return;
+    this.busy.add(decider);
+    for (const tx of txs.filter((each) => parseTxId(each)!.decider === decider)) {
+      const query = outcomeAt(participants, tx, coordinator);
+      // If the database is unreachable, its own poll reports that.
+      const outcome = yield* orElse(withDeadline(timers, timers.now() + pollMs, query), undefined);
+      if (outcome !== undefined) this.received.set(tx, outcome);
+    }
+    this.busy.delete(decider);
+  }
+}

@@ -1,0 +1,50 @@
+/** The settings of recovery, and the events that it reports. */
+
+import type { Outcome, TxId } from "../../outcome.ts";
+import type { Coordinator } from "../coordinator.ts";
+import type { Resources } from "../resource.ts";
+
+export interface RecoveryTimes {
+  /** Polling interval for each participant. It doubles with each failure, up to `longestIntervalMs`. */
+  readonly intervalMs: number;
+  readonly longestIntervalMs: number;
+  /** Time for clients to end the branches of a decided transaction themselves. */
+  readonly graceMs: number;
+  /** A participant that does not answer for this time is polled again on another connection. */
+  readonly pollMs: number;
+  /** Time for the other participants to show their marker rows before a rollback. */
+  readonly checkMs: number;
+  /** Interval between removals of old marker rows. */
+  readonly sweepMs: number;
+}
+
+export const RECOVERY_DEFAULTS: RecoveryTimes = {
+  intervalMs: 1000,
+  longestIntervalMs: 30_000,
+  graceMs: 2000,
+  pollMs: 30_000,
+  checkMs: 2000,
+  sweepMs: 60_000,
+};
+
+export interface RecoveryOptions extends RecoveryTimes {
+  readonly coordinator: Coordinator;
+  readonly participants: Resources;
+  /** The name for the ledger of a new cluster: up to 16 random lower-case letters and digits. */
+  readonly ledgerName: string;
+  /** Whether an error of a participant concerns its connection or server, and not one branch. */
+  readonly isTemporary: (error: unknown) => boolean;
+  readonly onEvent: (event: RecoveryEvent) => void;
+}
+
+export type RecoveryEvent =
+  | {
+      readonly type: "settled";
+      readonly participant: string;
+      readonly tx: TxId;
+      readonly outcome: Outcome;
+    }
+  | { readonly type: "heuristic"; readonly participant: string; readonly tx: TxId }
+  | { readonly type: "unreachable"; readonly participant: string; readonly reason: string }
+  | { readonly type: "reachable"; readonly participant: string }
+  | { readonly type: "ahead"; readonly aheadMs: number };

@@ -1,0 +1,251 @@
+/**
+ * The polls of recovery at one participant. Participants send no acknowledgements. Instead, a poll lists the prepared
+ * branches: a decided transaction that is not among them has ended there, and its marker row shows with which outcome.
+ */
+
+import type { Outcome, TxId } from "../../outcome.ts";
+import type { BranchReport } from "../commands.ts";
+import { KEYSPACE } from "../ledger.ts";
+import { parseTxId } from "../names.ts";
+import { committedAt, type Recoverable, type Resource } from "../resource.ts";
+import { messageOf, orElse, type Task, together, wait } from "../task.ts";
+import { withDeadline } from "../timers.ts";
+import { DeciderQueries } from "./decider-queries.ts";
+import { endedReports, mayBeContrary, pendingAt } from "./ended-branches.ts";
+import { lostCommits } from "./lost-commits.ts";
+import type { RecoveryOptions } from "./options.ts";
+
+/** Maximum number of branch reports in one command. */
+const BATCH = 1000;
+/** Marker rows are kept for a day. */
+const MARKER_MS = 86_400_000;
+
+export class Poller {
+  /**
+   * Transactions that were prepared there at the last listing, and that the ledger had not committed. Also those of
+   * earlier listings that need a check of their marker row.
+   */
+  undecided: ReadonlySet<TxId> = new Set();
+  /**
+   * Committed transactions with neither a prepared branch nor a marker row there. If the next poll finds neither, the
+   * outcome was heuristic.
+   */
+  private missing: ReadonlySet<TxId> = new Set();
+  private readonly deciders = new DeciderQueries();
+  private readonly name: string;
+  private readonly options: RecoveryOptions;
+
+  constructor(name: string, options: RecoveryOptions) {
+    this.name = name;
+    this.options = options;
+  }
+
+  /** A poller that goes on from the state of this one, which a poll that was given up may still change. */
+  successor(): Poller {
+    return Object.assign(new Poller(this.name, this.options), this);
+  }
+
+  /** Lists the prepared branches, ends those with a known outcome, and confirms those that have ended. */
+  *poll(): Task<void> {
+    const { coordinator, participants, graceMs } = this.options;
+    const { ledger, keyspaces } = coordinator;
+    const isLocal = this.name.startsWith(KEYSPACE);
+    const opened = isLocal ? undefined : yield* wait(participants.get(this.name));
+    const participant = isLocal ? keyspaces.get(this.name.slice(KEYSPACE.length)) : opened;
+    if (participant === undefined) return;
+    // Key spaces have no marker rows.
+    const marked = ledger.participants.get(this.name)?.type === "keyspace" ? undefined : opened;
+
+    const decided = pendingAt(ledger, this.name, coordinator.nowMs - graceMs);
+    const listed = new Set(yield* wait(participant.inDoubt(ledger.name)));
+    const checkFailure = marked && (yield* this.reportLost(marked, listed));
+    // Another node may have recorded a decision that this one has not applied yet.
+    if (listed.size > 0 && !(yield* coordinator.refresh())) return;
+
+    const { outcomes, undecided } = yield* this.outcomesOf(listed);
+    // If this poll fails, the next one needs the transactions of both.
+    const earlier = [...this.undecided].filter((tx) =>
+      mayBeContrary(ledger, tx, coordinator.nowMs),
+    );
+    this.undecided = new Set([...earlier, ...undecided]);
+    const settleFailure = yield* this.settle(participant, outcomes);
+    // A confirmed commit would hide earlier losses from the next check.
+    if (checkFailure !== undefined) throw checkFailure;
+
+    const ended = [...decided, ...this.undecided].filter((tx) => !listed.has(tx));
+    if (ended.length > 0) {
+      // Only coordinators end branches in key spaces, always as decided.
+      const committed = marked === undefined ? new Set(decided) : yield* committedAt(marked, ended);
+      if (!(yield* coordinator.refresh())) return;
+      yield* this.confirm(marked, ended, committed);
+    }
+    this.undecided = undecided;
+    if (settleFailure !== undefined) throw settleFailure;
+  }
+
+  /**
+   * Reports lost commits. If the check fails, returns the error, so that the poll still ends the `prepared` branches:
+   * the read of marker rows may have queued behind a table lock that waits for one of them.
+   *
+   * @throws if a commit would restore the marker row that the check needs, or if the server may be a lagging replica
+   */
+  private *reportLost(participant: Resource, prepared: ReadonlySet<TxId>): Task<Error | undefined> {
+    const { ledger } = this.options.coordinator;
+    try {
+      const lost = yield* lostCommits(this.options.coordinator, this.name, participant);
+      yield* this.report(lost.map((tx) => ({ tx, participant: this.name, state: "contrary" })));
+      return undefined;
+    } catch (error) {
+      if (prepared.size === 0 || prepared.has(ledger.latestConfirmedAt(this.name) ?? ""))
+        throw error;
+      yield* wait(participant.checkPrimary?.());
+      return new Error(messageOf(error), { cause: error });
+    }
+  }
+
+  /** The outcomes to apply to prepared branches now, and those of the transactions that the ledger has not committed. */
+  private *outcomesOf(
+    prepared: ReadonlySet<TxId>,
+  ): Task<{ outcomes: ReadonlyMap<TxId, Outcome>; undecided: ReadonlySet<TxId> }> {
+    const undecided = new Set<TxId>();
+    const outcomes = new Map(yield* this.outcomesAtDeciders([...prepared]));
+    for (const tx of prepared) {
+      const outcome = yield* this.outcome(tx);
+      if (this.options.coordinator.ledger.state(tx) !== "committed") undecided.add(tx);
+      if (outcome !== undefined) outcomes.set(tx, outcome);
+    }
+    return { outcomes, undecided };
+  }
+
+  /** Known outcomes of those of `txs` that a database decides. Until the second poll the client may be about to end them. */
+  private outcomesAtDeciders(txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
+    const { ledger, nowMs } = this.options.coordinator;
+    const due = txs.filter((tx) => {
+      const { deadlineMs, decider } = parseTxId(tx)!;
+      if (decider === undefined || ledger.state(tx) !== "undecided") return false;
+      return this.undecided.has(tx) || deadlineMs < nowMs;
+    });
+    return this.deciders.outcomes(this.options, due);
+  }
+
+  /** The ledger's outcome to apply to a prepared branch now; undefined if it is too early, or the outcome is unknown. */
+  private *outcome(tx: TxId): Task<Outcome | undefined> {
+    const { coordinator, graceMs } = this.options;
+    const { ledger } = coordinator;
+    const state = ledger.state(tx);
+    if (state === "forgotten") return undefined;
+    if (state === "aborted") return state;
+    if (state === "committed") {
+      // The client may be about to end it.
+      const timeMs = ledger.decision(tx)?.timeMs ?? 0;
+      return timeMs > coordinator.nowMs - graceMs ? undefined : state;
+    }
+    const { deadlineMs, decider } = parseTxId(tx)!;
+    if (decider !== undefined || deadlineMs > coordinator.nowMs) return undefined;
+    const { outcome } = yield* coordinator.abort(tx);
+    return outcome === "committed" || outcome === "aborted" ? outcome : undefined;
+  }
+
+  /**
+   * Ends the branches that are not disputed. Returns the first error of a branch, so that the poll still confirms others.
+   * @throws a temporary error: without a connection no branch can end
+   */
+  private *settle(
+    participant: Recoverable,
+    outcomes: ReadonlyMap<TxId, Outcome>,
+  ): Task<Error | undefined> {
+    const { coordinator, onEvent } = this.options;
+    const disputed = this.name.startsWith(KEYSPACE)
+      ? new Set()
+      : yield* this.disputed([...outcomes.keys()]);
+    let failure: Error | undefined;
+    for (const [tx, outcome] of outcomes) {
+      if (disputed.has(tx)) continue;
+      try {
+        yield* wait(
+          participant.settle(tx, outcome, coordinator.ledger.decision(tx)?.attempt ?? ""),
+        );
+      } catch (error) {
+        if (this.options.isTemporary(error)) throw error;
+        failure ??= new Error(`${tx}: ${messageOf(error)}`, { cause: error });
+        continue;
+      }
+      onEvent({ type: "settled", participant: this.name, tx, outcome });
+    }
+    return failure;
+  }
+
+  /**
+   * Those of `txs` that the ledger regards as aborted, although another participant has committed them: a ledger that
+   * was restored from a backup lacks later decisions. Reports them as heuristic outcomes. Their prepared branches are
+   * left to an administrator, since a rollback would lose the rest of a committed transaction.
+   */
+  private *disputed(txs: readonly TxId[]): Task<ReadonlySet<TxId>> {
+    const { coordinator, participants, checkMs } = this.options;
+    const { ledger, timers } = coordinator;
+    const aborted = txs.filter((tx) => ledger.state(tx) === "aborted");
+    const presumed = aborted.filter((tx) => ledger.decision(tx) === undefined);
+    const check = function* (participant: string): Task<readonly BranchReport[]> {
+      const other = yield* wait(participants.get(participant));
+      const committed = other === undefined ? [] : yield* committedAt(other, presumed);
+      return Array.from(committed, (tx) => ({ tx, participant, state: "contrary" }));
+    };
+    const others =
+      presumed.length === 0 ? [] : participants.names.filter((each) => each !== this.name);
+    // An unreachable participant must not keep the locks of the others.
+    const endMs = timers.now() + checkMs;
+    const answers = yield* together(
+      others.map((each) => orElse(withDeadline(timers, endMs, check(each)), [])),
+    );
+    const reports = answers.flat();
+    yield* this.report(reports);
+    return new Set([
+      ...reports.map(({ tx }) => tx),
+      ...aborted.filter((tx) => ledger.unfinished.has(tx)),
+    ]);
+  }
+
+  /** Reports the outcomes of the `ended` branches. @throws if a commit is missing on a server that may be a replica */
+  private *confirm(
+    marked: Resource | undefined,
+    ended: readonly TxId[],
+    committed: ReadonlySet<TxId>,
+  ): Task<void> {
+    const { ledger } = this.options.coordinator;
+    const reports = endedReports(ledger, this.name, ended, committed, this.missing);
+    const missing = new Set(ended.filter((tx) => !committed.has(tx)));
+    const isLost = ({ tx, state }: BranchReport) => state === "contrary" && missing.has(tx);
+    if (reports.some(isLost)) yield* wait(marked?.checkPrimary?.());
+    yield* this.report(reports);
+    this.missing = missing;
+  }
+
+  private *report(reports: readonly BranchReport[]): Task<void> {
+    const { coordinator, onEvent } = this.options;
+    for (let start = 0; start < reports.length; start += BATCH) {
+      const branches = reports.slice(start, start + BATCH);
+      yield* coordinator.execute({ type: "report", branches });
+      for (const { participant, tx, state } of branches) {
+        if (state === "contrary") onEvent({ type: "heuristic", participant, tx });
+      }
+    }
+  }
+
+  /** Removes old marker rows. A row of an aborted transaction means that an administrator committed the branch. */
+  *sweep(): Task<void> {
+    const { coordinator, participants } = this.options;
+    const { ledger } = coordinator;
+    const participant = yield* wait(participants.get(this.name));
+    if (participant === undefined) return;
+    for (let finished: readonly TxId[] | undefined; finished?.length !== 0;) {
+      const old = yield* wait(participant.markers(ledger.name, MARKER_MS));
+      const contrary = new Set(old.filter((tx) => ledger.state(tx) === "aborted"));
+      yield* this.report(
+        [...contrary].map((tx) => ({ tx, participant: this.name, state: "contrary" })),
+      );
+      // The ledger has a record of the contrary ones now.
+      finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));
+      yield* wait(participant.forget(finished, MARKER_MS));
+    }
+  }
+}

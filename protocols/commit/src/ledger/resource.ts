@@ -1,0 +1,134 @@
+/**
+ * The requests of the protocol to its participants, which X/Open calls resource managers. A driver translates each
+ * request to SQL or HTTP; the simulator answers it from a model.
+ */
+
+import type { Outcome, TxId } from "../outcome.ts";
+import { type Reply, type Task, wait } from "./task.ts";
+import { Timeout, type Timers, withDeadline } from "./timers.ts";
+
+/** The part of a participant that recovery uses for databases and key spaces. */
+export interface Recoverable {
+  /** Transactions of the ledger with a prepared branch here. */
+  inDoubt(ledger: string): Reply<readonly TxId[]>;
+  /**
+   * Ends a prepared branch. Succeeds if there is no such branch. Success does not prove that the branch has ended; only
+   * {@link inDoubt} and {@link Resource.committed} show that.
+   *
+   * @param attempt - For key spaces: the attempt that has committed, since another one may have prepared the
+   *   transaction again.
+   * @throws if it cannot be ended now.
+   */
+  settle(tx: TxId, outcome: Outcome, attempt: string): Reply<void>;
+}
+
+/** A registered participant. Each branch writes a marker row there, which is visible if and only if it has committed. */
+export interface Resource extends Recoverable {
+  /**
+   * For databases with replicas that respond to {@link inDoubt}. A commit that a replica lacks may only be late.
+   * @throws if the server may be a replica
+   */
+  checkPrimary?(): Reply<void>;
+  /** Returns those of `txs` that have committed here. */
+  committed(txs: readonly TxId[]): Reply<ReadonlySet<TxId>>;
+  /** Transactions that committed here more than `ageMs` ago and still have a marker row. The list may be incomplete. */
+  markers(ledger: string, ageMs: number): Reply<readonly TxId[]>;
+  /** For databases: at most `count` marker rows, those with the latest deadlines. */
+  latestMarkers?(ledger: string, count: number): Reply<readonly Marker[]>;
+  /** Removes the marker rows of the transactions, and decisions of this participant that are older than `ageMs`. */
+  forget(txs: readonly TxId[], ageMs: number): Reply<void>;
+  /**
+   * The outcome of a transaction that this participant decides. Aborts it if it has not committed yet. It always
+   * writes, and so waits until a synchronous replica has the outcome. Only for participants with {@link ResourceBranch.commit}.
+   */
+  decide?(tx: TxId): Reply<Outcome>;
+  /** Whether {@link decide} has aborted the transaction. Only reads, so a replica may still lack the abort. */
+  isRefused?(tx: TxId): Reply<boolean>;
+}
+
+/** The registered participants. */
+export interface Resources {
+  readonly names: readonly string[];
+  /** Undefined if no participant has that name. */
+  get(name: string): Reply<Resource | undefined>;
+}
+
+/** The marker row of a commit. */
+export interface Marker {
+  /** The name of the row without that of its database. */
+  readonly tx: TxId;
+  /** Whether the database has decided the transaction. */
+  readonly isDecision: boolean;
+}
+
+/** The work of one transaction at one participant, on a connection of its own. */
+export interface ResourceBranch {
+  /** Makes the work durable without committing it. After an error the branch can only be aborted. */
+  prepare(): Reply<void>;
+  /**
+   * Commits in one phase, which decides the whole transaction. Resolves to `unknown` if the answer was lost: call
+   * {@link Resource.decide} then.
+   *
+   * @param markers - Names of further marker rows that are committed with the decision.
+   * @throws if nothing was committed
+   */
+  commit?(markers: readonly string[]): Reply<"committed" | "unknown">;
+  /**
+   * Commits or aborts the branch. An abort is possible before it is prepared. @throws if it may not have ended;
+   * recovery ends it then
+   */
+  settle(outcome: Outcome): Reply<void>;
+  /** Closes the connection without waiting. Unprepared work is rolled back. */
+  abandon(): void;
+}
+
+export type KeyPrepared =
+  | "prepared"
+  /** A key has changed, or another transaction or attempt has locked it. This attempt has prepared nothing. */
+  | "conflict"
+  /** The key space has reached its quota. Nothing is prepared. */
+  | "full"
+  /** The ranges that the transaction has read have too many keys. Nothing is prepared. */
+  | "tooLarge"
+  /** A given lease does not exist. Nothing is prepared. */
+  | "noLease"
+  /** The key space has users and roles, and clients of transactions cannot authenticate. Nothing is prepared. */
+  | "restricted"
+  /** There was no answer: the transaction may be prepared or not. */
+  | "unknown";
+
+/**
+ * A key space of the cluster. If a client repeats its request at another node, two coordinators may prepare the same transaction: each is an
+ * attempt.
+ */
+export interface KeyResource<Work> extends Recoverable {
+  prepare(tx: TxId, attempt: string, work: Work): Reply<KeyPrepared>;
+}
+
+/** Time for a participant to list its branches, or to answer a command of an administrator. */
+export const ANSWER_MS = 5000;
+/** Maximum number of transactions in one query. */
+const BATCH = 1000;
+
+/** {@link Resource.committed} in batches: one query for all transactions could exceed the packet limit of the database. */
+export function* committedAt(participant: Resource, txs: readonly TxId[]): Task<ReadonlySet<TxId>> {
+  const committed = new Set<TxId>();
+  for (let first = 0; first < txs.length; first += BATCH) {
+    const some = yield* wait(participant.committed(txs.slice(first, first + BATCH)));
+    for (const tx of some) committed.add(tx);
+  }
+  return committed;
+}
+
+/** Limits the wait for requests to the participant `name`. @throws Error after {@link ANSWER_MS} */
+export function* answerFrom<T>(timers: Timers, name: string, task: Task<T>): Task<T> {
+  try {
+    return yield* withDeadline(timers, timers.now() + ANSWER_MS, task);
+  } catch (error) {
+    throw error instanceof Timeout ? new Error(`${name}: ${noAnswerWithin(ANSWER_MS)}`) : error;
+  }
+}
+
+export function noAnswerWithin(limitMs: number): string {
+  return `no answer within ${limitMs / 1000} s: check that the server runs and waits for no lock or synchronous standby, then try again`;
+}

@@ -1,0 +1,113 @@
+/**
+ * Sequential code that a simulator can run. A task is a generator that yields each reply that it waits for, as an async
+ * function awaits a promise. Unlike that, it continues within the call that delivers the reply and needs no event loop,
+ * so its steps depend only on the order of replies and timers.
+ *
+ * A suspended generator cannot be copied (kernel K2), so the model checker cannot run tasks.
+ */
+
+/** The later result of a request: a promise in production, a {@link Future} in the simulator. */
+export interface Reply<T> {
+  then(onValue: (value: T) => void, onError: (error: unknown) => void): unknown;
+}
+
+export type Task<T> = Generator<Reply<unknown>, T, unknown>;
+
+/** A reply that calls its listeners as soon as it has a result. The first result counts. An error without a listener is dropped. */
+export class Future<T> implements Reply<T> {
+  private result: { readonly value: T } | { readonly error: unknown } | undefined;
+  private readonly listeners: (() => void)[] = [];
+
+  static of<T>(value: T): Future<T> {
+    const future = new Future<T>();
+    future.resolve(value);
+    return future;
+  }
+
+  resolve(value: T): void {
+    this.result ??= { value };
+    this.notify();
+  }
+
+  reject(error: unknown): void {
+    this.result ??= { error };
+    this.notify();
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- Promises and futures are interchangeable as replies.
+  then(onValue: (value: T) => void, onError: (error: unknown) => void): void {
+    const { result } = this;
+    if (result === undefined) this.listeners.push(() => this.then(onValue, onError));
+    else if ("value" in result) onValue(result.value);
+    else onError(result.error);
+  }
+
+  private notify(): void {
+    for (const listener of this.listeners.splice(0)) listener();
+  }
+}
+
+/** Runs a task until it has to wait, and further with each reply. */
+export function start<T>(task: Task<T>): Reply<T> {
+  const future = new Future<T>();
+  let isRunning = false;
+  let next: (() => IteratorResult<Reply<unknown>, T>) | undefined;
+  const onValue = (value: unknown): void => resume(() => task.next(value));
+  const onError = (error: unknown): void => resume(() => task.throw(error));
+  const resume = (step: typeof next): void => {
+    next = step;
+    // Replies that are ready continue the loop below: recursion would overflow the stack.
+    if (isRunning) return;
+    isRunning = true;
+    while (next !== undefined) {
+      let state: IteratorResult<Reply<unknown>, T>;
+      try {
+        state = next();
+      } catch (error) {
+        return future.reject(error);
+      }
+      next = undefined;
+      if (state.done === true) return future.resolve(state.value);
+      state.value.then(onValue, onError);
+    }
+    isRunning = false;
+  };
+  onValue(undefined);
+  return future;
+}
+
+/** `yield* wait(reply)` is the `await` of tasks. */
+export function wait<T>(reply: Reply<T>): Task<T>;
+export function wait<T>(reply: Reply<T> | undefined): Task<T | undefined>;
+export function* wait<T>(reply: Reply<T> | undefined): Task<T | undefined> {
+  // `start` resumes a task with the value of the reply that it has yielded.
+  return reply === undefined ? undefined : ((yield reply) as T);
+}
+
+/** Runs tasks at the same time. Throws the first error at once, while the other tasks go on. */
+export function* together<T>(tasks: readonly Task<T>[]): Task<readonly T[]> {
+  const values: T[] = [];
+  const future = new Future<readonly T[]>();
+  let running = tasks.length;
+  for (const [index, task] of tasks.entries()) {
+    const onValue = (value: T): void => {
+      values[index] = value;
+      if (--running === 0) future.resolve(values);
+    };
+    start(task).then(onValue, (error) => future.reject(error));
+  }
+  return running === 0 ? values : yield* wait(future);
+}
+
+/** The result of a task, or `fallback` if it throws. */
+export function* orElse<T, const Fallback>(task: Task<T>, fallback: Fallback): Task<T | Fallback> {
+  try {
+    return yield* task;
+  } catch {
+    return fallback;
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
