@@ -44,6 +44,7 @@ const LAYERS = {
   ],
   "runtime/storage": ["kernel"],
   "runtime/net": ["kernel"],
+  "runtime/client": ["runtime/net"],
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
   "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
@@ -88,6 +89,7 @@ const LAYERS = {
     "services/serf",
     "services/zookeeper",
     "apps/server",
+    "runtime/client",
   ],
   client: [
     "kernel",
@@ -96,6 +98,7 @@ const LAYERS = {
     "services/chubby",
     "services/etcd",
     "services/zookeeper",
+    "runtime/client",
   ],
   package: [
     "kernel",

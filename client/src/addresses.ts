@@ -3,7 +3,7 @@
 import { formatAddress, parseAddress } from "@quorate/net";
 
 /** A cluster that `quorate up` has started on this machine. */
-export const LOCAL = "127.0.0.1:7002,127.0.0.1:7022,127.0.0.1:7042";
+const LOCAL = "127.0.0.1:7002,127.0.0.1:7022,127.0.0.1:7042";
 
 /** What serves at the addresses, by the beginning of their URLs. */
 const PROTOCOLS = {
@@ -51,4 +51,9 @@ export function readAddresses(given: string | readonly string[] | undefined): Ad
   }
   const protocol = PROTOCOLS[scheme as keyof typeof PROTOCOLS];
   return { protocol, endpoints, isSecure: scheme === "https" };
+}
+
+/** What the user can do if no node answers at the endpoints. */
+export function adviceFor(endpoints: readonly string[]): string | undefined {
+  return endpoints.join(",") === LOCAL ? "start them with `npx quorate up`" : undefined;
 }

@@ -8,7 +8,7 @@ import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.f
 for (const [server, start] of [
   ["etcd", startNode],
   ["ZooKeeper", startZooKeeperNode],
-  ["the lock service", startLockNode],
+  ["Chubby", startLockNode],
 ] as const) {
   test(`${server}: a lease that is ending when its client is closed ends at once`, async (t) => {
     const { client } = await start(t);

@@ -1,7 +1,6 @@
 /** Retries of a change after other clients have changed its keys first. */
 
-import { QuorateError } from "./errors.ts";
-import { Backoff } from "./time.ts";
+import { Backoff, QuorateError } from "@quorate/calls";
 
 const CONFLICT_MS = 10_000;
 /** A single attempt can use up the time, such as during a fail-over. */

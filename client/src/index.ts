@@ -1,4 +1,5 @@
-export { type CallOutcome, QuorateError, type QuorateErrorCode } from "./errors.ts";
+export { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/calls";
+
 export { type Entry, type Keys } from "./keys.ts";
 export { type LiveMap, type OnChange } from "./live-map.ts";
 export { type Lock, type LockOptions } from "./lock.ts";

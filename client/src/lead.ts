@@ -1,9 +1,9 @@
 /** Leadership: a lock that is acquired again after each loss. */
 
-import { QuorateError } from "./errors.ts";
+import { pause, QuorateError } from "@quorate/calls";
+
 import { type Lock, type Locking, type LockOptions, withLock } from "./lock.ts";
 import { type Settled, settled } from "./settled.ts";
-import { pause } from "./time.ts";
 
 type Term<T> = Settled<T> | { readonly type: "lost" };
 

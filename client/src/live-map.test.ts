@@ -25,7 +25,7 @@ test("a map that is closed while it reads does not change, and reports nothing m
 for (const [server, start] of [
   ["etcd", startNode],
   ["ZooKeeper", startZooKeeperNode],
-  ["the lock service", startLockNode],
+  ["Chubby", startLockNode],
 ] as const) {
   test(`${server}: a client that is being closed returns no empty map for existing keys`, async (t) => {
     const q = (await start(t)).client();

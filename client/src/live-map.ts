@@ -1,6 +1,7 @@
 /** A map that follows the keys under a prefix. */
 
-import { closed } from "./errors.ts";
+import { closed } from "@quorate/calls";
+
 import type { Entry } from "./keys.ts";
 import type { Batch, Service, State } from "./service.ts";
 

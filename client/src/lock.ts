@@ -1,6 +1,7 @@
 /** Locks in the order of their requests, with a fencing token that is higher for each later holder. */
 
-import { QuorateError } from "./errors.ts";
+import { QuorateError } from "@quorate/calls";
+
 import { checkKey, type Keys } from "./keys.ts";
 import type { Place, Service, Session } from "./service.ts";
 import { lostLock } from "./validity.ts";

@@ -10,7 +10,7 @@ import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.f
 for (const [server, start] of [
   ["etcd", startNode],
   ["ZooKeeper", startZooKeeperNode],
-  ["the lock service", startLockNode],
+  ["Chubby", startLockNode],
 ] as const) {
   test(`${server}: a lease ends at once, also if the first request to end it is lost`, async (t) => {
     const { address, client } = await start(t);

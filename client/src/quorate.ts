@@ -1,9 +1,9 @@
-/** The client: keys, watches, locks and leaders on a cluster of Quorate or etcd, on ZooKeeper and on the lock service. */
+/** The client: keys, watches, locks and leaders on a cluster of Quorate or etcd, on ZooKeeper and on Chubby. */
 
+import { closed } from "@quorate/calls";
 import type { GrpcTls } from "@quorate/grpc/client";
 
 import { readAddresses } from "./addresses.ts";
-import { closed } from "./errors.ts";
 import type { Entry, Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { LiveMap, type OnChange } from "./live-map.ts";
@@ -16,7 +16,7 @@ export interface ConnectOptions {
   /** Certificates as PEM. Also used if the addresses begin with `https://`, where `ca` may be omitted. */
   readonly tls?: GrpcTls;
   readonly user?: string;
-  /** At the lock service: the token that proves the client's name. */
+  /** At Chubby: the token that proves the client's name. */
   readonly password?: string;
   /** Time for a call, with the attempts at other nodes. Default 10 s. */
   readonly timeoutMs?: number;
@@ -34,7 +34,7 @@ const TIMEOUT_MS = 10_000;
 /**
  * Connects to a cluster at the first call.
  * @param addresses - `HOST:PORT` of one or more nodes: a list, or a text with commas. It begins with `zookeeper://` for a
- * ZooKeeper ensemble, and with `chubby://` for the HTTP ports of the lock service. Default: `QUORATE_ENDPOINTS`, or the
+ * ZooKeeper ensemble, and with `chubby://` for the HTTP ports of Chubby. Default: `QUORATE_ENDPOINTS`, or the
  * cluster of `quorate up` on this machine.
  * @throws TypeError for an invalid address
  */

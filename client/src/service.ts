@@ -39,7 +39,7 @@ export type Committed =
   /** `deleted`: the number of keys that were deleted. */
   | { readonly type: "committed"; readonly revision: number; readonly deleted: number }
   | { readonly type: "conflict" }
-  /** The lock is not held. `isPartial`: the lock service had deleted some keys with a prefix before. */
+  /** The lock is not held. `isPartial`: Chubby had deleted some keys with a prefix before. */
   | { readonly type: "lost"; readonly isPartial?: boolean };
 
 /** A change of a key. */
@@ -106,7 +106,7 @@ export interface Service {
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**
    * Reports the state of the keys with a prefix, then changes or further states until the signal aborts. After the first
-   * one it throws no QuorateError, and the process may end meanwhile, except on the lock service.
+   * one it throws no QuorateError, and the process may end meanwhile, except on Chubby.
    */
   follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
   members(): Promise<readonly ClusterMember[]>;

@@ -4,7 +4,7 @@ import type { GrpcTls } from "@quorate/grpc/client";
 
 import type { Addresses } from "./addresses.ts";
 import { Etcd } from "./etcd/etcd.ts";
-import { LockService } from "./lock-service/lock-service.ts";
+import { ChubbyService } from "./chubby/chubby.ts";
 import type { Service } from "./service.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
@@ -27,6 +27,6 @@ export function serviceAt(
     case "zookeeper":
       return new ZooKeeper(common);
     case "chubby":
-      return new LockService(common);
+      return new ChubbyService(common);
   }
 }

@@ -3,7 +3,7 @@
  * the holder of a lock stops before its keys are deleted.
  */
 
-import { type CallOutcome, QuorateError } from "./errors.ts";
+import { type CallOutcome, QuorateError } from "@quorate/calls";
 
 /** Part of the session's time after which it counts as lost without a renewal. */
 const CERTAIN = 0.9;

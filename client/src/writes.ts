@@ -1,7 +1,8 @@
 /** Changes of keys, and the same under the condition that a lock is held. */
 
+import type { QuorateError } from "@quorate/calls";
+
 import { Conflicts } from "./conflicts.ts";
-import type { QuorateError } from "./errors.ts";
 import { bytesOfValue, checkKey, type Keys, textOf } from "./keys.ts";
 import type { Committed, Condition, KeyChange, Place, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";

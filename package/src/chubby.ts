@@ -1,10 +1,10 @@
-/** Locks with sequencers, small files and their caches: the client of the lock service, with all that it can do. */
+/** Locks with sequencers, small files and their caches: the client of Chubby, with all that it can do. */
 
 export {
   type AcquireOptions,
   Chubby,
   ChubbyError,
-  type ChubbyErrorCode,
+  type ChubbyReason,
   type ChubbyOptions,
   type FileContents,
   type HeldLock,

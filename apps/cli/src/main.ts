@@ -3,6 +3,7 @@
  * `quorate: `; only bugs are printed with a stack.
  */
 
+import { QuorateError } from "@quorate/calls";
 import { canonicalFlags } from "@quorate/serf/flags";
 import { reasonOf } from "@quorate/server/settings";
 import { CommanderError } from "commander";
@@ -13,7 +14,6 @@ import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
 
 /** Errors with a message for the user. They are identified by name, since importing their packages takes time. */
 const EXPECTED = new Set([
-  "ChubbyError",
   "ForeignChain",
   "HostError",
   "ListenError",
@@ -55,7 +55,7 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
     if (error.fault.code !== "reported") terminal.complain(`quorate: ${reasonOf(error)}`);
     return error.status;
   }
-  if (error instanceof Error && EXPECTED.has(error.name)) {
+  if (error instanceof QuorateError || (error instanceof Error && EXPECTED.has(error.name))) {
     terminal.complain(`quorate: ${reasonOf(error)}`);
     return isWrongSetting(error) ? EXIT.usage : EXIT.failed;
   }

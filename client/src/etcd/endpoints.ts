@@ -1,5 +1,15 @@
 /** Calls to any node of an etcd cluster. A write is repeated only if it was certainly not executed. */
 
+import {
+  type Backoff,
+  closed,
+  Connections,
+  Failover,
+  NodeFailure,
+  type PauseOptions,
+  QuorateError,
+} from "@quorate/calls";
+import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";
 import {
@@ -9,9 +19,7 @@ import {
   type GrpcTls,
 } from "@quorate/grpc/client";
 
-import { closed, QuorateError } from "../errors.ts";
-import { Failover } from "../failover.ts";
-import type { Backoff, PauseOptions } from "../time.ts";
+import { adviceFor } from "../addresses.ts";
 
 export interface EndpointsOptions {
   /** `host:port`. */
@@ -21,6 +29,8 @@ export interface EndpointsOptions {
   readonly password: string | undefined;
   /** Time for a call with all its attempts. */
   readonly timeoutMs: number;
+  /** Whether calls fail at once if no node accepts the first connection. Default: they wait for a node. */
+  readonly failsFast?: boolean;
 }
 
 export interface CallOptions {
@@ -54,13 +64,17 @@ const PASSING = /too many requests|invalid auth token|revision of auth store is 
 
 export class Endpoints {
   private readonly options: EndpointsOptions;
-  private readonly failover: Failover<Route>;
+  private readonly failover: Failover;
+  private readonly connections: Connections<Route>;
+  private wasConnected = false;
   /** Calls that end before the connection is closed. */
   private readonly finishing = new Set<Promise<unknown>>();
 
   constructor(options: EndpointsOptions) {
     this.options = options;
-    this.failover = new Failover(options.endpoints, (endpoint) => this.open(endpoint));
+    const { endpoints } = options;
+    this.failover = new Failover(endpoints, { isRandom: true, advice: adviceFor(endpoints) });
+    this.connections = new Connections(this.failover, (endpoint) => this.open(endpoint));
   }
 
   /** Time for a call with all its attempts. */
@@ -78,37 +92,21 @@ export class Endpoints {
     const { timeoutMs = this.options.timeoutMs } = options;
     const message = method.request.create(fields);
     const deadline = performance.now() + timeoutMs;
-    const backoff = this.backoff();
+    const effect = method.isRead ? "none" : mayRepeat ? "idempotent" : "once";
     let isUnknown = false;
-    let rejected: CallStatus | undefined;
-    for (;;) {
-      const route = await this.failover
-        .connected(deadline, backoff, { isBackground })
-        .catch((error: unknown): never => {
-          // A node that has rejected the call gives a better reason than those that do not answer.
-          const isSilence = error instanceof QuorateError && error.code === "unavailable";
-          throw isSilence && rejected !== undefined
-            ? this.failure(rejected, isUnknown && !method.isRead)
-            : error;
-        });
-      const { connection, metadata } = route;
-      const leftMs = Math.max(1, deadline - performance.now());
+    const attempt = async ({ connection, metadata }: Route, leftMs: number): Promise<Response> => {
       const { response, ...status } = await connection.unary(method, message, {
         timeoutMs: mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs,
         metadata,
         isBackground,
       });
       if (response !== undefined) return response;
-      isUnknown ||= status.isUnknown && !NOT_EXECUTED.test(status.message);
-      const isPassing = this.isPassing(status);
-      // Also if this call cannot be repeated: the next one would wait for the same node.
-      if (isPassing) this.leave(route);
-      if (!isPassing || (isUnknown && !mayRepeat) || performance.now() > deadline) {
-        throw this.failure(status, isUnknown && !method.isRead);
-      }
-      rejected = status;
-      await backoff.wait({ isBackground });
-    }
+      if (!this.isPassing(status)) throw this.failure(status, isUnknown && !method.isRead);
+      const type = status.isUnknown && !NOT_EXECUTED.test(status.message) ? "unknown" : "rejected";
+      isUnknown ||= type === "unknown";
+      throw new NodeFailure(type, status.message);
+    };
+    return this.connections.run(attempt, { effect, deadline, isBackground });
   }
 
   /**
@@ -117,13 +115,17 @@ export class Endpoints {
    */
   async stream<Request, Response>(
     method: EtcdMethod<Request, Response>,
-    backoff: Backoff,
     { timeoutMs = this.options.timeoutMs, ...options }: PauseOptions & { timeoutMs?: number } = {},
   ): Promise<OpenStream<Request, Response>> {
-    const route = await this.failover.connected(performance.now() + timeoutMs, backoff, options);
+    const deadline = performance.now() + timeoutMs;
+    const route = await this.connections.run(async (open) => open, {
+      ...options,
+      effect: "none",
+      deadline,
+    });
     const { isBackground = false } = options;
     const stream = route.connection.stream(method, { metadata: route.metadata, isBackground });
-    return { ...stream, leave: () => this.leave(route) };
+    return { ...stream, leave: () => this.connections.leave(route) };
   }
 
   backoff(): Backoff {
@@ -153,12 +155,16 @@ export class Endpoints {
   /** Closes the connection. Calls that wait fail, except those of {@link finish}. */
   async close(): Promise<void> {
     await Promise.all(this.finishing);
-    this.failover.close();
+    this.connections.close();
   }
 
   private async open(endpoint: string): Promise<Route> {
-    const { tls } = this.options;
-    const connection = await GrpcConnection.open(endpoint, { tls, timeoutMs: CONNECT_MS });
+    const { tls, failsFast = false } = this.options;
+    const options = { tls, timeoutMs: CONNECT_MS };
+    const connection = await GrpcConnection.open(endpoint, options).catch((error: unknown) => {
+      throw notConnected(endpoint, error, options, failsFast && !this.wasConnected);
+    });
+    this.wasConnected = true;
     const metadata = { ...REQUIRE_LEADER, ...(await this.logIn(connection)) };
     return { connection, metadata };
   }
@@ -169,17 +175,13 @@ export class Endpoints {
     const { response, ...status } = await connection.unary(
       METHODS.authenticate,
       { name, password },
-      { timeoutMs: CONNECT_MS },
+      { timeoutMs: Math.max(CONNECT_MS, this.timeoutMs / ATTEMPTS) },
     );
     if (response !== undefined) return { token: response.token };
     if (status.message.includes("authentication is not enabled")) return {};
     connection.close();
-    throw this.isPassing(status) ? new Error(status.message) : this.failure(status, false);
-  }
-
-  /** Uses the next endpoint for further calls. Running ones continue. */
-  private leave(route: Route): void {
-    route.connection.retire();
-    this.failover.leave(route);
+    throw this.isPassing(status)
+      ? new NodeFailure("rejected", status.message)
+      : this.failure(status, false);
   }
 }

@@ -1,8 +1,8 @@
 /** The service behind the client on a cluster of Quorate or etcd. */
 
+import { pause, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
-import { QuorateError } from "../errors.ts";
 import type { Keys } from "../keys.ts";
 import type {
   Batch,
@@ -14,7 +14,6 @@ import type {
   Session,
   State,
 } from "../service.ts";
-import { pause } from "../time.ts";
 import { Endpoints, type EndpointsOptions } from "./endpoints.ts";
 import { entryOf, isAt, operationOf, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 import { openSession } from "./session.ts";

@@ -3,9 +3,9 @@
  * before it. The revision of the key's creation is the fencing token.
  */
 
+import { QuorateError } from "@quorate/calls";
 import { type KeyValueMessage, METHODS, SORT_ORDER, SORT_TARGET } from "@quorate/etcd/wire";
 
-import { QuorateError } from "../errors.ts";
 import { textOf } from "../keys.ts";
 import type { Place } from "../service.ts";
 import { lostLock } from "../validity.ts";

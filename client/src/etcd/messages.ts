@@ -1,5 +1,6 @@
 /** Keys, changes and conditions as messages of etcd. */
 
+import { QuorateError } from "@quorate/calls";
 import {
   binaryOf,
   bytesOf,
@@ -19,7 +20,6 @@ import {
   type ResponseOpMessage,
 } from "@quorate/etcd/wire";
 
-import { QuorateError } from "../errors.ts";
 import { bytesOfValue, checkKey, type Entry, type Keys, textOf } from "../keys.ts";
 import type { KeyChange } from "../service.ts";
 

@@ -2,9 +2,9 @@
  * A lease of etcd. The lock is a queue of keys `NAME/LEASE`, as those of `etcdctl lock`, `etcdctl elect` and etcd's Go library.
  */
 
+import { QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
-import { QuorateError } from "../errors.ts";
 import type { Place, Session } from "../service.ts";
 import { lostLease, Validity } from "../validity.ts";
 import type { Endpoints } from "./endpoints.ts";

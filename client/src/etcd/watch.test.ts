@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Backoff } from "../time.ts";
+import { Backoff } from "@quorate/calls";
+
 import type { Endpoints } from "./endpoints.ts";
 import { follow } from "./watch.ts";
 

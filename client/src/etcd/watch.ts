@@ -7,6 +7,7 @@
  * revision, so a watch is resumed one revision earlier, and what it repeats is dropped.
  */
 
+import { QuorateError } from "@quorate/calls";
 import {
   type EventMessage,
   METHODS,
@@ -15,7 +16,6 @@ import {
   type WatchResponse,
 } from "@quorate/etcd/wire";
 
-import { QuorateError } from "../errors.ts";
 import { type Keys, textOf } from "../keys.ts";
 import type { Batch, Change, FollowOptions } from "../service.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
@@ -45,7 +45,7 @@ export async function* follow(
   const isOver = (): boolean => signal.aborted;
   while (!isOver()) {
     const options = { signal, isBackground, timeoutMs: beginBy - performance.now() };
-    const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, backoff, options));
+    const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, options));
     if (stream === undefined || isOver()) return stream?.cancel();
     signal.addEventListener("abort", stream.cancel, { once: true });
     let hasOldToken = false;

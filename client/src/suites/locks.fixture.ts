@@ -1,4 +1,4 @@
-/** Locks and leaders, on etcd, ZooKeeper and the lock service. */
+/** Locks and leaders, on etcd, ZooKeeper and Chubby. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -81,7 +81,7 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
     assert.equal(await q.lock("reports", () => "free", { signal }), "free");
   });
 
-  // On the lock service this holds only if the lower lock is used first: lock-service.test.ts has the other order.
+  // On Chubby this holds only if the lower lock is used first: chubby.test.ts has the other order.
   test(`${server}: a lock below another one is independent of it`, async (t) => {
     const { client } = await start(t);
     const q = client();

@@ -26,7 +26,7 @@ export const KEY_QUEUES: Queues = {
   },
 };
 
-/** On the lock service the queue belongs to the file of the lock, and has no keys. */
+/** On Chubby the queue belongs to the file of the lock, and has no keys. */
 export const CELL_QUEUES: Queues = {
   async length(address, name) {
     const cell = new Chubby({ endpoints: [address.replace("chubby://", "")] });

@@ -40,7 +40,7 @@ export const startNode: StartServer = (t) => startService(t, "etcd");
 /** A node of ours with ZooKeeper's protocol. */
 export const startZooKeeperNode: StartServer = (t) => startService(t, "zookeeper");
 
-/** A node of ours with the lock service, which has the HTTP port. */
+/** A node of ours with Chubby, which has the HTTP port. */
 export const startLockNode: StartServer = (t) => startService(t, "chubby");
 
 async function startService(
@@ -78,7 +78,7 @@ export const startZooKeeperCluster = (): Promise<FaultyCluster> => {
   return startCluster("zookeeper", "zookeeper");
 };
 
-/** A cell of the lock service. */
+/** A cell of Chubby. */
 export const startLockCluster = (): Promise<FaultyCluster> => {
   // Only the master answers, so a client of one node needs it to stay the master on a busy machine.
   return startCluster("chubby", "http", { electionMs: 1000 });

@@ -4,6 +4,7 @@
  * `multi` also checks that the parent got no child: it creates one with a number, and deletes the one with the expected number.
  */
 
+import { QuorateError } from "@quorate/calls";
 import {
   check,
   childOf,
@@ -24,7 +25,6 @@ import {
 } from "@quorate/zookeeper/client";
 
 import { Conflicts } from "../conflicts.ts";
-import { QuorateError } from "../errors.ts";
 import { bytesOfValue } from "../keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
 import type { EnsembleSession } from "./session.ts";

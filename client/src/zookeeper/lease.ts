@@ -5,6 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 
+import { QuorateError } from "@quorate/calls";
 import {
   childOf,
   Code,
@@ -17,7 +18,6 @@ import {
   sync,
 } from "@quorate/zookeeper/client";
 
-import { QuorateError } from "../errors.ts";
 import type { Place, Session } from "../service.ts";
 import { lostLease, lostLock, Validity } from "../validity.ts";
 import { commit, makeDirectory } from "./changes.ts";

@@ -1,5 +1,7 @@
 /** A session with an ensemble, over one connection after the other. */
 
+import { closed, Connections, Failover, NodeFailure, pause } from "@quorate/calls";
+import { notConnected } from "@quorate/calls/node";
 import type { GrpcTls } from "@quorate/grpc/client";
 import {
   ClientConnection,
@@ -9,10 +11,6 @@ import {
   type SessionKey,
   sync,
 } from "@quorate/zookeeper/client";
-
-import { closed, QuorateError } from "../errors.ts";
-import { Failover } from "../failover.ts";
-import { type Backoff, pause } from "../time.ts";
 
 export interface EnsembleOptions {
   /** `host:port`. */
@@ -63,7 +61,7 @@ export class EnsembleSession {
   private sessionMs: number;
   private readonly options: EnsembleOptions;
   private readonly listener: SessionListener;
-  private readonly failover: Failover<Route>;
+  private readonly connections: Connections<Route>;
   private readonly closing = new AbortController();
   private ended: Promise<void> | undefined;
   private key: SessionKey | undefined;
@@ -75,7 +73,8 @@ export class EnsembleSession {
     this.options = options;
     this.sessionMs = sessionMs;
     this.listener = listener;
-    this.failover = new Failover(options.endpoints, (endpoint) => this.open(endpoint));
+    const failover = new Failover(options.endpoints, { isRandom: true });
+    this.connections = new Connections(failover, (endpoint) => this.open(endpoint));
   }
 
   /**
@@ -93,33 +92,18 @@ export class EnsembleSession {
   ): Promise<{ readonly [Index in keyof Operations]: Reply }> {
     const { timeoutMs } = this.options;
     const deadline = performance.now() + timeoutMs;
-    const backoff = this.failover.backoff();
-    for (;;) {
-      const route = await this.failover.connected(deadline, backoff, { isBackground });
+    const attempt = ({ connection }: Route, leftMs: number): Promise<Reply[]> => {
       // A server would refuse what follows the request that ends the session.
       if (this.closing.signal.aborted) throw closed();
-      const leftMs = Math.max(1, deadline - performance.now());
-      const timer = setTimeout(
-        () => route.connection.close(),
-        mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs,
-      ).unref();
-      try {
-        const requests = operations.map((each) => route.connection.request(each, isBackground));
-        const replies = await Promise.all(requests);
-        for (const { zxid } of replies) this.lastZxid = Math.max(this.lastZxid, zxid);
-        // There is one for each operation.
-        return replies as { readonly [Index in keyof Operations]: Reply };
-      } catch (error) {
-        const outcome = mayRepeat ? "never" : "unknown";
-        if (this.failover.isClosed) throw closed(outcome);
-        if (!mayRepeat || performance.now() > deadline) {
-          throw new QuorateError("unavailable", (error as Error).message, outcome);
-        }
-      } finally {
-        clearTimeout(timer);
-      }
-      await backoff.wait({ isBackground });
-    }
+      const requests = operations.map((each) => connection.request(each, isBackground));
+      const waitMs = mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs;
+      return replyWithin(waitMs, connection, Promise.all(requests));
+    };
+    const effect = mayRepeat ? "none" : "once";
+    const replies = await this.connections.run(attempt, { effect, deadline, isBackground });
+    for (const { zxid } of replies) this.lastZxid = Math.max(this.lastZxid, zxid);
+    // There is one for each operation.
+    return replies as { readonly [Index in keyof Operations]: Reply };
   }
 
   /**
@@ -149,21 +133,14 @@ export class EnsembleSession {
 
   private async end(): Promise<void> {
     this.closing.abort();
-    const backoff = this.failover.backoff();
-    const deadline = performance.now() + CONNECT_MS;
-    while (this.key !== undefined && performance.now() < deadline) {
-      try {
-        const { connection } = await this.failover.connected(deadline, backoff, {});
-        await Promise.race([connection.endSession(), pause(CONNECT_MS, { isBackground: true })]);
-        break;
-      } catch (error) {
-        // No server answers, or the session has ended.
-        if (error instanceof QuorateError) break;
-        // The request may have been lost with its connection.
-        await backoff.wait();
-      }
+    if (this.key !== undefined) {
+      const options = { effect: "idempotent", deadline: performance.now() + CONNECT_MS } as const;
+      const attempt = ({ connection }: Route) =>
+        replyWithin(CONNECT_MS, connection, connection.endSession());
+      // It fails if no server answers, or if the session has expired.
+      await this.connections.run(attempt, options).catch(() => {});
     }
-    this.failover.close();
+    this.connections.close();
   }
 
   private async open(endpoint: string): Promise<Route> {
@@ -178,13 +155,15 @@ export class EnsembleSession {
       timeoutMs: CONNECT_MS,
       onEvent: (path) => this.wake(path),
       onClose: () => this.wake(),
+    }).catch((error: unknown) => {
+      throw notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
     });
     this.key = session;
     if (session === undefined) {
       connection.close();
       this.listener.onExpired?.();
       if (this.closing.signal.aborted) throw closed();
-      throw new Error("the session has expired");
+      throw new NodeFailure("rejected", "the session has expired");
     }
     this.sessionMs = sessionMs;
     this.listener.onRenewed?.(askedAt, sessionMs);
@@ -199,34 +178,25 @@ export class EnsembleSession {
   private async keepAlive(): Promise<void> {
     this.isKept = true;
     const { signal } = this.closing;
-    const options = { signal, isBackground: true };
-    const backoff = this.failover.backoff();
+    const options = { effect: "none", signal, isBackground: true } as const;
     for (;;) {
       await pause(this.sessionMs / RENEWALS, options);
-      while (!signal.aborted && !(await this.renew(backoff))) await backoff.wait(options);
       if (signal.aborted) return;
-      backoff.reset();
+      // Without a deadline it fails only when the session is closed.
+      await this.connections.run((route) => this.renew(route), options).catch(() => {});
     }
   }
 
   /**
-   * Returns whether a server has answered. A server forwards renewals to the leader at intervals, and may be cut off before
+   * A server forwards renewals to the leader at intervals, and may be cut off before
    * the next one. So an answer confirms only the renewal before it.
    */
-  private async renew(backoff: Backoff): Promise<boolean> {
-    try {
-      const options = { isBackground: true };
-      const route = await this.failover.connected(performance.now(), backoff, options);
-      const { connection } = route;
-      const askedAt = performance.now();
-      const timer = setTimeout(() => connection.close(), this.sessionMs / RENEWALS).unref();
-      await connection.request(sync(ROOT), true).finally(() => clearTimeout(timer));
-      this.listener.onRenewed?.(route.askedAt, this.sessionMs);
-      route.askedAt = askedAt;
-      return true;
-    } catch {
-      return false;
-    }
+  private async renew(route: Route): Promise<void> {
+    const { connection } = route;
+    const askedAt = performance.now();
+    await replyWithin(this.sessionMs / RENEWALS, connection, connection.request(sync(ROOT), true));
+    this.listener.onRenewed?.(route.askedAt, this.sessionMs);
+    route.askedAt = askedAt;
   }
 
   private wake(path?: string): void {
@@ -236,5 +206,21 @@ export class EnsembleSession {
       if (path === undefined || path.startsWith(each.path)) each.resolve();
       else this.waiting.push(each);
     }
+  }
+}
+
+/** Closes the connection if the reply is late. @throws NodeFailure without a reply */
+async function replyWithin<T>(
+  ms: number,
+  connection: ClientConnection,
+  reply: Promise<T>,
+): Promise<T> {
+  const timer = setTimeout(() => connection.close(), ms).unref();
+  try {
+    return await reply;
+  } catch (error) {
+    throw new NodeFailure("unknown", (error as Error).message);
+  } finally {
+    clearTimeout(timer);
   }
 }

@@ -3,6 +3,7 @@
  * can exist without those above it.
  */
 
+import { QuorateError } from "@quorate/calls";
 import {
   childOf,
   Code,
@@ -16,7 +17,6 @@ import {
   sync,
 } from "@quorate/zookeeper/client";
 
-import { QuorateError } from "../errors.ts";
 import { checkKey, type Entry, type Keys, textOf } from "../keys.ts";
 import type { State } from "../service.ts";
 import type { EnsembleSession } from "./session.ts";

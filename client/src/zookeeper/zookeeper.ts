@@ -3,9 +3,9 @@
  * that report each change.
  */
 
+import { pause, QuorateError } from "@quorate/calls";
 import { childOf, read, readNode, watchTree } from "@quorate/zookeeper/client";
 
-import { QuorateError } from "../errors.ts";
 import type { Keys } from "../keys.ts";
 import type {
   Batch,
@@ -16,7 +16,6 @@ import type {
   Session,
   State,
 } from "../service.ts";
-import { pause } from "../time.ts";
 import { commit } from "./changes.ts";
 import { ZooKeeperLease } from "./lease.ts";
 import { type EnsembleOptions, EnsembleSession } from "./session.ts";

@@ -1,4 +1,4 @@
-/** A node with the lock service in this process, for tests. */
+/** A node with Chubby in this process, for tests. */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,11 +1,17 @@
 /** Pauses and timeouts. */
 
+import { QuorateError } from "@quorate/calls";
+
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-export class TimeLimit extends Error {
+export class TimeLimit extends QuorateError {
   override readonly name = "TimeLimit";
+
+  constructor(reason: string) {
+    super("unavailable", reason);
+  }
 }
 
 /** @throws TimeLimit if the promise is not settled at `deadlineMs`, by `performance.now` */

@@ -1,4 +1,4 @@
-/** The lock service, as commands use it. */
+/** Chubby, as commands use it. */
 
 import { Chubby, type ChubbyOptions, LOCAL, parseCellName } from "@quorate/chubby/client";
 import { HTTP } from "@quorate/server/settings";

@@ -24,7 +24,7 @@ export async function list(
   return withFile(directory, flags, async (cell, path) => {
     const files = await cell.list(path).catch((error: unknown) => {
       // The first lock creates the directory.
-      const isMissing = error instanceof ChubbyError && error.code === "notFound";
+      const isMissing = error instanceof ChubbyError && error.reason === "notFound";
       if (isMissing && path === LOCKS) return [];
       throw error;
     });

@@ -90,7 +90,7 @@ function addProxy(lock: Command, terminal: Terminal, onEnd: OnEnd): void {
 function addFile(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const file = root
     .command("file")
-    .description("read and write the small files of the lock service")
+    .description("read and write the small files of Chubby")
     .addHelpText(
       "after",
       `

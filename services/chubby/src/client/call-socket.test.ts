@@ -13,7 +13,7 @@ test("a node that falls silent while a KeepAlive waits is left, although it has 
   server.on("connection", (client) => client.once("message", () => client.send("[2,200,{}]")));
   await once(server, "listening");
   const socket = new CallSocket(`127.0.0.1:${(server.address() as AddressInfo).port}`, {});
-  t.after(() => socket.end(new Error("closed")));
+  t.after(() => socket.close());
   let nowMs = 0;
   t.mock.method(performance, "now", () => nowMs);
   t.mock.timers.enable({ apis: ["setTimeout"] });
@@ -29,7 +29,7 @@ test("an answer that has arrived while the process was paused keeps the connecti
   t.after(() => server.close());
   await once(server, "listening");
   const socket = new CallSocket(`127.0.0.1:${(server.address() as AddressInfo).port}`, {});
-  t.after(() => socket.end(new Error("closed")));
+  t.after(() => socket.close());
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const keepAlive = socket.call("keepAlive", {}, 1000);
   const [client] = (await once(server, "connection")) as [WebSocket];
@@ -40,5 +40,5 @@ test("an answer that has arrived while the process was paused keeps the connecti
   t.mock.timers.tick(1000);
   assert.equal((await keepAlive).status, 200);
   await new Promise(setImmediate);
-  assert.equal(socket.isClosed, false);
+  assert.equal(socket.isOpen, true);
 });

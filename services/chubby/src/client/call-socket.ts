@@ -30,6 +30,8 @@ const SILENT_MS = 1000;
 
 export class CallSocket {
   readonly endpoint: string;
+  /** Whether the node has accepted the connection. No request is sent before. */
+  wasAccepted = false;
   private readonly socket: WebSocket;
   private readonly pending = new Map<number, Pending>();
   /** Requests until the connection is open. */
@@ -49,19 +51,23 @@ export class CallSocket {
     const scheme = tls === undefined ? "ws" : "wss";
     this.socket = new WebSocket(`${scheme}://${endpoint}/chubby`, options);
     this.socket.on("open", () => {
+      this.wasAccepted = true;
       for (const request of this.early.splice(0)) this.socket.send(request);
     });
     this.socket.on("message", (data: Buffer) => this.onMessage(data));
     this.socket.on("unexpected-response", (_request, { statusCode = 0 }) => {
-      const what = statusCode === 404 ? "has no lock service" : `answers with status ${statusCode}`;
+      const what =
+        statusCode === 404
+          ? "does not run the service chubby"
+          : `answers with status ${statusCode}`;
       this.end(new Error(`${endpoint} ${what}`));
     });
     this.socket.on("error", (error) => this.end(error));
     this.socket.on("close", () => this.end(new Error(`${endpoint} has closed the connection`)));
   }
 
-  get isClosed(): boolean {
-    return this.fault !== undefined;
+  get isOpen(): boolean {
+    return this.fault === undefined;
   }
 
   /**
@@ -89,8 +95,12 @@ export class CallSocket {
     });
   }
 
-  /** Ends the connection. Calls without an answer fail. */
-  end(fault: Error): void {
+  /** Calls without an answer fail. */
+  close(): void {
+    this.end(new Error(`the connection to ${this.endpoint} was closed`));
+  }
+
+  private end(fault: Error): void {
     if (this.fault !== undefined) return;
     this.fault = fault;
     this.socket.terminate();

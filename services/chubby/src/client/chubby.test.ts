@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { NodeFailure } from "@quorate/calls";
+
 import { type ServiceOptions, SETTINGS, startCell } from "../cell.fixture.ts";
-import type { CallSocket } from "./call-socket.ts";
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
-import type { WakingClock } from "./clock.ts";
 import { ChubbyError } from "./errors.ts";
 import type { LiveSession } from "./live-session.ts";
-import type { MasterClient } from "./master-client.ts";
+import { cutOff, masterOf } from "./master-client.fixture.ts";
 
 /** Starts a cell, and returns a way to make clients. */
 async function setUp(t: TestContext, options: ServiceOptions = {}) {
@@ -28,7 +28,7 @@ function textOf(file: { readonly contents: Uint8Array } | undefined): string | u
 }
 
 function fails(code: string): (error: unknown) => boolean {
-  return (error) => error instanceof ChubbyError && error.code === code;
+  return (error) => error instanceof ChubbyError && error.reason === code;
 }
 
 test("a read after another client's write is never outdated, and repeated reads need no request", async (t) => {
@@ -121,12 +121,10 @@ test("a write does not make a client that waits for the lock its holder", async 
   const [holder, other] = [client(), client()];
   const held = await holder.lock("/x");
   const file = await other.open("/x");
-  const master = Reflect.get(other, "master") as {
-    ask: (name: string, ...rest: readonly unknown[]) => Promise<unknown>;
-  };
-  const ask = master.ask.bind(master);
+  const master = masterOf(other);
+  const ask = master.send.bind(master);
   const calls: string[] = [];
-  master.ask = (name, ...rest) => {
+  master.send = (name, ...rest) => {
     if (name === "acquire") calls.push(name);
     return ask(name, ...rest);
   };
@@ -228,18 +226,20 @@ test("a client that is closed during an election frees its lock at the next mast
   const { client } = await setUp(t);
   const [holder, other] = [client(), client()];
   await holder.lock("/x");
-  const master = Reflect.get(holder, "master") as MasterClient;
-  const ask = master.ask.bind(master);
+  const master = masterOf(holder);
+  const ask = master.send.bind(master);
+  const begun = performance.now();
   let now = 0;
-  t.mock.method(Reflect.get(holder, "clock") as WakingClock, "now", () => now);
+  const clock = t.mock.method(performance, "now", () => begun + now);
   let hasEnded = false;
-  t.mock.method(master, "ask", (name: string, call: object, waitMs: number) => {
+  t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
     // The longest election timeout, by default.
-    if (name === "end" && (now += 500) <= 2000) return Promise.resolve({ type: "notMaster" });
+    if (name === "end" && (now += 500) <= 2000) throw new NodeFailure("rejected", "no master");
     hasEnded ||= name === "end";
-    return ask(name, call, waitMs);
+    return ask(name, ...rest);
   });
   await holder.close();
+  clock.mock.restore();
   assert.ok(hasEnded);
   assert.ok((await other.lock("/x")).isHeld);
 });
@@ -247,13 +247,13 @@ test("a client that is closed during an election frees its lock at the next mast
 test("a write that arrives after close has ended the session fails as closed", async (t) => {
   const closing = (await setUp(t)).client();
   const file = await closing.open("/x", { create: "must" });
-  const master = Reflect.get(closing, "master") as MasterClient;
-  const ask = master.ask.bind(master);
+  const master = masterOf(closing);
+  const ask = master.send.bind(master);
   // The connection stays open until the write has its answer.
   t.mock.method(master, "close", () => {}, { times: 1 });
-  t.mock.method(master, "ask", async (name: string, call: object, waitMs: number) => {
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
     if (name === "set") await closing.close();
-    return ask(name, call, waitMs);
+    return ask(name, ...rest);
   });
   t.after(() => master.close());
   await assert.rejects(file.write("late"), fails("closed"));
@@ -295,9 +295,7 @@ test("a client that was lost expires, its ephemeral files vanish, and its lock i
   const lock = await lost.lock("/x", { lockDelayMs: 400 });
   const other = client();
   assert.ok(await other.read("/here"));
-  const master = Reflect.get(lost, "master") as { endpoints: string[]; socket: CallSocket };
-  master.endpoints = ["127.0.0.1:1"];
-  master.socket.end(new Error("the network has failed"));
+  cutOff(lost);
   await new Promise((resolve) => lock.signal.addEventListener("abort", resolve));
   assert.equal(lock.isHeld, false);
   assert.deepEqual(events, ["jeopardy"]);
@@ -305,7 +303,7 @@ test("a client that was lost expires, its ephemeral files vanish, and its lock i
   assert.equal(await other.check(lock.sequencer), false);
   assert.ok(next.isHeld);
   assert.equal(await other.read("/here"), undefined);
-  master.endpoints = [endpoint];
+  masterOf(lost).connections.failover.endpoints = [endpoint];
   while (!events.includes("expired")) await pause(10);
   // The next call begins another session.
   assert.ok(await lost.read("/x"));
@@ -319,10 +317,10 @@ test("after a fail-over, a client learns that it has lost a lock, even if the ev
   const { name: session } = (await Reflect.get(holder, "session")) as { readonly name: string };
   await holder.call("release", { session, handle: 1, sequence: 100 });
   assert.ok((await other.lock("/x")).isHeld && broken.isHeld);
-  const master = Reflect.get(holder, "master") as MasterClient;
-  const ask = master.ask.bind(master);
+  const master = masterOf(holder);
+  const ask = master.send.bind(master);
   let hasFailed = false;
-  t.mock.method(master, "ask", (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", (name: string, ...rest: readonly [object, number]) => {
     if (name !== "keepAlive" || hasFailed) return ask(name, ...rest);
     hasFailed = true;
     return { type: "failover", epoch: 1 };
@@ -335,10 +333,10 @@ test("delayed copies of an open and a write do not overwrite the value of the lo
   const { client } = await setUp(t);
   const [first, next] = [client(), client()];
   const lock = await first.lock("/lock");
-  const master = Reflect.get(first, "master") as MasterClient;
-  const ask = master.ask.bind(master);
+  const master = masterOf(first);
+  const ask = master.send.bind(master);
   const delayed = new Map<string, () => Promise<unknown>>();
-  t.mock.method(master, "ask", (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", (name: string, ...rest: readonly [object, number]) => {
     if (!["open", "set"].includes(name) || delayed.has(name)) return ask(name, ...rest);
     delayed.set(name, () => ask(name, ...rest));
     return { type: "notMaster" };
@@ -358,10 +356,10 @@ test("delayed copies of an open and a write do not overwrite the value of the lo
 test("an open succeeds if the repetition of another one overtakes it", async (t) => {
   const cell = (await setUp(t)).client();
   await cell.connect();
-  const master = Reflect.get(cell, "master") as MasterClient;
-  const ask = master.ask.bind(master);
+  const master = masterOf(cell);
+  const ask = master.send.bind(master);
   let opens = 0;
-  t.mock.method(master, "ask", async (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", async (name: string, ...rest: readonly [object, number]) => {
     const number = name === "open" ? ++opens : 0;
     if (number === 1) await cell.open("/other", { create: "must" });
     return number === 2 ? { type: "notMaster" } : ask(name, ...rest);
@@ -374,9 +372,7 @@ test("the release of a lock waits no longer for a master than the session lasts"
   const { client } = await setUp(t);
   const lost = client({ patienceMs: 100, settings: { ...SETTINGS, graceMs: 100 } });
   const lock = await lost.lock("/x");
-  const master = Reflect.get(lost, "master") as { endpoints: string[]; socket: CallSocket };
-  master.endpoints = ["127.0.0.1:1"];
-  master.socket.end(new Error("the network has failed"));
+  cutOff(lost);
   await lock.release();
   assert.equal(lock.isHeld, false);
 });

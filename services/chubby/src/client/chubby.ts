@@ -15,7 +15,7 @@ import {
 } from "@quorate/locks";
 
 import { WakingClock } from "./clock.ts";
-import { callHandler, ChubbyError, closed } from "./errors.ts";
+import { callHandler, ChubbyError, closed, hasReason, isRead } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
 import { ANSWER_MS, LiveSession, type SessionEvent } from "./live-session.ts";
 import { type JsonAnswer, MasterClient, type MasterOptions } from "./master-client.ts";
@@ -165,11 +165,10 @@ export class Chubby {
       try {
         return await this.call("open", retries === 0 ? body : { ...body, retries }, repetition);
       } catch (error) {
-        const code = error instanceof ChubbyError ? error.code : undefined;
         // The caller may repeat the call.
-        if (code === "unreachable") session.retries++;
+        if (hasReason(error, "unreachable")) session.retries++;
         // With `staleRequest`, the repetition of another `open` has overtaken this one.
-        if (code !== "staleRequest") throw error;
+        if (!hasReason(error, "staleRequest")) throw error;
       }
     }
   }
@@ -191,9 +190,8 @@ export class Chubby {
         if (--used.calls === 0) void this.closeLock(path, used).catch(() => {});
         signal?.throwIfAborted();
         if (this.isClosed) throw closed();
-        const code = error instanceof ChubbyError ? error.code : "closed";
-        if (!["expired", "invalidHandle", "lockLost"].includes(code)) throw error;
-        if (code !== "lockLost") this.forget(path, used);
+        if (!hasReason(error, "expired", "invalidHandle", "lockLost")) throw error;
+        if (!hasReason(error, "lockLost")) this.forget(path, used);
       }
     }
   }
@@ -243,26 +241,23 @@ export class Chubby {
    * @internal
    */
   async call(name: string, body: object, repetition = (): object => body): Promise<JsonAnswer> {
-    const deadline = this.clock.now() + this.patienceMs;
     // A change may wait until the lease of a lost client is over.
     const waitMs = this.settings.leaseMs + ANSWER_MS;
-    for (let sent = body; ; sent = repetition()) {
-      if (this.isClosed) throw closed();
-      try {
-        const answer = await this.master.ask(name, sent, waitMs);
-        if (answer.type !== "notMaster") return answer;
-      } catch (error) {
-        if (error instanceof ChubbyError && error.code === "expired") this.onExpired(body);
-        throw error;
-      }
-      if (this.clock.now() > deadline) throw this.master.unreachable();
-      await this.master.rest();
+    let attempts = 0;
+    try {
+      return await this.master.call(name, this.patienceMs, () => {
+        if (this.isClosed) throw closed(attempts === 0 || isRead(name) ? "never" : "unknown");
+        return { body: attempts++ === 0 ? body : repetition(), waitMs };
+      });
+    } catch (error) {
+      if (error instanceof ChubbyError && error.reason === "expired") this.onExpired(body, error);
+      throw error;
     }
   }
 
   /** The master has refused a call since its session is over. @throws ChubbyError `closed` if {@link close} has ended it. */
-  private onExpired(body: object): void {
-    if (this.isClosed) throw closed();
+  private onExpired(body: object, { outcome }: ChubbyError): void {
+    if (this.isClosed) throw closed(outcome);
     if ("session" in body && body.session === this.live?.name) this.live?.expire();
   }
 
@@ -334,9 +329,8 @@ export class Chubby {
         return await file.close();
       } catch (error) {
         // The session may live on, and would keep the lock.
-        if (!(error instanceof ChubbyError) || error.code !== "unreachable") throw error;
+        if (!hasReason(error, "unreachable")) throw error;
         if (file.hasExpired) return;
-        await this.master.rest();
       }
     }
   }

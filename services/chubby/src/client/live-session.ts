@@ -56,17 +56,19 @@ export class LiveSession {
     patienceMs: number,
     listener: SessionListener,
   ): Promise<LiveSession> {
-    const deadline = clock.now() + patienceMs;
-    for (;;) {
-      const sentAt = clock.now();
-      const answer = await master.ask("begin", {}, settings.leaseMs);
-      if (answer.type === "begun") {
-        const session = new Session(answer, sentAt, settings);
-        return new LiveSession(session, master, settings, clock, listener);
-      }
-      if (clock.now() > deadline) throw master.unreachable();
-      await master.rest();
-    }
+    let sentAt = 0;
+    const answer = await master.call("begin", patienceMs, () => {
+      sentAt = clock.now();
+      return { body: {}, waitMs: settings.leaseMs };
+    });
+    if (answer.type !== "begun") throw new Error(`begin was answered with ${answer.type}`);
+    return new LiveSession(
+      new Session(answer, sentAt, settings),
+      master,
+      settings,
+      clock,
+      listener,
+    );
   }
 
   private constructor(
@@ -108,22 +110,22 @@ export class LiveSession {
   async close(): Promise<void> {
     this.isClosed = true;
     clearTimeout(this.timer);
-    const deadline = this.clock.now() + CLOSE_MS;
-    while (this.clock.now() < deadline) {
-      const asked = this.master.ask("end", { session: this.name }, ANSWER_MS);
-      const answer = await asked.catch(() => undefined);
-      if (answer?.type !== "notMaster") return;
-      await this.master.rest();
-    }
+    const request = { body: { session: this.name }, waitMs: ANSWER_MS };
+    await this.master.call("end", CLOSE_MS, () => request).catch(() => {});
   }
 
   private async renew(): Promise<void> {
     const waitMs = longestHoldMs(this.settings) + ANSWER_MS;
+    let sentAt = 0;
+    const request = () => {
+      if (this.hasExpired) throw new Error("the session has expired");
+      sentAt = this.clock.now();
+      const { type: _, ...body } = this.session.keepAlive(sentAt);
+      return { body, waitMs };
+    };
     while (!this.hasExpired) {
-      const sentAt = this.clock.now();
-      const { type, ...body } = this.session.keepAlive(sentAt);
       try {
-        const answer = await this.master.ask(type, body, waitMs);
+        const answer = await this.master.call("keepAlive", Infinity, request);
         if (answer.type === "renewed") {
           const events = this.session.renewed(this.clock.now(), sentAt, answer);
           this.observe();
@@ -131,9 +133,9 @@ export class LiveSession {
         } else if (answer.type === "failover") {
           this.session.follow(answer.epoch);
           this.listener.onSession("failover");
-        } else await this.master.rest();
+        }
       } catch {
-        // The master refuses, since it has ended the session.
+        // The master has ended the session, or the grace period is over.
         if (!this.isClosed) this.expire();
       }
     }

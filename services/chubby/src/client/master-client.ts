@@ -1,10 +1,10 @@
 /** Requests to the master of a cell, wherever it is. */
 
+import { type CallOutcome, Connections, Failover, NodeFailure, QuorateError } from "@quorate/calls";
 import type { Answer } from "@quorate/locks";
 
 import { type CallResponse, CallSocket, type CallSocketOptions } from "./call-socket.ts";
-import { ChubbyError, type ChubbyErrorCode, closed } from "./errors.ts";
-import { pause } from "./time.ts";
+import { ChubbyError, type ChubbyReason, closed, isRead, refusal } from "./errors.ts";
 
 export interface MasterOptions extends CallSocketOptions {
   /** `host:port` of the nodes' HTTP ports. */
@@ -17,89 +17,74 @@ type JsonFile = Omit<Extract<Answer, { readonly type: "file" }>, "contents"> & {
   readonly contents: string;
 };
 
+/** One attempt of a call. */
+interface MasterRequest {
+  readonly body: object;
+  /** Time for the answer. */
+  readonly waitMs: number;
+  /** Of the client for which a proxy sends the call. */
+  readonly authorization?: string;
+}
+
 const RETRY_MS = 50;
-const NOT_MASTER = { type: "notMaster" } as const;
 
 export class MasterClient {
-  private readonly options: CallSocketOptions;
-  private readonly endpoints: readonly string[];
-  /** To the preferred endpoint, once there was a call. */
-  private socket: CallSocket | undefined;
-  /** The endpoint of the master, or the next to ask. */
-  private preferred = 0;
-  /** Number of changes to another endpoint since the last answer. */
-  private left = 0;
-  /** The reason for the last change to another endpoint. */
-  private fault = "";
-  private isClosed = false;
+  private readonly connections: Connections<{ readonly connection: CallSocket }>;
 
   constructor({ endpoints, ...options }: MasterOptions) {
-    this.endpoints = endpoints;
-    this.options = options;
+    const failover = new Failover(endpoints, { mostPauseMs: RETRY_MS });
+    this.connections = new Connections(failover, async (endpoint) => {
+      return { connection: new CallSocket(endpoint, options) };
+    });
   }
 
   /**
-   * Sends a call once. Resolves to `notMaster` if it must be repeated: at the next endpoint, unless the master is only
-   * overloaded.
-   * @param authorization - Of the client for which a proxy sends the call.
-   * @throws ChubbyError if the master refuses, or the client was closed.
+   * Sends a call until a master answers it. Each change has a number, so all calls may be repeated.
+   * @param patienceMs - Time for all attempts; 0 for a single one.
+   * @param request - Called for each attempt.
+   * @throws ChubbyError if the master refuses, if none answers, or if the client was closed.
    */
-  async ask<T = JsonAnswer>(
+  async call<T = JsonAnswer>(
     name: string,
-    call: object,
-    waitMs: number,
-    authorization?: string,
-  ): Promise<T | typeof NOT_MASTER> {
-    if (this.isClosed) throw closed();
-    const socket = this.connected();
-    let response: CallResponse;
+    patienceMs: number,
+    request: (leftMs: number) => MasterRequest,
+  ): Promise<T> {
+    const effect = isRead(name) ? "none" : "idempotent";
+    const options = { effect, deadline: performance.now() + patienceMs, unavailable } as const;
     try {
-      response = await socket.call(name, call, waitMs, authorization);
+      return await this.connections.run(
+        ({ connection }, leftMs) => this.send<T>(name, request(leftMs), connection),
+        options,
+      );
     } catch (error) {
-      this.leave(socket, error instanceof Error ? error.message : String(error));
-      return NOT_MASTER;
+      throw error instanceof QuorateError && error.code === "closed"
+        ? closed(error.outcome)
+        : error;
     }
-    const { status, body } = response;
-    if (status === 200) {
-      this.left = 0;
-      return body as T;
-    }
-    const { code, error } = body as { readonly code: string; readonly error: string };
-    if (status < 500) throw new ChubbyError(code as ChubbyErrorCode, error);
-    // `unavailable`: the master has too much to do.
-    if (code !== "unavailable") this.leave(socket, `${socket.endpoint}: ${error}`);
-    return NOT_MASTER;
-  }
-
-  /** Waits before the next attempt, unless there are endpoints that were not asked yet. */
-  async rest(): Promise<void> {
-    if (this.left % this.endpoints.length === 0) await pause(RETRY_MS);
-  }
-
-  /** The error when no master has answered for long. */
-  unreachable(): ChubbyError {
-    return new ChubbyError("unreachable", `no master answers (${this.fault})`);
   }
 
   close(): void {
-    this.isClosed = true;
-    this.socket?.end(closed());
+    this.connections.close();
   }
 
-  private connected(): CallSocket {
-    if (this.socket === undefined || this.socket.isClosed) {
-      this.socket = new CallSocket(this.endpoints[this.preferred]!, this.options);
+  private async send<T>(name: string, request: MasterRequest, socket: CallSocket): Promise<T> {
+    let response: CallResponse;
+    try {
+      response = await socket.call(name, request.body, request.waitMs, request.authorization);
+    } catch (error) {
+      throw new NodeFailure(socket.wasAccepted ? "unknown" : "absent", (error as Error).message);
     }
-    return this.socket;
+    const { status, body } = response;
+    if (status === 200) return body as T;
+    const { code, error } = body as { readonly code: string; readonly error: string };
+    if (status < 500) throw refusal(name, code as ChubbyReason, error);
+    // `unavailable`: the master is overloaded.
+    throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, {
+      stays: code === "unavailable",
+    });
   }
+}
 
-  /** Other requests may have left it meanwhile. */
-  private leave(socket: CallSocket, fault: string): void {
-    this.fault = fault;
-    if (this.socket !== socket) return;
-    this.socket = undefined;
-    this.left++;
-    this.preferred = (this.preferred + 1) % this.endpoints.length;
-    socket.end(new Error(fault));
-  }
+function unavailable({ message }: NodeFailure, outcome: CallOutcome): ChubbyError {
+  return new ChubbyError("unreachable", `no master answers (${message})`, outcome);
 }

@@ -3,12 +3,12 @@
  * has changed. The copy is for reading: what other clients write there is replaced or removed.
  */
 
+import { pause } from "@quorate/calls";
 import type { Stat } from "@quorate/locks";
 
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";
 import type { FileContents, OpenFile } from "./open-file.ts";
-import { pause } from "./time.ts";
 
 export interface MirrorOptions {
   readonly source: ChubbyOptions;
@@ -67,7 +67,7 @@ export class Mirror {
     } catch (error) {
       if (!(error instanceof ChubbyError)) throw error;
       this.options.onError?.(path, error);
-      if (error.code === "permission") return;
+      if (error.reason === "permission") return;
       this.changed.add(path);
       await pause(RETRY_MS);
     }

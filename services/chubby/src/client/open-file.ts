@@ -3,6 +3,7 @@
  * while it is repeated. So changes wait while the file waits for its lock.
  */
 
+import { pause } from "@quorate/calls";
 import { OneAtATime } from "@quorate/kernel";
 import { type Acl, type EventName, type LockMode, sequencerText, type Stat } from "@quorate/locks";
 
@@ -10,7 +11,6 @@ import { callHandler, ChubbyError } from "./errors.ts";
 import { HeldLock } from "./held-lock.ts";
 import type { LiveSession } from "./live-session.ts";
 import type { JsonAnswer } from "./master-client.ts";
-import { pause } from "./time.ts";
 
 export interface AcquireOptions {
   /** Default `exclusive`. */
@@ -128,7 +128,7 @@ export class OpenFile {
       try {
         return await this.take(mode, false, ++this.sequence);
       } catch (error) {
-        if (error instanceof ChubbyError && error.code === "busy") return undefined;
+        if (error instanceof ChubbyError && error.reason === "busy") return undefined;
         throw error;
       }
     });

@@ -100,7 +100,7 @@ class Client implements GatewayClient {
   }
 }
 
-suite("the lock service passes the suite for gateways", () => {
+suite("Chubby passes the suite for gateways", () => {
   const cases = gatewayConformance<CellResult, Cell>({
     createMachine: () => new Cell(),
     start: async ({ group, machine, timeoutMs, clock }) => {

@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { NodeFailure } from "@quorate/calls";
 import { formatAddress } from "@quorate/net";
 
 import { SETTINGS, startCell } from "../cell.fixture.ts";
 import { Chubby } from "../client/chubby.ts";
 import { ChubbyError } from "../client/errors.ts";
-import type { MasterClient } from "../client/master-client.ts";
+import { masterOf } from "../client/master-client.fixture.ts";
 import { ChubbyProxy } from "./proxy.ts";
 
 test("clients of a proxy keep their sessions with few requests, and their caches are never outdated", async (t) => {
@@ -20,8 +21,8 @@ test("clients of a proxy keep their sessions with few requests, and their caches
     t.after(() => client.close());
     return client;
   };
-  const master = Reflect.get(proxy, "master") as MasterClient;
-  const asked = t.mock.method(master, "ask");
+  const master = masterOf(proxy);
+  const asked = t.mock.method(master, "send");
   const clients = Array.from({ length: 20 }, () => connect([endpoint], "4711"));
   const file = await connect([cell]).open("/x", { create: "must", contents: "0" });
   for (let i = 1; i <= 5; i++) {
@@ -45,7 +46,7 @@ test("clients of a proxy keep their sessions with few requests, and their caches
   const stranger = connect([endpoint]).read("/secret");
   await assert.rejects(
     stranger,
-    (error) => error instanceof ChubbyError && error.code === "permission",
+    (error) => error instanceof ChubbyError && error.reason === "permission",
   );
 });
 
@@ -53,15 +54,15 @@ test("a KeepAlive of a later epoch does not fail those that a proxy has sent wit
   const client = new Chubby({ endpoints: [await startCell(t)], settings: SETTINGS });
   t.after(() => client.close());
   await client.connect();
-  const master = Reflect.get(client, "master") as MasterClient;
-  const begun = await master.ask("begin", {}, SETTINGS.leaseMs);
+  const master = masterOf(client);
+  const begun = await master.call("begin", 0, () => ({ body: {}, waitMs: SETTINGS.leaseMs }));
   assert.ok(begun.type === "begun");
   const { session, epoch } = begun;
   const calls = [0, 1].map((later) => ({ session, epoch: epoch + later, seen: 0 }));
-  const response = await master.ask<{ readonly answers: readonly { readonly status: number }[] }>(
+  const response = await master.call<{ readonly answers: readonly { readonly status: number }[] }>(
     "keepAlives",
-    { calls },
-    SETTINGS.leaseMs,
+    0,
+    () => ({ body: { calls }, waitMs: SETTINGS.leaseMs }),
   );
   assert.ok("answers" in response);
   assert.deepEqual(
@@ -74,16 +75,17 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   const proxy = new ChubbyProxy({ endpoints: [await startCell(t)] });
   const endpoint = formatAddress(await proxy.listen({ host: "127.0.0.1", port: 0 }));
   t.after(() => proxy.close());
-  const master = Reflect.get(proxy, "master") as MasterClient;
-  const ask = master.ask.bind(master);
+  const master = masterOf(proxy);
+  const ask = master.send.bind(master);
   const sizes: number[] = [];
   /** Number of requests that find no master. */
   const failing = { left: 0 };
-  t.mock.method(master, "ask", (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
     if (name !== "keepAlives") return ask(name, ...rest);
-    const [{ calls }] = rest as unknown as [{ readonly calls: readonly unknown[] }];
-    sizes.push(calls.length);
-    return failing.left-- > 0 ? { type: "notMaster" } : ask(name, ...rest);
+    const { body } = rest[0] as { readonly body: { readonly calls: readonly unknown[] } };
+    sizes.push(body.calls.length);
+    if (failing.left-- > 0) throw new NodeFailure("rejected", "no master");
+    return ask(name, ...rest);
   });
   const clients = Array.from({ length: 30 }, () => {
     const client = new Chubby({ endpoints: [endpoint], settings: SETTINGS });
@@ -92,7 +94,7 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   });
   await Promise.all(clients.map((client) => client.connect()));
   const sockets = (): unknown[] => {
-    return clients.map((client) => Reflect.get(Reflect.get(client, "master") as object, "socket"));
+    return clients.map((client) => masterOf(client).connections.route.connection);
   };
   const before = sockets();
   failing.left = 5;

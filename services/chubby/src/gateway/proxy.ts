@@ -83,8 +83,8 @@ export class ChubbyProxy {
     if (name === "keepAlive") return this.keepAlive(body as object);
     return responseOf(async () => {
       // The call always has an authorization, so that the certificate of this proxy does not count for its clients.
-      const answer = await this.master.ask(name, body as object, WAIT_MS, authorization);
-      return answer.type === "notMaster" ? responseTo(answer) : json(200, answer);
+      const request = { body: body as object, waitMs: WAIT_MS, authorization };
+      return json(200, await this.master.call(name, 0, () => request));
     });
   }
 
@@ -111,21 +111,17 @@ export class ChubbyProxy {
   }
 
   /**
-   * Sends KeepAlives until a master answers them: otherwise each fail-over would have all clients connect again. Resolves to
-   * nothing if none does in time.
+   * Sends KeepAlives until a master answers them: otherwise each fail-over would have all clients connect again.
+   * @throws ChubbyError if none does in time.
    */
   private async renew(calls: readonly object[]): Promise<readonly HttpResponse[]> {
-    const deadline = performance.now() + RENEW_MS;
-    let body = { calls };
-    for (;;) {
-      const leftMs = deadline - performance.now();
-      if (leftMs <= 0) return [];
-      const answer = await this.master.ask<Renewals>("keepAlives", body, leftMs);
-      if (answer.type === "renewals") return answer.answers;
-      await this.master.rest();
-      // Time has passed, so the master should answer at once.
-      body = { calls: calls.map((call) => ({ ...call, leftMs: 0 })) };
-    }
+    let attempts = 0;
+    const { answers } = await this.master.call<Renewals>("keepAlives", RENEW_MS, (waitMs) => {
+      // Before a repetition time has passed, so the master should answer at once.
+      const sent = attempts++ === 0 ? calls : calls.map((call) => ({ ...call, leftMs: 0 }));
+      return { body: { calls: sent }, waitMs };
+    });
+    return answers;
   }
 }
 
@@ -135,7 +131,7 @@ async function responseOf(work: () => Promise<HttpResponse>): Promise<HttpRespon
     return await work();
   } catch (error) {
     if (!(error instanceof ChubbyError)) throw error;
-    const { code, message: reason } = error;
+    const { reason: code, summary: reason } = error;
     if (code === "unreachable" || code === "closed") return responseTo({ type: "notMaster" });
     return responseTo({ type: "refused", code, reason });
   }

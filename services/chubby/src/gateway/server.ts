@@ -1,5 +1,5 @@
 /**
- * The lock service on one node: connects the master of `@quorate/locks` with the group that replicates the cell, and
+ * Chubby on one node: connects the master of `@quorate/locks` with the group that replicates the cell, and
  * with its clients. A call may wait long for its answer.
  */
 

@@ -1,5 +1,6 @@
 /** The error of a transaction that the coordinator has aborted. */
 
+import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
@@ -18,7 +19,7 @@ const REASONS: Readonly<Record<string, (by: string) => string>> = {
 };
 const TEMPORARY = new Set(["conflict", "lost", "unavailable", "foreign"]);
 
-export class TransactionAborted extends Error {
+export class TransactionAborted extends QuorateError {
   override readonly name = "TransactionAborted";
   readonly tx: TxId;
   readonly reason: string;
@@ -27,7 +28,7 @@ export class TransactionAborted extends Error {
 
   /** @param by - The participant or key space that caused it, if there is one. */
   constructor(tx: TxId, reason: string, by: string) {
-    super(`nothing was committed: ${REASONS[reason]?.(by) ?? reason}`);
+    super("aborted", `nothing was committed: ${REASONS[reason]?.(by) ?? reason}`);
     this.tx = tx;
     this.reason = reason;
     this.isTemporary = TEMPORARY.has(reason);

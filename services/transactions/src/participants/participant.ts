@@ -2,6 +2,7 @@
 
 import type { Duplex } from "node:stream";
 
+import { QuorateError } from "@quorate/calls";
 import {
   ANSWER_MS,
   noAnswerWithin,
@@ -57,11 +58,11 @@ export interface ParticipantOptions {
 }
 
 /** An error of a participant, with the remedy in its message. */
-export class ParticipantError extends Error {
+export class ParticipantError extends QuorateError {
   override readonly name = "ParticipantError";
 
   constructor(participant: string, reason: string, cause?: unknown) {
-    super(`${participant}: ${reason}`, { cause });
+    super("participant", `${participant}: ${reason}`, "never", { cause });
   }
 }
 

@@ -7,10 +7,10 @@ import { testLocks } from "./suites/locks.fixture.ts";
 import { CELL_QUEUES } from "./suites/queues.fixture.ts";
 import { startLockNode } from "./suites/servers.fixture.ts";
 
-testLiveMaps("the lock service", startLockNode);
-testLocks("the lock service", startLockNode, CELL_QUEUES);
+testLiveMaps("Chubby", startLockNode);
+testLocks("Chubby", startLockNode, CELL_QUEUES);
 
-test("the lock service: keys are written, read, listed, changed in a transaction and deleted", async (t) => {
+test("Chubby: keys are written, read, listed, changed in a transaction and deleted", async (t) => {
   const { client } = await startLockNode(t);
   const [a, b] = [client(), client()];
   assert.equal(await a.get("a/1"), undefined);
@@ -41,7 +41,7 @@ test("the lock service: keys are written, read, listed, changed in a transaction
   await assert.rejects(a.members(), { code: "refused", message: /quorate status/ });
 });
 
-test("the lock service: keys of a lease disappear with it", async (t) => {
+test("Chubby: keys of a lease disappear with it", async (t) => {
   const { client } = await startLockNode(t);
   const [a, b] = [client(), client()];
   const lease = await a.lease(10);
@@ -53,7 +53,7 @@ test("the lock service: keys of a lease disappear with it", async (t) => {
   await assert.rejects(lease.put("nodes/a", "10.0.0.1"), { code: "lost", outcome: "never" });
 });
 
-test("the lock service: a lease writes its key again after another client has deleted it", async (t) => {
+test("Chubby: a lease writes its key again after another client has deleted it", async (t) => {
   const { client } = await startLockNode(t);
   const [a, b] = [client(), client()];
   const lease = await a.lease(10);
@@ -64,7 +64,7 @@ test("the lock service: a lease writes its key again after another client has de
   await lease.end();
 });
 
-test("the lock service: a deletion removes the empty file of a key, so that a lease can write it", async (t) => {
+test("Chubby: a deletion removes the empty file of a key, so that a lease can write it", async (t) => {
   const { client } = await startLockNode(t);
   const q = client();
   await q.put("nodes/a", "1");
@@ -76,7 +76,7 @@ test("the lock service: a deletion removes the empty file of a key, so that a le
   assert.equal(await q.get("nodes/a"), "2");
 });
 
-test("the lock service: after a lock was broken its holder can write nothing through it", async (t) => {
+test("Chubby: after a lock was broken its holder can write nothing through it", async (t) => {
   const { address, client } = await startLockNode(t);
   const [a, b] = [client(), client()];
   const tokens: number[] = [];
@@ -105,7 +105,7 @@ test("the lock service: after a lock was broken its holder can write nothing thr
   assert.equal(await b.lead("jobs", () => "led"), "led");
 });
 
-test("the lock service: a write continues in a new session if the last one has expired unnoticed", async (t) => {
+test("Chubby: a write continues in a new session if the last one has expired unnoticed", async (t) => {
   const { client } = await startLockNode(t);
   const q = client();
   /** The session ends before the next call with this name. */
@@ -131,7 +131,7 @@ test("the lock service: a write continues in a new session if the last one has e
   assert.equal(await q.get("a"), "2");
 });
 
-test("the lock service: a lock below the file of another one is refused, as is a value of one above", async (t) => {
+test("Chubby: a lock below the file of another one is refused, as is a value of one above", async (t) => {
   const { client } = await startLockNode(t);
   const q = client();
   await q.lock("rooms", () => {});
@@ -142,7 +142,7 @@ test("the lock service: a lock below the file of another one is refused, as is a
   await assert.rejects(above, { code: "refused", message: "/locks/halls is a directory" });
 });
 
-test("the lock service: the deletion of a prefix that fails after the first key has an unknown outcome", async (t) => {
+test("Chubby: the deletion of a prefix that fails after the first key has an unknown outcome", async (t) => {
   const { address, client } = await startLockNode(t);
   const q = client();
   await q.put("locks/a", "1");

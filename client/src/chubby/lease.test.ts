@@ -5,7 +5,7 @@ import { Chubby, ChubbyError } from "@quorate/chubby/client";
 
 import { CELL_QUEUES } from "../suites/queues.fixture.ts";
 import { startLockNode } from "../suites/servers.fixture.ts";
-import { LockServiceLease } from "./lease.ts";
+import { ChubbyLease } from "./lease.ts";
 
 async function setUp(t: TestContext) {
   const { address, client } = await startLockNode(t);
@@ -14,7 +14,7 @@ async function setUp(t: TestContext) {
   return {
     address,
     cell,
-    lease: new LockServiceLease(cell, new AbortController()),
+    lease: new ChubbyLease(cell, new AbortController()),
     other: client(),
   };
 }
@@ -25,7 +25,7 @@ test("a lease can put a key again after a put with an unknown outcome has create
   const call = cell.call.bind(cell);
   const losingReply: typeof call = async (...request) => {
     await call(...request);
-    throw new ChubbyError("unreachable", "no master answers");
+    throw new ChubbyError("unreachable", "no master answers", "unknown");
   };
   t.mock.method(cell, "call", losingReply, { times: 1 });
   await assert.rejects(lease.put("nodes/a", "1"), { outcome: "unknown" });

@@ -3,12 +3,11 @@
  * created before it can be protected by a lock.
  */
 
-import type { Chubby, FileContents } from "@quorate/chubby/client";
+import { QuorateError } from "@quorate/calls";
+import { type Chubby, type FileContents, hasReason } from "@quorate/chubby/client";
 
-import { QuorateError } from "../errors.ts";
 import { bytesOfValue, checkKey, type Entry, type Keys, textOf } from "../keys.ts";
 import type { State } from "../service.ts";
-import { isCode } from "./errors.ts";
 
 export function pathOf(key: string): string {
   checkKey(key);
@@ -19,7 +18,7 @@ export function pathOf(key: string): string {
 export function contentsOf(value: string | Uint8Array): Uint8Array {
   const contents = bytesOfValue(value);
   if (contents.length > 0) return contents;
-  throw new QuorateError("refused", "the lock service stores no empty values: delete the key");
+  throw new QuorateError("refused", "Chubby stores no empty values: delete the key");
 }
 
 /** The directory that contains all keys with a prefix. */
@@ -50,7 +49,7 @@ async function filesIn(
 ): Promise<readonly string[]> {
   await onDirectory(directory);
   const children = await cell.list(directory).catch((error: unknown) => {
-    if (isCode(error, "notFound")) return [];
+    if (hasReason(error, "notFound")) return [];
     throw error;
   });
   const paths: string[] = [];

@@ -1,4 +1,4 @@
 import { testFaults } from "./suites/faults.fixture.ts";
 import { startLockCluster } from "./suites/servers.fixture.ts";
 
-testFaults("the lock service", startLockCluster, ["watch", "members"]);
+testFaults("Chubby", startLockCluster, ["watch", "members"]);

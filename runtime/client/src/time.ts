@@ -24,10 +24,12 @@ export function pause(ms: number, { signal, isBackground }: PauseOptions = {}): 
 /** Pauses between attempts: none until each endpoint was tried, then longer and longer ones, with jitter. */
 export class Backoff {
   private readonly endpoints: number;
+  private readonly mostMs: number;
   private attempts = 0;
 
-  constructor(endpoints: number) {
+  constructor(endpoints: number, mostMs: number = MOST_MS) {
     this.endpoints = endpoints;
+    this.mostMs = mostMs;
   }
 
   reset(): void {
@@ -37,7 +39,7 @@ export class Backoff {
   async wait(options?: PauseOptions): Promise<void> {
     if (++this.attempts % this.endpoints !== 0) return;
     const round = this.attempts / this.endpoints;
-    const longest = Math.min(MOST_MS, LEAST_MS * 2 ** round);
+    const longest = Math.min(this.mostMs, LEAST_MS * 2 ** round);
     await pause(longest * (0.5 + Math.random() / 2), options);
   }
 }

@@ -1,22 +1,21 @@
 /**
- * A session of the lock service as a lease: its keys are ephemeral files. The lock `jobs` is that of `quorate lock run jobs`,
+ * A session of Chubby as a lease: its keys are ephemeral files. The lock `jobs` is that of `quorate lock run jobs`,
  * and the number in its sequencer is the fencing token.
  */
 
-import type { Chubby } from "@quorate/chubby/client";
+import { QuorateError } from "@quorate/calls";
+import { type Chubby, hasReason } from "@quorate/chubby/client";
 
-import { QuorateError } from "../errors.ts";
 import { checkKey } from "../keys.ts";
 import type { Place, Session } from "../service.ts";
 import { lostLease, lostLock } from "../validity.ts";
 import { EphemeralFile } from "./ephemeral-file.ts";
-import { isCode, outcomeOf, translated } from "./errors.ts";
 import { contentsOf, pathOf } from "./files.ts";
 
 /** The directory of `quorate lock`. */
 const LOCKS = "/locks";
 
-export class LockServiceLease implements Session {
+export class ChubbyLease implements Session {
   private readonly cell: Chubby;
   private readonly ended: AbortController;
   /** By path. */
@@ -50,8 +49,8 @@ export class LockServiceLease implements Session {
     try {
       return await file.write(contents);
     } catch (error) {
-      if (this.signal.aborted) throw lostLease(outcomeOf(error));
-      if (!isCode(error, "exists")) return translated(Promise.reject(error), true);
+      if (this.signal.aborted && error instanceof QuorateError) throw lostLease(error.outcome);
+      if (!hasReason(error, "exists")) throw error;
       throw new QuorateError("refused", `${key} exists without this lease: delete it first`);
     }
   }
@@ -68,7 +67,7 @@ export class LockServiceLease implements Session {
     } catch (error) {
       signal?.throwIfAborted();
       if (!this.isCertain) throw lostLock(name);
-      return translated(Promise.reject(error));
+      throw error;
     }
   }
 

@@ -1,10 +1,9 @@
-/** Changes of keys. The lock service changes one file at a time. */
+/** Changes of keys. Chubby changes one file at a time. */
 
-import type { Chubby, OpenFile } from "@quorate/chubby/client";
+import { QuorateError } from "@quorate/calls";
+import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
 
-import { QuorateError } from "../errors.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
-import { isCode, translated } from "./errors.ts";
 import { contentsOf, pathOf, readState } from "./files.ts";
 
 interface FileChange {
@@ -25,10 +24,7 @@ export async function commit(
   const changed = changes.map((each) => (each.type === "put" ? each.key : each.keys));
   if (new Set([...changed, ...conditions.map(({ key }) => key)]).size > 1) {
     const advice = "change them one by one under a lock, or use a cluster with etcd";
-    throw new QuorateError(
-      "refused",
-      `the lock service has no transactions of several keys: ${advice}`,
-    );
+    throw new QuorateError("refused", `Chubby has no transactions of several keys: ${advice}`);
   }
   const [condition] = conditions;
   const sequencer = place?.proof;
@@ -42,7 +38,7 @@ export async function commit(
   for (const file of files) {
     const isPartial = deleted > 0;
     const changing = changeFile(cell, { ...file, revision: condition?.revision, sequencer });
-    const result = await translated(changing, true).catch((error: unknown): never => {
+    const result = await changing.catch((error: unknown): never => {
       const isCertain = error instanceof QuorateError && error.outcome === "never";
       throw isPartial && isCertain ? new QuorateError(error.code, error.message, "unknown") : error;
     });
@@ -93,13 +89,13 @@ async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> 
       }
     } catch (error) {
       // The session has expired, as after a pause of the process. The next attempt begins a new one.
-      if (isCode(error, "expired") && !mayHaveChanged) continue;
-      if (isCode(error, "staleSequencer")) return { type: "lost" };
-      if (isCode(error, "notFound") && revision === undefined) {
+      if (hasReason(error, "expired") && !mayHaveChanged) continue;
+      if (hasReason(error, "staleSequencer")) return { type: "lost" };
+      if (hasReason(error, "notFound") && revision === undefined) {
         return { type: "committed", revision: 0, deleted: 0 };
       }
       // Another client has changed or deleted the file.
-      if (!isCode(error, "staleGeneration", "invalidHandle", "notFound")) throw error;
+      if (!hasReason(error, "staleGeneration", "invalidHandle", "notFound")) throw error;
       if (revision !== undefined) return { type: "conflict" };
     }
   }

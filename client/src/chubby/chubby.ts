@@ -1,9 +1,9 @@
-/** The service behind the client on the lock service, for keys that are small and rarely change. */
+/** The service behind the client on Chubby, for keys that are small and rarely change. */
 
+import { pause, QuorateError } from "@quorate/calls";
 import { Chubby, type ChubbyOptions, type OpenFile } from "@quorate/chubby/client";
 import type { GrpcTls } from "@quorate/grpc/client";
 
-import { QuorateError } from "../errors.ts";
 import type { Keys } from "../keys.ts";
 import type {
   Batch,
@@ -14,14 +14,12 @@ import type {
   Session,
   State,
 } from "../service.ts";
-import { pause } from "../time.ts";
 import { lostLease } from "../validity.ts";
 import { commit } from "./changes.ts";
-import { translated } from "./errors.ts";
 import { readState } from "./files.ts";
-import { LockServiceLease } from "./lease.ts";
+import { ChubbyLease } from "./lease.ts";
 
-export interface LockServiceOptions {
+export interface ChubbyServiceOptions {
   /** `host:port` of the nodes' HTTP ports. */
   readonly endpoints: readonly string[];
   readonly tls: GrpcTls | undefined;
@@ -32,12 +30,12 @@ export interface LockServiceOptions {
 
 const RETRY_MS = 1000;
 
-export class LockService implements Service {
+export class ChubbyService implements Service {
   readonly hasSnapshots = false;
   private readonly options: ChubbyOptions;
   private readonly cell: Chubby;
 
-  constructor({ endpoints, tls, password, timeoutMs }: LockServiceOptions) {
+  constructor({ endpoints, tls, password, timeoutMs }: ChubbyServiceOptions) {
     this.options = {
       endpoints,
       patienceMs: timeoutMs,
@@ -48,11 +46,11 @@ export class LockService implements Service {
   }
 
   read(keys: Keys): Promise<State> {
-    return translated(readState(this.cell, keys));
+    return readState(this.cell, keys);
   }
 
   commit(changes: Commit): Promise<Committed> {
-    return translated(commit(this.cell, changes), true);
+    return commit(this.cell, changes);
   }
 
   /** The service chooses the time of its sessions. */
@@ -63,18 +61,18 @@ export class LockService implements Service {
     };
     const cell = new Chubby({ ...this.options, onEvent });
     try {
-      await translated(cell.connect());
+      await cell.connect();
     } catch (error) {
       await cell.close();
       throw error;
     }
-    return new LockServiceLease(cell, ended);
+    return new ChubbyLease(cell, ended);
   }
 
   watch(): AsyncGenerator<Batch, void, undefined> {
     throw new QuorateError(
       "refused",
-      "the lock service stores no history, so a watch would miss changes: use live(), a map with the latest values",
+      "Chubby stores no history, so a watch would miss changes: use live(), a map with the latest values",
     );
   }
 
@@ -94,7 +92,7 @@ export class LockService implements Service {
           isFirst = false;
           await event;
         } catch (error) {
-          if (isFirst) await translated(Promise.reject(error));
+          if (isFirst) throw error;
           await pause(RETRY_MS, { signal, isBackground: true });
         }
       }
@@ -106,7 +104,7 @@ export class LockService implements Service {
 
   members(): Promise<readonly ClusterMember[]> {
     const advice = "run `quorate status`, or connect to the cluster's etcd port";
-    const reason = `the lock service does not list its nodes: ${advice}`;
+    const reason = `Chubby does not list its nodes: ${advice}`;
     return Promise.reject(new QuorateError("refused", reason));
   }
 

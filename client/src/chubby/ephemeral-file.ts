@@ -1,9 +1,7 @@
-/** A key of a lease on the lock service: a file that stays open, and is deleted with its session. */
+/** A key of a lease on Chubby: a file that stays open, and is deleted with its session. */
 
-import type { Chubby, OpenFile } from "@quorate/chubby/client";
+import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
 import { OneAtATime } from "@quorate/kernel";
-
-import { isCode } from "./errors.ts";
 
 export class EphemeralFile {
   private readonly cell: Chubby;
@@ -33,7 +31,7 @@ export class EphemeralFile {
     try {
       if (this.file !== undefined) return await this.file.write(contents);
     } catch (error) {
-      if (!isCode(error, "invalidHandle")) throw error;
+      if (!hasReason(error, "invalidHandle")) throw error;
       // Another client has deleted it.
       this.file = undefined;
     }
@@ -48,7 +46,7 @@ export class EphemeralFile {
       this.file = await this.cell.openHandle(handle, this.path, options);
       return this.file.instance;
     } catch (error) {
-      if (isCode(error, "unreachable")) this.handle = handle;
+      if (hasReason(error, "unreachable")) this.handle = handle;
       throw error;
     }
   }

@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { GrpcConnection } from "@quorate/grpc/client";
+
+import { connect } from "./index.ts";
+
+test("without a cluster at the default addresses, the error says how to start one", async (t) => {
+  const error = Object.assign(new Error("no route"), { code: "EHOSTUNREACH" });
+  t.mock.method(GrpcConnection, "open", () => Promise.reject(error));
+  for (const [addresses, message] of [
+    [
+      "127.0.0.1:7002,127.0.0.1:7022,127.0.0.1:7042",
+      /start them with `npx quorate up` \(no route\)$/,
+    ],
+    ["127.0.0.1:7002", /^no node answers at 127\.0\.0\.1:7002 \(no route\)$/],
+  ] as const) {
+    await using q = connect(addresses, { timeoutMs: 1 });
+    await assert.rejects(q.get("a"), { code: "unavailable", outcome: "never", message });
+  }
+});

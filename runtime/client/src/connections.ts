@@ -1,0 +1,75 @@
+/** The connection to the current node of a {@link Failover}, which all calls share. */
+
+import { type Failover, NodeFailure, type RunOptions } from "./failover.ts";
+
+/** What is common to the connections of all protocols. */
+export interface Route {
+  readonly connection: {
+    readonly isOpen: boolean;
+    /** Closes the connection after its running calls. Without this, it is closed at once when its node is left. */
+    retire?(): void;
+    close(): void;
+  };
+}
+
+export class Connections<R extends Route> {
+  private readonly failover: Failover;
+  private readonly open: (endpoint: string) => Promise<R>;
+  /** The connection to the current node, once it is open. */
+  private route: R | undefined;
+  /** The attempt to connect that is under way. */
+  private opening: Promise<R> | undefined;
+
+  /** @param open - Connects. Throws NodeFailure if another attempt may succeed. */
+  constructor(failover: Failover, open: (endpoint: string) => Promise<R>) {
+    this.failover = failover;
+    this.open = open;
+  }
+
+  /** As {@link Failover.run}, with a connection in place of the endpoint. */
+  run<T>(attempt: (route: R, leftMs: number) => Promise<T>, options: RunOptions): Promise<T> {
+    const { deadline = Infinity } = options;
+    if (this.route?.connection.isOpen === false) this.leave(this.route);
+    return this.failover.run(async (endpoint) => {
+      const route = this.route ?? (await (this.opening ??= this.connect(endpoint)));
+      try {
+        if (!route.connection.isOpen) throw new NodeFailure("absent", "the connection has ended");
+        return await attempt(route, Math.max(1, deadline - performance.now()));
+      } catch (error) {
+        if (error instanceof NodeFailure && !error.stays) this.leave(route);
+        throw error;
+      }
+    }, options);
+  }
+
+  /** Further calls use the next node, unless another call has left this one already. */
+  leave(route: R): void {
+    if (this.route !== route) return;
+    this.route = undefined;
+    this.failover.leave();
+    if (route.connection.retire === undefined) route.connection.close();
+    else route.connection.retire();
+  }
+
+  /** Calls that wait fail. */
+  close(): void {
+    this.failover.close();
+    this.route?.connection.close();
+  }
+
+  private connect(endpoint: string): Promise<R> {
+    return this.open(endpoint).then(
+      (route) => {
+        this.opening = undefined;
+        this.route = route;
+        if (this.failover.isClosed) route.connection.close();
+        return route;
+      },
+      (error: unknown): never => {
+        this.opening = undefined;
+        this.failover.leave();
+        throw error;
+      },
+    );
+  }
+}

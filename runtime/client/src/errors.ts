@@ -1,0 +1,69 @@
+/**
+ * - `unavailable`: no node could serve the call in time.
+ * - `refused`: a node has rejected the call. The message has its reason.
+ * - `lost`: the lock, the leadership or the lease has ended.
+ * - `compacted`: the changes since the requested revision are no longer stored. Read the keys again.
+ * - `conflict`: other clients kept changing the keys of a transaction.
+ * - `busy`: another client holds the lock.
+ * - `aborted`: a transaction across databases was aborted.
+ * - `participant`: a database or service of a transaction has failed.
+ * - `closed`: the client was closed.
+ */
+export type QuorateErrorCode =
+  | "unavailable"
+  | "refused"
+  | "lost"
+  | "compacted"
+  | "conflict"
+  | "busy"
+  | "aborted"
+  | "participant"
+  | "closed";
+
+/**
+ * What became of the call. `never`: it has changed nothing and will not, so it can be repeated. `unknown`: it may have been
+ * executed, or may still be.
+ */
+export type CallOutcome = "never" | "unknown";
+
+const BRAND = Symbol.for("quorate.error");
+
+/** The error of all clients. Those of single services, such as `ChubbyError`, extend it. */
+export class QuorateError extends Error {
+  override readonly name: string = "QuorateError";
+  readonly code: QuorateErrorCode;
+  readonly outcome: CallOutcome;
+  /** The message without the note on an unknown outcome. */
+  readonly summary: string;
+
+  constructor(
+    code: QuorateErrorCode,
+    reason: string,
+    outcome: CallOutcome = "never",
+    options?: { readonly cause?: unknown },
+  ) {
+    super(
+      outcome === "never" ? reason : `${reason}; it is unknown whether it was executed`,
+      options,
+    );
+    this.summary = reason;
+    this.code = code;
+    this.outcome = outcome;
+    Object.defineProperty(this, BRAND, { value: true });
+  }
+
+  /** Each bundle of the package has a copy of this class, and `instanceof` accepts the errors of all of them. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (this !== QuorateError) return super[Symbol.hasInstance](value);
+    return typeof value === "object" && value !== null && BRAND in value;
+  }
+}
+
+/** Whether an error is a QuorateError with one of the codes. */
+export function hasCode(error: unknown, ...codes: readonly QuorateErrorCode[]): boolean {
+  return error instanceof QuorateError && codes.includes(error.code);
+}
+
+export function closed(outcome: CallOutcome = "never"): QuorateError {
+  return new QuorateError("closed", "the client is closed", outcome);
+}

@@ -1,0 +1,10 @@
+export { Connections, type Route } from "./connections.ts";
+export {
+  type CallOutcome,
+  closed,
+  hasCode,
+  QuorateError,
+  type QuorateErrorCode,
+} from "./errors.ts";
+export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
+export { Backoff, pause, type PauseOptions } from "./time.ts";

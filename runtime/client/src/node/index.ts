@@ -1,0 +1,1 @@
+export { type NoAnswer, noAnswer, notConnected } from "./no-answer.ts";

@@ -1,0 +1,55 @@
+/** Explains the errors of connections to nodes. */
+
+import { CLOSED_WITHOUT_ANSWER, tlsFault } from "@quorate/net";
+
+import { NodeFailure } from "../failover.ts";
+
+export interface NoAnswer {
+  readonly type: "noAnswer";
+  readonly reason: string;
+  /** Whether no process seems to listen at the address. */
+  readonly absent: boolean;
+}
+
+interface Attempt {
+  readonly timeoutMs: number;
+  /** Present if the connection was encrypted. */
+  readonly tls?: object | undefined;
+}
+
+/** Errors that occur before the request is sent. */
+const UNSENT = new Set(["ECONNREFUSED", "ENOTFOUND", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN"]);
+
+export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer {
+  const code = codeOf(error);
+  const because = (reason: string, absent: boolean): NoAnswer => {
+    return { type: "noAnswer", reason, absent };
+  };
+  if (code === "ABORT_ERR" || code === "ETIMEDOUT")
+    return because(`no answer within ${timeoutMs} ms`, true);
+  if (code === "ECONNREFUSED") return because("connection refused", true);
+  if (code === "ENOTFOUND") return because("unknown host", true);
+  // Also the code of a connection that was reset during the handshake.
+  if (code === "ECONNRESET")
+    return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
+  const message = error instanceof Error ? error.message : String(error);
+  return because(tlsFault(error) ?? message, UNSENT.has(code));
+}
+
+/** The failure of an attempt to connect. It is always final if the server uses another protocol. */
+export function notConnected(
+  endpoint: string,
+  error: unknown,
+  attempt: Attempt,
+  isFinal: boolean = false,
+): NodeFailure {
+  const { reason, absent } = noAnswer(error, attempt);
+  if (codeOf(error) === "EPROTONOSUPPORT")
+    return new NodeFailure("absent", reason, { isFinal: true });
+  if (absent) return new NodeFailure("absent", reason, { isFinal });
+  return new NodeFailure("rejected", `no node answers at ${endpoint} (${reason})`, { isFinal });
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
+}

@@ -1,0 +1,25 @@
+/** The private parts of the connection to a master, at which tests inject faults. */
+
+import type { CallSocket } from "./call-socket.ts";
+import type { MasterClient } from "./master-client.ts";
+
+interface Master extends Pick<MasterClient, "call" | "close"> {
+  /** Makes one attempt. */
+  send: (name: string, ...rest: readonly unknown[]) => Promise<unknown>;
+  readonly connections: {
+    readonly failover: { endpoints: readonly string[] };
+    readonly route: { readonly connection: CallSocket };
+  };
+}
+
+/** @param owner - A client or a proxy. */
+export function masterOf(owner: object): Master {
+  return Reflect.get(owner, "master") as Master;
+}
+
+/** The client reaches no node from now on. */
+export function cutOff(client: object): void {
+  const { failover, route } = masterOf(client).connections;
+  failover.endpoints = ["127.0.0.1:1"];
+  route.connection.close();
+}
