@@ -11,6 +11,7 @@ import { HttpPort } from "@quorate/http";
 import { Cell, type CellResult, type SessionSettings } from "@quorate/locks";
 import { type Address, formatAddress } from "@quorate/net";
 
+import type { Chubby } from "./client/chubby.ts";
 import { Identities } from "./gateway/identities.ts";
 import { ChubbyServer } from "./gateway/server.ts";
 
@@ -67,9 +68,17 @@ export async function startCell(t: TestContext, options: ServiceOptions = {}): P
   await node.start();
   const { address, close } = await serve(group, cell, options);
   t.after(async () => {
+    await Promise.all((clients.get(t) ?? []).map((client) => client.close()));
     await close();
     await node.stop({ graceMs: 1 });
     await rm(dataDir, { recursive: true });
   });
   return formatAddress(address);
+}
+
+const clients = new WeakMap<TestContext, readonly Chubby[]>();
+
+/** Closes a client before the cells of the test end. Afterwards it would wait for a master. */
+export function closeFirst(t: TestContext, client: Chubby): void {
+  clients.set(t, [...(clients.get(t) ?? []), client]);
 }

@@ -4,7 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { NodeFailure } from "@quorate/calls";
 
-import { type ServiceOptions, SETTINGS, startCell } from "../cell.fixture.ts";
+import { closeFirst, type ServiceOptions, SETTINGS, startCell } from "../cell.fixture.ts";
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";
 import type { LiveSession } from "./live-session.ts";
@@ -17,7 +17,7 @@ async function setUp(t: TestContext, options: ServiceOptions = {}) {
     endpoint,
     client: (more: Partial<ChubbyOptions> = {}): Chubby => {
       const client = new Chubby({ endpoints: [endpoint], settings: SETTINGS, ...more });
-      t.after(() => client.close());
+      closeFirst(t, client);
       return client;
     },
   };
@@ -320,7 +320,7 @@ test("after a fail-over, a client learns that it has lost a lock, even if the ev
   const master = masterOf(holder);
   const ask = master.send.bind(master);
   let hasFailed = false;
-  t.mock.method(master, "send", (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
     if (name !== "keepAlive" || hasFailed) return ask(name, ...rest);
     hasFailed = true;
     return { type: "failover", epoch: 1 };
@@ -336,10 +336,10 @@ test("delayed copies of an open and a write do not overwrite the value of the lo
   const master = masterOf(first);
   const ask = master.send.bind(master);
   const delayed = new Map<string, () => Promise<unknown>>();
-  t.mock.method(master, "send", (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
     if (!["open", "set"].includes(name) || delayed.has(name)) return ask(name, ...rest);
     delayed.set(name, () => ask(name, ...rest));
-    return { type: "notMaster" };
+    throw new NodeFailure("unknown", "no answer", { stays: true });
   });
   const file = await first.open("/x", { create: "may" });
   await file.setSequencer(lock.sequencer);
@@ -359,10 +359,11 @@ test("an open succeeds if the repetition of another one overtakes it", async (t)
   const master = masterOf(cell);
   const ask = master.send.bind(master);
   let opens = 0;
-  t.mock.method(master, "send", async (name: string, ...rest: readonly [object, number]) => {
+  t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
     const number = name === "open" ? ++opens : 0;
     if (number === 1) await cell.open("/other", { create: "must" });
-    return number === 2 ? { type: "notMaster" } : ask(name, ...rest);
+    if (number === 2) throw new NodeFailure("unknown", "no answer", { stays: true });
+    return ask(name, ...rest);
   });
   assert.ok((await cell.open("/x", { create: "must" })).isCreated);
   assert.equal(opens, 4);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { SETTINGS, startCell } from "../cell.fixture.ts";
+import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
 import { Cells } from "./cells.ts";
 import { Chubby } from "./chubby.ts";
 import { Mirror } from "./mirror.ts";
@@ -11,7 +11,7 @@ test("a directory is mirrored to another cell, and both have names", async (t) =
   const [eu, us] = await Promise.all([startCell(t), startCell(t)]);
   const connect = (endpoint: string): Chubby => {
     const client = new Chubby({ endpoints: [endpoint], settings: SETTINGS });
-    t.after(() => client.close());
+    closeFirst(t, client);
     return client;
   };
   const [source, target] = [connect(eu), connect(us)];

@@ -5,7 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { NodeFailure } from "@quorate/calls";
 import { formatAddress } from "@quorate/net";
 
-import { SETTINGS, startCell } from "../cell.fixture.ts";
+import { closeFirst, SETTINGS, startCell } from "../cell.fixture.ts";
 import { Chubby } from "../client/chubby.ts";
 import { ChubbyError } from "../client/errors.ts";
 import { masterOf } from "../client/master-client.fixture.ts";
@@ -18,7 +18,7 @@ test("clients of a proxy keep their sessions with few requests, and their caches
   t.after(() => proxy.close());
   const connect = (endpoints: readonly string[], token?: string): Chubby => {
     const client = new Chubby({ endpoints, settings: SETTINGS, ...(token && { token }) });
-    t.after(() => client.close());
+    closeFirst(t, client);
     return client;
   };
   const master = masterOf(proxy);
@@ -52,7 +52,7 @@ test("clients of a proxy keep their sessions with few requests, and their caches
 
 test("a KeepAlive of a later epoch does not fail those that a proxy has sent with it", async (t) => {
   const client = new Chubby({ endpoints: [await startCell(t)], settings: SETTINGS });
-  t.after(() => client.close());
+  closeFirst(t, client);
   await client.connect();
   const master = masterOf(client);
   const begun = await master.call("begin", 0, () => ({ body: {}, waitMs: SETTINGS.leaseMs }));
@@ -89,7 +89,7 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   });
   const clients = Array.from({ length: 30 }, () => {
     const client = new Chubby({ endpoints: [endpoint], settings: SETTINGS });
-    t.after(() => client.close());
+    closeFirst(t, client);
     return client;
   });
   await Promise.all(clients.map((client) => client.connect()));
