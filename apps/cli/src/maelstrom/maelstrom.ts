@@ -51,8 +51,8 @@ class Node {
     if (this.workload === undefined) {
       return this.answer(letter, errorBody(ERROR.temporarilyUnavailable, "not initialised"));
     }
-    if (this.nodes.includes(src)) this.workload.hear(src, body);
-    else this.workload.ask(body, (reply) => this.answer(letter, reply));
+    if (this.nodes.includes(src)) this.workload.onMessage(src, body);
+    else this.workload.onRequest(body, (reply) => this.answer(letter, reply));
   }
 
   stop(): void {

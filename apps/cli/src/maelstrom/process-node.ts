@@ -3,7 +3,15 @@
  * bodies.
  */
 
-import type { Process, RequestId, Vocabulary } from "@quorate/kernel";
+import {
+  type Codec,
+  decode,
+  encode,
+  MalformedInput,
+  type Process,
+  type RequestId,
+  type Vocabulary,
+} from "@quorate/kernel";
 
 import { MaelstromDriver } from "./driver.ts";
 import { type Body, ERROR, errorBody } from "./messages.ts";
@@ -15,54 +23,61 @@ export interface Translation<V extends Vocabulary> {
   readonly request: (
     body: Body,
   ) =>
-    | { readonly ask: V["Request"]; readonly answer: (response: V["Response"]) => Body }
+    | {
+        readonly request: V["Request"];
+        readonly answer: (response: V["Response"]) => Body | "retry";
+      }
     | { readonly at: Body };
-  /** Converts messages to and from JSON; undefined for invalid ones. */
-  readonly pack: (message: V["Message"]) => unknown;
-  readonly unpack: (data: unknown) => V["Message"] | undefined;
+  readonly messages: Codec<V["Message"]>;
 }
 
 /** The type of messages between our nodes. */
 const OURS = "quorate";
 /** Maximum number of waiting clients. Others get a temporary error. */
 const MOST_WAITING = 10_000;
+const RETRY_MS = 20;
 
-interface Waiting<V extends Vocabulary> {
-  readonly answer: (body: Body) => void;
-  readonly word: (response: V["Response"]) => Body;
-}
-
-/** @param process - Creates the process for a node. */
 export function processNode<V extends Vocabulary>(
   port: Port,
   process: Process<V>,
-  translation: Translation<V>,
+  { request, messages }: Translation<V>,
 ): WorkloadNode {
-  const waiting = new Map<RequestId, Waiting<V>>();
+  const waiting = new Map<RequestId, (response: V["Response"]) => void>();
   let requests: RequestId = 0;
   const driver = new MaelstromDriver<V>(port.self, process, {
-    send: (to, message) => port.send(to, { type: OURS, data: translation.pack(message) }),
+    send(to, message) {
+      port.send(to, {
+        type: OURS,
+        data: Buffer.from(encode(messages, message)).toString("base64"),
+      });
+    },
     reply(id, response) {
-      const asked = waiting.get(id);
+      waiting.get(id)?.(response);
       waiting.delete(id);
-      asked?.answer(asked.word(response));
     },
   });
+  const onRequest: WorkloadNode["onRequest"] = (body, answer) => {
+    const translated = request(body);
+    if ("at" in translated) return answer(translated.at);
+    if (waiting.size >= MOST_WAITING) {
+      return answer(errorBody(ERROR.temporarilyUnavailable, "too many requests are waiting"));
+    }
+    waiting.set(++requests, (response) => {
+      const result = translated.answer(response);
+      if (result === "retry") setTimeout(onRequest, RETRY_MS, body, answer).unref();
+      else answer(result);
+    });
+    driver.request(requests, translated.request);
+  };
   return {
-    ask(body, answer) {
-      const what = translation.request(body);
-      if ("at" in what) return answer(what.at);
-      if (waiting.size >= MOST_WAITING) {
-        return answer(errorBody(ERROR.temporarilyUnavailable, "too many requests are waiting"));
+    onRequest,
+    onMessage(from, { type, data }) {
+      if (type !== OURS || typeof data !== "string") return;
+      try {
+        driver.deliver(from, decode(messages, Buffer.from(data, "base64")));
+      } catch (error) {
+        if (!(error instanceof MalformedInput)) throw error;
       }
-      const id = ++requests;
-      waiting.set(id, { answer, word: what.answer });
-      driver.request(id, what.ask);
-    },
-    hear(from, body) {
-      if (body.type !== OURS) return;
-      const message = translation.unpack(body["data"]);
-      if (message !== undefined) driver.deliver(from, message);
     },
     stop: () => driver.stop(),
   };

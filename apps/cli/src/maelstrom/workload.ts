@@ -16,9 +16,9 @@ export interface Port {
 /** A node of one workload. */
 export interface WorkloadNode {
   /** A client's request; `answer` is called at most once. */
-  ask(body: Body, answer: (body: Body) => void): void;
+  onRequest(body: Body, answer: (body: Body) => void): void;
   /** A message from another node. */
-  hear(from: NodeId, body: Body): void;
+  onMessage(from: NodeId, body: Body): void;
   stop(): void;
 }
 

@@ -10,22 +10,30 @@ import {
   type ReplicaVocabulary,
 } from "@quorate/consensus";
 import { raftDefaults, Raft, raftEngine, type RaftVocabulary } from "@quorate/consensus/raft";
-import { decode, encode, MalformedInput, utf8 } from "@quorate/kernel";
+import {
+  DeltaSync,
+  growSet,
+  type HandleOf,
+  SYNC_DEFAULTS,
+  syncMessageCodec,
+  type SyncVocabulary,
+  type Type,
+  upDownCounter,
+} from "@quorate/crdt";
+import { utf8 } from "@quorate/kernel";
 
 import { type Body, ERROR, errorBody } from "../messages.ts";
 import { processNode, type Translation } from "../process-node.ts";
-import type { StartNode } from "../workload.ts";
+import type { Port, StartNode, WorkloadNode } from "../workload.ts";
 import { type Command, Documents } from "./documents.ts";
-import { Epidemic, type EpidemicMessage, type EpidemicVocabulary } from "./epidemic.ts";
-import { type Counts, Tally, type TallyVocabulary } from "./tally.ts";
 
 type DocumentVocabulary = ReplicaVocabulary<RaftVocabulary, string>;
 
 /** Functions that start a node, by workload. */
 export const WORKLOADS: Readonly<Record<string, StartNode>> = {
   echo: () => ({
-    ask: ({ echo }, answer) => answer({ type: "echo_ok", echo }),
-    hear: () => {},
+    onRequest: ({ echo }, answer) => answer({ type: "echo_ok", echo }),
+    onMessage: () => {},
     stop: () => {},
   }),
 
@@ -34,60 +42,40 @@ export const WORKLOADS: Readonly<Record<string, StartNode>> = {
     const life = randomBytes(6).toString("hex");
     let count = 0;
     return {
-      ask: (_body, answer) => answer({ type: "generate_ok", id: `${self}-${life}-${count++}` }),
-      hear: () => {},
+      onRequest: (_body, answer) =>
+        answer({ type: "generate_ok", id: `${self}-${life}-${count++}` }),
+      onMessage: () => {},
       stop: () => {},
     };
   },
 
-  broadcast: ({ self, nodes, ...port }) =>
-    processNode<EpidemicVocabulary>({ self, nodes, ...port }, new Epidemic(others(self, nodes)), {
-      request(body) {
-        switch (body.type) {
-          case "topology":
-            // The given topology is ignored: all nodes are neighbours, which saves hops.
-            return { at: { type: "topology_ok" } };
-          case "broadcast":
-            return added(body["message"], "broadcast_ok");
-          case "read":
-            return {
-              ask: { type: "read" },
-              answer: (all) => ({ type: "read_ok", messages: all.map(parse) }),
-            };
-          default:
-            return unsupported(body);
-        }
-      },
-      ...rumours,
+  broadcast: (port) =>
+    setNode(port, (body) => {
+      // The given topology is ignored: all nodes are neighbours, which saves hops.
+      if (body.type === "topology") return { at: { type: "topology_ok" } };
+      if (body.type === "broadcast") return add(body, "message");
+      return read(body, (all) => ({ messages: Array.from(all, parse) }));
     }),
 
-  "g-set": ({ self, nodes, ...port }) =>
-    processNode<EpidemicVocabulary>({ self, nodes, ...port }, new Epidemic(others(self, nodes)), {
-      request(body) {
-        if (body.type === "add") return added(body["element"], "add_ok");
-        if (body.type !== "read") return unsupported(body);
-        return {
-          ask: { type: "read" },
-          answer: (all) => ({ type: "read_ok", value: all.map(parse) }),
-        };
-      },
-      ...rumours,
+  "g-set": (port) =>
+    setNode(port, (body) => {
+      if (body.type === "add") return add(body, "element");
+      return read(body, (all) => ({ value: Array.from(all, parse) }));
     }),
 
-  "pn-counter": ({ self, nodes, ...port }) =>
-    processNode<TallyVocabulary>({ self, nodes, ...port }, new Tally(others(self, nodes)), {
-      request(body) {
-        const { type, delta } = body;
-        if (type === "read") {
-          return { ask: { type }, answer: (value) => ({ type: "read_ok", value }) };
-        }
-        if (type !== "add") return unsupported(body);
-        if (!Number.isSafeInteger(delta)) return malformed("delta must be an integer");
-        return { ask: { type, delta: delta as number }, answer: () => ({ type: "add_ok" }) };
+  "pn-counter": (port) =>
+    crdtNode<number, HandleOf<typeof upDownCounter>, number>(
+      port,
+      upDownCounter,
+      (counter, by) => (by < 0 ? counter.decrement(-by) : counter.increment(by)),
+      (body) => {
+        if (body.type !== "add") return read(body, (value) => ({ value }));
+        const { delta } = body;
+        return Number.isSafeInteger(delta)
+          ? edit(body, Number(delta))
+          : malformed("delta must be an integer");
       },
-      pack: (counts) => counts,
-      unpack: (data) => (isCounts(data) ? data : undefined),
-    }),
+    ),
 
   "lin-kv": (port) =>
     processNode<DocumentVocabulary>(port, replica(port.nodes), replicated(keyValueCommand)),
@@ -95,10 +83,6 @@ export const WORKLOADS: Readonly<Record<string, StartNode>> = {
   "txn-list-append": (port) =>
     processNode<DocumentVocabulary>(port, replica(port.nodes), replicated(listCommand)),
 };
-
-function others(self: string, nodes: readonly string[]): readonly string[] {
-  return nodes.filter((node) => node !== self);
-}
 
 function parse(text: string): unknown {
   return JSON.parse(text);
@@ -112,34 +96,50 @@ function malformed(reason: string): { readonly at: Body } {
   return { at: errorBody(ERROR.malformedRequest, reason) };
 }
 
-function added(
-  element: unknown,
-  type: string,
-): ReturnType<Translation<EpidemicVocabulary>["request"]> {
-  if (element === undefined) return malformed("there is nothing to add");
-  return { ask: { type: "add", element: JSON.stringify(element) }, answer: () => ({ type }) };
+type Translate<Command, Value> = Translation<SyncVocabulary<Command, Value>>["request"];
+
+/** A replica of a CRDT, with anti-entropy. */
+function crdtNode<Value, Handle, Command>(
+  port: Port,
+  type: Type<Value, Handle>,
+  apply: (handle: Handle, command: Command) => void,
+  request: Translate<Command, Value>,
+): WorkloadNode {
+  const config = { ...SYNC_DEFAULTS, gossipMs: 100 };
+  const sync = new DeltaSync(type, Object.freeze({ apply }), port.self, port.nodes, config);
+  return processNode<SyncVocabulary<Command, Value>>(port, sync, {
+    request,
+    messages: syncMessageCodec,
+  });
 }
 
-const rumours: Omit<Translation<EpidemicVocabulary>, "request"> = {
-  pack: (message) => message,
-  unpack: (data) => (isRumour(data) ? data : undefined),
-};
-
-function isRumour(data: unknown): data is EpidemicMessage {
-  if (typeof data !== "object" || data === null) return false;
-  const { type, elements } = data as { readonly type?: unknown; readonly elements?: unknown };
-  const isKnown = type === "rumour" || type === "known";
-  return isKnown && Array.isArray(elements) && elements.every((one) => typeof one === "string");
+/** A grow-only set of JSON texts. */
+function setNode(port: Port, request: Translate<string, ReadonlySet<string>>): WorkloadNode {
+  return crdtNode(port, growSet.string, (set, element: string) => set.add(element), request);
 }
 
-function isCounts(data: unknown): data is Counts {
-  if (typeof data !== "object" || data === null) return false;
-  return Object.values(data).every(
-    (pair) =>
-      Array.isArray(pair) &&
-      pair.length === 2 &&
-      pair.every((count) => Number.isSafeInteger(count)),
-  );
+function add<Value>(body: Body, field: string): ReturnType<Translate<string, Value>> {
+  if (body[field] === undefined) return malformed("there is nothing to add");
+  return edit(body, JSON.stringify(body[field]));
+}
+
+function edit<Command, Value>(body: Body, command: Command): ReturnType<Translate<Command, Value>> {
+  return {
+    request: { type: "edit", command, wallMs: Date.now() },
+    answer: ({ type }) => (type === "joining" ? "retry" : { type: `${body.type}_ok` }),
+  };
+}
+
+function read<Command, Value>(
+  body: Body,
+  fields: (value: Value) => object,
+): ReturnType<Translate<Command, Value>> {
+  if (body.type !== "read") return unsupported(body);
+  return {
+    request: { type: "read" },
+    answer: (response) =>
+      response.type === "value" ? { type: "read_ok", ...fields(response.value) } : "retry",
+  };
 }
 
 /** The production classes of the etcd service: a replica of documents on Raft. */
@@ -161,20 +161,11 @@ function replicated(
       const bytes = utf8(JSON.stringify(command));
       const timeMs = Date.now();
       return {
-        ask: { type: "execute", command: bytes, timeMs, once: undefined },
+        request: { type: "execute", command: bytes, timeMs, once: undefined },
         answer: executed,
       };
     },
-    pack: (message) => Buffer.from(encode(messages, message)).toString("base64"),
-    unpack(data) {
-      if (typeof data !== "string") return undefined;
-      try {
-        return decode(messages, Buffer.from(data, "base64"));
-      } catch (error) {
-        if (error instanceof MalformedInput) return undefined;
-        throw error;
-      }
-    },
+    messages,
   };
 }
 
