@@ -12,13 +12,12 @@
  */
 
 import { type Actor, actorCodec } from "@quorate/clocks";
-import { type Codec, invariant, list, struct, uint } from "@quorate/kernel";
+import { invariant, list, struct, uint } from "@quorate/kernel";
 
-import { type Cursor } from "../causal/cursor.ts";
 import { indexOf } from "../causal/dots.ts";
 import { type State } from "../causal/state.ts";
 import { type Leaf, type Store } from "../causal/stores.ts";
-import { frozen, Handle, LeafType } from "./type.ts";
+import { Handle, leafType, type Type } from "./type.ts";
 
 interface Gift {
   readonly to: Actor;
@@ -107,19 +106,11 @@ function checkAmount(amount: number): void {
   invariant(Number.isSafeInteger(amount) && amount >= 0, "counters accept unsigned integers");
 }
 
-class BoundedCounterType extends LeafType<number, BoundedCounterHandle> {
-  readonly name = "boundedCounter";
-  override readonly item: Codec<unknown> = rowCodec;
-  override readonly removable = false;
-
-  read(store: Store | undefined): number {
-    return rows(store).reduce((sum, { added, used }) => sum + added - used, 0);
-  }
-
-  handle(cursor: Cursor): BoundedCounterHandle {
-    return new BoundedCounterHandle(this, cursor);
-  }
-}
-
 /** A counter that never falls below zero. Value: a number. */
-export const boundedCounter: BoundedCounterType = frozen(new BoundedCounterType());
+export const boundedCounter: Type<number, BoundedCounterHandle> = leafType({
+  name: "boundedCounter",
+  item: rowCodec,
+  removable: false,
+  read: (store) => rows(store).reduce((sum, { added, used }) => sum + added - used, 0),
+  open: (type, cursor) => new BoundedCounterHandle(type, cursor),
+});

@@ -13,12 +13,12 @@
  * increments keeps its whole total.
  */
 
-import { type Codec, invariant, struct, uint } from "@quorate/kernel";
+import { invariant, struct, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { indexOf } from "../causal/dots.ts";
 import { type Leaf, type Store } from "../causal/stores.ts";
-import { frozen, Handle, LeafType, type Stability } from "./type.ts";
+import { Handle, type Stability, leafType, type Type } from "./type.ts";
 
 interface Amounts {
   readonly plus: number;
@@ -64,7 +64,12 @@ export class UpDownCounterHandle extends GrowCounterHandle {
   }
 }
 
-class CounterHandle extends UpDownCounterHandle {
+class CounterHandle extends GrowCounterHandle {
+  /** @param by - An unsigned integer. */
+  decrement(by: number = 1): void {
+    this.count(0, unsigned(by));
+  }
+
   /** Resets the counter: removes all known increments, of any actor. */
   reset(): void {
     this.cursor.clear();
@@ -94,81 +99,60 @@ function unsigned(by: number): number {
   return by;
 }
 
-class TotalCounterType<H extends GrowCounterHandle> extends LeafType<number, H> {
-  readonly name: string;
-  override readonly item: Codec<unknown> = amounts;
-  private readonly make: new (type: TotalCounterType<H>, cursor: Cursor) => H;
-
-  constructor(name: string, make: new (type: TotalCounterType<H>, cursor: Cursor) => H) {
-    super();
-    this.name = name;
-    this.make = make;
-  }
-
-  read(store: Store | undefined): number {
-    return total(store);
-  }
-
-  handle(cursor: Cursor): H {
-    return new this.make(this, cursor);
-  }
+/** The amounts of a dot only grow, by those of stable dots before it. */
+function joinItems(mine: unknown, theirs: unknown): Amounts {
+  const [a, b] = [mine as Amounts, theirs as Amounts];
+  return { plus: Math.max(a.plus, b.plus), minus: Math.max(a.minus, b.minus) };
 }
 
-class CounterType extends LeafType<number, CounterHandle> {
-  readonly name = "counter";
-  override readonly item: Codec<unknown> = amounts;
-
-  /** The amounts of a dot only grow, by those of stable dots before it. */
-  override readonly joinItems = (mine: unknown, theirs: unknown): Amounts => {
-    const [a, b] = [mine as Amounts, theirs as Amounts];
-    return { plus: Math.max(a.plus, b.plus), minus: Math.max(a.minus, b.minus) };
-  };
-
-  read(store: Store | undefined): number {
-    return total(store);
+/**
+ * Combines the stable dots of each actor into the last one: they can only be removed together.
+ */
+function settle(cursor: Cursor, stability: Stability): number {
+  const leaf = cursor.peekLeaf()!;
+  const sums = new Map<number, Amounts>();
+  let dropped = 0;
+  // The dots of an actor ascend: the last one gets the sum.
+  const last = new Map<number, number>();
+  for (const dot of leaf.dots) if (stability.isStable(dot)) last.set(indexOf(dot), dot);
+  for (let at = leaf.dots.length - 1; at >= 0; at--) {
+    const dot = leaf.dots[at]!;
+    if (!stability.isStable(dot) || last.get(indexOf(dot)) === dot) continue;
+    const { plus, minus } = leaf.items[at] as Amounts;
+    sums.set(indexOf(dot), added(sums.get(indexOf(dot)) ?? { plus: 0, minus: 0 }, plus, minus));
+    cursor.drop(at);
+    dropped += 1;
   }
-
-  handle(cursor: Cursor): CounterHandle {
-    return new CounterHandle(this, cursor);
+  for (const [index, { plus, minus }] of sums) {
+    const at = leaf.dots.indexOf(last.get(index)!);
+    cursor.amend(at, added(leaf.items[at] as Amounts, plus, minus));
   }
-
-  override readonly collects = true;
-
-  /**
-   * Combines the stable dots of each actor into the last one: they can only be removed together.
-   */
-  override settle(cursor: Cursor, stability: Stability): number {
-    const leaf = cursor.peekLeaf()!;
-    const sums = new Map<number, Amounts>();
-    let dropped = 0;
-    // The dots of an actor ascend: the last one gets the sum.
-    const last = new Map<number, number>();
-    for (const dot of leaf.dots) if (stability.isStable(dot)) last.set(indexOf(dot), dot);
-    for (let at = leaf.dots.length - 1; at >= 0; at--) {
-      const dot = leaf.dots[at]!;
-      if (!stability.isStable(dot) || last.get(indexOf(dot)) === dot) continue;
-      const { plus, minus } = leaf.items[at] as Amounts;
-      sums.set(indexOf(dot), added(sums.get(indexOf(dot)) ?? { plus: 0, minus: 0 }, plus, minus));
-      cursor.drop(at);
-      dropped += 1;
-    }
-    for (const [index, { plus, minus }] of sums) {
-      const at = leaf.dots.indexOf(last.get(index)!);
-      cursor.amend(at, added(leaf.items[at] as Amounts, plus, minus));
-    }
-    return dropped;
-  }
+  return dropped;
 }
 
 /** A G-counter. Value: a number. */
-export const growCounter: TotalCounterType<GrowCounterHandle> = frozen(
-  new TotalCounterType<GrowCounterHandle>("growCounter", GrowCounterHandle),
-);
+export const growCounter: Type<number, GrowCounterHandle> = leafType({
+  name: "growCounter",
+  item: amounts,
+  read: total,
+  open: (type, cursor) => new GrowCounterHandle(type, cursor),
+});
 
 /** A PN-counter: small without garbage collection, but without resets. Value: a number. */
-export const upDownCounter: TotalCounterType<UpDownCounterHandle> = frozen(
-  new TotalCounterType<UpDownCounterHandle>("upDownCounter", UpDownCounterHandle),
-);
+export const upDownCounter: Type<number, UpDownCounterHandle> = leafType({
+  name: "upDownCounter",
+  item: amounts,
+  read: total,
+  open: (type, cursor) => new UpDownCounterHandle(type, cursor),
+});
 
 /** A counter with resets. Value: a number. */
-export const counter: CounterType = frozen(new CounterType());
+export const counter: Type<number, CounterHandle> = leafType({
+  name: "counter",
+  item: amounts,
+  read: total,
+  joinItems,
+  collects: true,
+  settle,
+  open: (type, cursor) => new CounterHandle(type, cursor),
+});

@@ -15,15 +15,16 @@ import { type Derived, type Key, type Leaf, type Node, type Store } from "../cau
 import { between, branchOf, type Extent, isPosition } from "../position.ts";
 import { datedCodec, lastOf } from "./register.ts";
 import {
-  AnyType,
+  type AnyType,
   frozen,
   Handle,
   type HandleOf,
-  LeafType,
   presence,
   type Stability,
   Type,
   type ValueOf,
+  hidden,
+  leafType,
 } from "./type.ts";
 
 /** The parts of an element. */
@@ -42,23 +43,15 @@ export const placeCodec: Codec<string> = {
 };
 
 /** The position to which an element was moved: a last-writer-wins register. */
-class MovedType extends LeafType<undefined, undefined> {
-  readonly name = "moved";
-  override readonly dated = true;
-  override readonly item: Codec<unknown> = datedCodec(placeCodec);
+const moved = leafType({
+  name: "moved",
+  dated: true,
+  item: datedCodec(placeCodec),
+  read: hidden,
+  open: hidden,
+});
 
-  read(): undefined {
-    return undefined;
-  }
-
-  handle(): undefined {
-    return undefined;
-  }
-}
-
-const moved = frozen(new MovedType());
-
-class ElementType extends AnyType {
+class ElementType extends Type<undefined, undefined> {
   readonly leaf = false;
   readonly name = "element";
   readonly value: AnyType;

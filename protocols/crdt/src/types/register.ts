@@ -14,7 +14,7 @@ import { type Cursor } from "../causal/cursor.ts";
 import { compareWritten, type State, type Written } from "../causal/state.ts";
 import { type Leaf, type Store } from "../causal/stores.ts";
 import { boolean, json, type Json, number, type Scalar, string } from "../values.ts";
-import { frozen, Handle, LeafType } from "./type.ts";
+import { frozen, Handle, leafType, type Type } from "./type.ts";
 
 /** A value and the time of its write. */
 export interface Dated<T> extends Written {
@@ -53,9 +53,9 @@ export function lastOf<T>(leaf: Leaf | undefined, state: State): Dated<T> | unde
 export class RegisterHandle<T, Value> extends Handle<Value> {
   private readonly scalar: Scalar<T>;
 
-  constructor(type: RegisterType<T, Value>, cursor: Cursor) {
+  constructor(type: Type<Value, unknown>, cursor: Cursor, scalar: Scalar<T>) {
     super(type, cursor);
-    this.scalar = type.scalar;
+    this.scalar = scalar;
   }
 
   set(value: T): void {
@@ -68,46 +68,40 @@ export class RegisterHandle<T, Value> extends Handle<Value> {
   }
 }
 
-abstract class RegisterType<T, Value> extends LeafType<Value, RegisterHandle<T, Value>> {
-  readonly name: string;
-  readonly scalar: Scalar<T>;
-  override readonly dated = true;
-  override readonly item: Codec<unknown>;
+type RegisterType<T, Value> = Type<Value, RegisterHandle<T, Value>>;
+type LastWriterType<T> = RegisterType<T, T | undefined>;
+type MultiValueType<T> = RegisterType<T, readonly T[]>;
 
-  constructor(kind: string, scalar: Scalar<T>) {
-    super();
-    this.name = `${kind}(${scalar.name})`;
-    this.scalar = scalar;
-    this.item = datedCodec(scalar.codec);
-  }
-
-  handle(cursor: Cursor): RegisterHandle<T, Value> {
-    return new RegisterHandle<T, Value>(this, cursor);
-  }
+function register<T, Value>(
+  kind: string,
+  scalar: Scalar<T>,
+  read: (store: Store | undefined, state: State) => Value,
+): RegisterType<T, Value> {
+  return leafType({
+    name: `${kind}(${scalar.name})`,
+    dated: true,
+    item: datedCodec(scalar.codec),
+    read,
+    open: (type, cursor) => new RegisterHandle(type, cursor, scalar),
+  });
 }
 
-export class LastWriterType<T> extends RegisterType<T, T | undefined> {
-  read(store: Store | undefined, state: State): T | undefined {
-    return lastOf<T>(store as Leaf | undefined, state)?.value;
-  }
+function lastWriter<T>(scalar: Scalar<T>): LastWriterType<T> {
+  return register(
+    "lww",
+    scalar,
+    (store, state) => lastOf<T>(store as Leaf | undefined, state)?.value,
+  );
 }
 
-export class MultiValueType<T> extends RegisterType<T, readonly T[]> {
-  read(store: Store | undefined, state: State): readonly T[] {
+function multiValue<T>(scalar: Scalar<T>): MultiValueType<T> {
+  return register<T, readonly T[]>("mv", scalar, (store, state) => {
     const { dots, items } = (store as Leaf | undefined) ?? { dots: [], items: [] };
     const places = dots.map((_, at) => at);
     const item = (at: number): Dated<T> => items[at] as Dated<T>;
     places.sort((a, b) => compareWritten(state, item(b), dots[b]!, item(a), dots[a]!));
     return places.map((at) => item(at).value);
-  }
-}
-
-function lastWriter<T>(scalar: Scalar<T>): LastWriterType<T> {
-  return frozen(new LastWriterType("lww", scalar));
-}
-
-function multiValue<T>(scalar: Scalar<T>): MultiValueType<T> {
-  return frozen(new MultiValueType("mv", scalar));
+  });
 }
 
 interface Registers<S, N, B, J> {

@@ -13,14 +13,14 @@ import { type Cursor } from "../causal/cursor.ts";
 import { type State } from "../causal/state.ts";
 import { type Key, type Node, type Store } from "../causal/stores.ts";
 import { type Keyed, number, string } from "../values.ts";
-import { NoWinsType } from "./flag.ts";
-import { type AnyType, frozen, Handle, presence, Type } from "./type.ts";
+import { noWins } from "./flag.ts";
+import { type AnyType, frozen, Handle, presence, Type, hidden, leafType } from "./type.ts";
 
 /** The common part of all sets. */
 abstract class AnySetHandle<T> extends Handle<ReadonlySet<T>> {
-  protected readonly set: AnySetType<T>;
+  protected readonly set: SetType<T, unknown>;
 
-  constructor(type: AnySetType<T>, cursor: Cursor) {
+  constructor(type: SetType<T, unknown>, cursor: Cursor) {
     super(type, cursor);
     this.set = type;
   }
@@ -46,15 +46,23 @@ abstract class AnySetHandle<T> extends Handle<ReadonlySet<T>> {
 }
 
 /** Elements of one kind, each with a leaf that determines whether it is in the set. */
-abstract class AnySetType<T> extends Type<ReadonlySet<T>, AnySetHandle<T>> {
+class SetType<T, H> extends Type<ReadonlySet<T>, H> {
   readonly leaf = false;
-  abstract override readonly name: string;
+  readonly name: string;
+  readonly handle: (cursor: Cursor) => H;
   override readonly collects: boolean;
   readonly elements: Keyed<T>;
   private readonly member: AnyType;
 
-  constructor(elements: Keyed<T>, member: AnyType) {
+  constructor(
+    kind: string,
+    elements: Keyed<T>,
+    member: AnyType,
+    SetHandle: new (type: SetType<T, unknown>, cursor: Cursor) => H,
+  ) {
     super();
+    this.name = `${kind}(${elements.name})`;
+    this.handle = (cursor) => new SetHandle(this, cursor);
     this.elements = elements;
     this.member = member;
     this.collects = member.collects;
@@ -88,19 +96,6 @@ class GrowSetHandle<T> extends AnySetHandle<T> {
   }
 }
 
-class GrowSetType<T> extends AnySetType<T> {
-  readonly name: string;
-
-  constructor(elements: Keyed<T>) {
-    super(elements, presence);
-    this.name = `growSet(${elements.name})`;
-  }
-
-  handle(cursor: Cursor): GrowSetHandle<T> {
-    return new GrowSetHandle(this, cursor);
-  }
-}
-
 class SetHandle<T> extends AnySetHandle<T> {
   add(element: T): void {
     this.at(element).replace();
@@ -112,28 +107,7 @@ class SetHandle<T> extends AnySetHandle<T> {
   }
 }
 
-class AddWinsSetType<T> extends AnySetType<T> {
-  readonly name: string;
-
-  constructor(elements: Keyed<T>) {
-    super(elements, presence);
-    this.name = `set(${elements.name})`;
-  }
-
-  handle(cursor: Cursor): SetHandle<T> {
-    return new SetHandle(this, cursor);
-  }
-}
-
-class RemoveWinsMember extends NoWinsType<undefined> {
-  readonly name = "removeWinsMember";
-
-  handle(_cursor: Cursor): undefined {
-    return undefined;
-  }
-}
-
-const removeWinsMember = frozen(new RemoveWinsMember());
+const removeWinsMember = leafType({ ...noWins, name: "removeWinsMember", open: hidden });
 
 class RemoveWinsSetHandle<T> extends AnySetHandle<T> {
   add(element: T): void {
@@ -146,30 +120,13 @@ class RemoveWinsSetHandle<T> extends AnySetHandle<T> {
   }
 }
 
-class RemoveWinsSetType<T> extends AnySetType<T> {
-  readonly name: string;
-
-  constructor(elements: Keyed<T>) {
-    super(elements, removeWinsMember);
-    this.name = `removeWinsSet(${elements.name})`;
-  }
-
-  handle(cursor: Cursor): RemoveWinsSetHandle<T> {
-    return new RemoveWinsSetHandle(this, cursor);
-  }
-}
-
 /** Like a member of a remove-wins set, except that a no is permanent. */
-class TwoPhaseMember extends NoWinsType<undefined> {
-  readonly name = "twoPhaseMember";
-  override readonly collects = false;
-
-  handle(_cursor: Cursor): undefined {
-    return undefined;
-  }
-}
-
-const twoPhaseMember = frozen(new TwoPhaseMember());
+const twoPhaseMember = leafType({
+  ...noWins,
+  name: "twoPhaseMember",
+  collects: false,
+  open: hidden,
+});
 
 class TwoPhaseSetHandle<T> extends AnySetHandle<T> {
   /** Returns whether the element is in the set now: false if it was ever removed. */
@@ -187,44 +144,37 @@ class TwoPhaseSetHandle<T> extends AnySetHandle<T> {
   }
 }
 
-class TwoPhaseSetType<T> extends AnySetType<T> {
-  readonly name: string;
-
-  constructor(elements: Keyed<T>) {
-    super(elements, twoPhaseMember);
-    this.name = `twoPhaseSet(${elements.name})`;
-  }
-
-  handle(cursor: Cursor): TwoPhaseSetHandle<T> {
-    return new TwoPhaseSetHandle(this, cursor);
-  }
-}
-
 interface Sets<S, N> {
-  readonly string: S;
-  readonly number: N;
+  readonly string: Type<ReadonlySet<string>, S>;
+  readonly number: Type<ReadonlySet<number>, N>;
 }
 
 /** An add-wins set. Value: a `Set`. */
-export const set: Sets<AddWinsSetType<string>, AddWinsSetType<number>> = frozen({
-  string: frozen(new AddWinsSetType(string)),
-  number: frozen(new AddWinsSetType(number)),
+export const set: Sets<SetHandle<string>, SetHandle<number>> = frozen({
+  string: frozen(new SetType("set", string, presence, SetHandle<string>)),
+  number: frozen(new SetType("set", number, presence, SetHandle<number>)),
 });
 
 /** A remove-wins set. Value: a `Set`. */
-export const removeWinsSet: Sets<RemoveWinsSetType<string>, RemoveWinsSetType<number>> = frozen({
-  string: frozen(new RemoveWinsSetType(string)),
-  number: frozen(new RemoveWinsSetType(number)),
-});
+export const removeWinsSet: Sets<RemoveWinsSetHandle<string>, RemoveWinsSetHandle<number>> = frozen(
+  {
+    string: frozen(
+      new SetType("removeWinsSet", string, removeWinsMember, RemoveWinsSetHandle<string>),
+    ),
+    number: frozen(
+      new SetType("removeWinsSet", number, removeWinsMember, RemoveWinsSetHandle<number>),
+    ),
+  },
+);
 
 /** A set without removals. Value: a `Set`. */
-export const growSet: Sets<GrowSetType<string>, GrowSetType<number>> = frozen({
-  string: frozen(new GrowSetType(string)),
-  number: frozen(new GrowSetType(number)),
+export const growSet: Sets<GrowSetHandle<string>, GrowSetHandle<number>> = frozen({
+  string: frozen(new SetType("growSet", string, presence, GrowSetHandle<string>)),
+  number: frozen(new SetType("growSet", number, presence, GrowSetHandle<number>)),
 });
 
 /** A set in which each element can be removed only once. Value: a `Set`. */
-export const twoPhaseSet: Sets<TwoPhaseSetType<string>, TwoPhaseSetType<number>> = frozen({
-  string: frozen(new TwoPhaseSetType(string)),
-  number: frozen(new TwoPhaseSetType(number)),
+export const twoPhaseSet: Sets<TwoPhaseSetHandle<string>, TwoPhaseSetHandle<number>> = frozen({
+  string: frozen(new SetType("twoPhaseSet", string, twoPhaseMember, TwoPhaseSetHandle<string>)),
+  number: frozen(new SetType("twoPhaseSet", number, twoPhaseMember, TwoPhaseSetHandle<number>)),
 });

@@ -12,7 +12,7 @@
  * earlier ones, and the trash is emptied.
  */
 
-import { type Codec, invariant, struct, text, uint } from "@quorate/kernel";
+import { invariant, struct, text, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
@@ -21,14 +21,15 @@ import { type Derived, type Key, type Leaf, type Node, type Store } from "../cau
 import { between, branchOf, type Extent } from "../position.ts";
 import { placeCodec } from "./list.ts";
 import {
-  AnyType,
+  type AnyType,
   frozen,
   Handle,
   type HandleOf,
-  LeafType,
   type Stability,
   Type,
   type ValueOf,
+  hidden,
+  leafType,
 } from "./type.ts";
 
 /** The permanent identifier of a node. */
@@ -64,23 +65,9 @@ const moveCodec = struct<Move>({ ms: uint, count: uint, parent: text, place: pla
 const MOVES = 0;
 const VALUE = 1;
 
-class MovesType extends LeafType<undefined, undefined> {
-  readonly name = "moves";
-  override readonly dated = true;
-  override readonly item: Codec<unknown> = moveCodec;
+const moves = leafType({ name: "moves", dated: true, item: moveCodec, read: hidden, open: hidden });
 
-  read(): undefined {
-    return undefined;
-  }
-
-  handle(): undefined {
-    return undefined;
-  }
-}
-
-const moves = frozen(new MovesType());
-
-class TreeNodeType extends AnyType {
+class TreeNodeType extends Type<undefined, undefined> {
   readonly leaf = false;
   readonly name = "node";
   readonly value: AnyType;

@@ -26,8 +26,9 @@ export interface Stability {
   readonly quiet: boolean;
 }
 
-/** The part of a type that does not depend on its value and handle. */
-export abstract class AnyType implements Shape {
+/** A type with a value of type `Value`, edited through `Handle`. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- what ValueOf and HandleOf infer
+export abstract class Type<Value, Handle> implements Shape {
   /** Identifies the schema; replicas with different names cannot be merged. */
   abstract readonly name: string;
   abstract readonly leaf: boolean;
@@ -44,12 +45,12 @@ export abstract class AnyType implements Shape {
   /** How items of this leaf are encoded; `undefined` for dots without items. */
   readonly item: Codec<unknown> | undefined = undefined;
 
-  abstract read(store: Store | undefined, state: State): unknown;
-  abstract handle(cursor: Cursor): unknown;
+  abstract read(store: Store | undefined, state: State): Value;
+  abstract handle(cursor: Cursor): Handle;
 
   /** Whether it exists in lists and maps that contain it. */
   isPresent(store: Store | undefined): boolean {
-    return store !== undefined && !isEmpty(store);
+    return hasDots(store);
   }
 
   /** Makes an element exist without content. */
@@ -77,19 +78,33 @@ export abstract class AnyType implements Shape {
   }
 }
 
-/** A type with a value of type `Value`, edited through `Handle`. */
-// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- what ValueOf and HandleOf infer
-export abstract class Type<Value, Handle> extends AnyType {
-  abstract override read(store: Store | undefined, state: State): Value;
-  abstract override handle(cursor: Cursor): Handle;
-}
+export type AnyType = Type<unknown, unknown>;
 
 export type ValueOf<T extends AnyType> = T extends Type<infer Value, unknown> ? Value : never;
 export type HandleOf<T extends AnyType> = T extends Type<unknown, infer Handle> ? Handle : never;
 
-/** A type of one leaf. */
-export abstract class LeafType<Value, Handle> extends Type<Value, Handle> {
+/** What distinguishes the types of one leaf. See {@link Type} for the members and their defaults. */
+export interface LeafParts<Value, Handle> extends Partial<
+  Pick<AnyType, "item" | "dated" | "joinItems" | "removable" | "isPresent" | "collects" | "settle">
+> {
+  readonly name: string;
+  readonly read: (store: Store | undefined, state: State) => Value;
+  readonly open: (type: Type<Value, unknown>, cursor: Cursor) => Handle;
+}
+
+class LeafType<Value, Handle> extends Type<Value, Handle> {
   readonly leaf = true;
+  readonly name: string;
+  readonly read: LeafParts<Value, Handle>["read"];
+  readonly handle: (cursor: Cursor) => Handle;
+
+  constructor({ name, read, open, ...others }: LeafParts<Value, Handle>) {
+    super();
+    this.name = name;
+    this.read = read;
+    this.handle = (cursor) => open(this, cursor);
+    Object.assign(this, others);
+  }
 
   child(_key: Key): AnyType {
     invariant(false, "a leaf has no keys");
@@ -100,20 +115,22 @@ export abstract class LeafType<Value, Handle> extends Type<Value, Handle> {
   }
 }
 
-/** A leaf of dots without items: it exists if it has a dot. */
-class PresenceType extends LeafType<boolean, Cursor> {
-  readonly name = "presence";
-
-  read(store: Store | undefined): boolean {
-    return store !== undefined && !isEmpty(store);
-  }
-
-  handle(cursor: Cursor): Cursor {
-    return cursor;
-  }
+/** A type of one leaf. */
+export function leafType<Value, Handle>(parts: LeafParts<Value, Handle>): Type<Value, Handle> {
+  return frozen(new LeafType(parts));
 }
 
-export const presence: PresenceType = frozen(new PresenceType());
+/** For the inner leaves of a type, which users neither read nor edit. */
+export function hidden(): undefined {
+  return undefined;
+}
+
+export function hasDots(store: Store | undefined): boolean {
+  return store !== undefined && !isEmpty(store);
+}
+
+/** A leaf of dots without items: it exists if it has a dot. */
+export const presence: AnyType = leafType({ name: "presence", read: hasDots, open: hidden });
 
 /** The common part of all handles. */
 export abstract class Handle<Value> {
