@@ -5,6 +5,7 @@
  * - pure packages (kernel, protocols, lab) never import `node:*`;
  * - no file beyond 500 lines, ratcheted: exceptions are listed with their size and reason, and
  *   may not grow;
+ * - no chain of more than three classes (class-depth.mjs);
  * - every workspace has a README with an example; the root has the standard files;
  * - the project names no registry host and no path of one machine;
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
@@ -15,6 +16,7 @@ import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { classProblems } from "./class-depth.mjs";
 import { identifierProblems } from "./identifiers.mjs";
 import { walk, workspaces } from "./workspaces.mjs";
 
@@ -235,6 +237,7 @@ function checkTracked() {
   ];
   const files = execFileSync("git", ["ls-files"], { encoding: "utf8" }).split("\n");
   for (const [file, text] of identifierProblems(files)) problem(file, text);
+  for (const [file, text] of classProblems(files.filter(existsSync))) problem(file, text);
   for (const file of files) {
     if (file === "" || file === "tools/tidy.mjs" || !existsSync(file)) continue;
     const text = readFileSync(file, "utf8");

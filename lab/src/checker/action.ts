@@ -4,8 +4,6 @@ import { type Format, type NodeId, plainText, unreachable, type Vocabulary } fro
 
 import { STEP } from "../notation.ts";
 
-import type { Envelope } from "./model.ts";
-
 export type Action<V extends Vocabulary> = {
   /** The results of `choose`, if it was called. */
   readonly choices?: readonly number[];
@@ -68,4 +66,10 @@ function stepText<V extends Vocabulary>(action: Action<V>, format: ActionFormat<
 
 function records(count: number): string {
   return count === 1 ? "1 record" : `${count} records`;
+}
+
+export interface Envelope<V extends Vocabulary> {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly message: V["Message"];
 }

@@ -2,7 +2,6 @@ export { type Action, actionText } from "./action.ts";
 export type {
   Ask,
   Budgets,
-  Envelope,
   HistoryEvent,
   History,
   Model,
@@ -11,6 +10,7 @@ export type {
   Symmetry,
   View,
 } from "./model.ts";
+export type { Envelope } from "./action.ts";
 export { nextActions } from "./next-actions.ts";
 export { ImpossibleAction, Path } from "./path.ts";
 export { check, type CheckOptions, type Progress, type Verdict, type Violation } from "./search.ts";

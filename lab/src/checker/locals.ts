@@ -7,7 +7,8 @@
 import { fingerprint, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
 
 import { Interner } from "./interning.ts";
-import type { Ask, Envelope, HistoryEvent, Model } from "./model.ts";
+import type { Ask, HistoryEvent, Model } from "./model.ts";
+import type { Envelope } from "./action.ts";
 import { carried, checkedMessages, observes } from "./observation.ts";
 import {
   blank,

@@ -8,7 +8,7 @@
 
 import type { Invariant, NodeId, Process, RequestId, Vocabulary } from "@quorate/kernel";
 
-import type { ActionFormat } from "./action.ts";
+import type { ActionFormat, Envelope } from "./action.ts";
 
 /**
  * The behaviour of the network (K3). Any message may be delayed without a limit, which includes its loss; only
@@ -71,12 +71,6 @@ export interface View<V extends Vocabulary, P, H> {
   readonly history: H;
   /** Messages in flight, created on demand. */
   readonly messages: () => readonly Envelope<V>[];
-}
-
-export interface Envelope<V extends Vocabulary> {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  readonly message: V["Message"];
 }
 
 /** An effect or event of a node, for history variables. */

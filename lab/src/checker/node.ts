@@ -21,7 +21,8 @@ import {
 } from "@quorate/kernel";
 
 import { isSame } from "./interning.ts";
-import type { Disk, Envelope } from "./model.ts";
+import type { Disk } from "./model.ts";
+import type { Envelope } from "./action.ts";
 
 /** A request, response, output or note of a node. */
 type VisibleEvent<V extends Vocabulary> =

@@ -5,7 +5,8 @@
 
 import { copy, type Invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
 
-import type { Envelope, HistoryEvent, Model, NodeView } from "./model.ts";
+import type { HistoryEvent, Model, NodeView } from "./model.ts";
+import type { Envelope } from "./action.ts";
 
 export interface Observation<P, H> {
   readonly history: H;

@@ -11,10 +11,10 @@ import {
   type Vocabulary,
 } from "@quorate/kernel";
 
-import { type Action, actionText } from "./action.ts";
+import { type Action, actionText, type Envelope } from "./action.ts";
 import { isSame } from "./interning.ts";
 import { settingsOf } from "./locals.ts";
-import type { Envelope, HistoryEvent, Model, View } from "./model.ts";
+import type { HistoryEvent, Model, View } from "./model.ts";
 import {
   brokenByDisks,
   brokenByRun,

@@ -12,10 +12,35 @@ import {
 
 import type { Clock } from "./clock.ts";
 import { Disk } from "./disk.ts";
-import type { SimEvent } from "./sim-event.ts";
+import type { Kind, SimEvent } from "./sim-event.ts";
 import { OUT } from "./queue.ts";
 import { Recovery } from "./recovery.ts";
-import type { Simulation } from "./simulation.ts";
+import type { Choices } from "./choices.ts";
+import type { Observer } from "./observer.ts";
+import type { SimulationOptions } from "./options.ts";
+
+export type HostEvent<V extends Vocabulary, P extends Process<V>> = SimEvent<Host<V, P>>;
+
+/** What a node uses of its simulation. */
+interface Simulation<V extends Vocabulary, P extends Process<V>> {
+  readonly now: number;
+  readonly options: SimulationOptions<V, P>;
+  readonly observer: Observer<V, P> | undefined;
+  readonly choices: Choices;
+  transmit(from: Host<V, P>, to: NodeId, honest: V["Message"], eager: boolean): void;
+  answer(node: NodeId, request: RequestId, response: V["Response"]): void;
+  frozen<T>(value: T): T;
+  schedule(
+    delay: number,
+    kind: Kind,
+    host: Host<V, P>,
+    from: NodeId,
+    payload: unknown,
+    number: number,
+  ): HostEvent<V, P>;
+  reschedule(event: HostEvent<V, P>, delay: number): void;
+  callOff(event: HostEvent<V, P>): void;
+}
 
 type Effect<V extends Vocabulary> =
   | {
@@ -52,9 +77,9 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
   readonly disk: Disk<V["Record"]>;
   readonly recovery: Recovery<V, P>;
   readonly clock: Clock;
-  readonly timers: Map<V["Timer"], SimEvent<V, P>> = new Map();
+  readonly timers: Map<V["Timer"], HostEvent<V, P>> = new Map();
   /** Events that were due while the node was paused. */
-  backlog: SimEvent<V, P>[] = [];
+  backlog: HostEvent<V, P>[] = [];
 
   private readonly held: HeldEffects<Effect<V>> = new HeldEffects();
   private readonly simulation: Simulation<V, P>;

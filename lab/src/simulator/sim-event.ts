@@ -1,23 +1,20 @@
 /** Scheduled events of nodes, which can be cancelled. */
 
-import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
+import type { NodeId } from "@quorate/kernel";
 
-import type { Host } from "./host.ts";
 import { OUT, type Queued } from "./queue.ts";
 
 export type Kind = "message" | "timer" | "sync" | "idle" | "request" | "unreachable";
 
-export class SimEvent<V extends Vocabulary, P extends Process<V>> implements Queued<
-  SimEvent<V, P>
-> {
+export class SimEvent<Host> implements Queued<SimEvent<Host>> {
   at: number = OUT;
-  previous: SimEvent<V, P> | undefined;
-  next: SimEvent<V, P> | undefined;
+  previous: SimEvent<Host> | undefined;
+  next: SimEvent<Host> | undefined;
   /** Changes if the node is paused or the timer is set again. */
   time: number;
   order: number;
   readonly kind: Kind;
-  readonly host: Host<V, P>;
+  readonly host: Host;
   /** The sender of the message, or the unreachable node. */
   readonly from: NodeId;
   readonly payload: unknown;
@@ -34,7 +31,7 @@ export class SimEvent<V extends Vocabulary, P extends Process<V>> implements Que
     time: number,
     order: number,
     kind: Kind,
-    host: Host<V, P>,
+    host: Host,
     from: NodeId,
     payload: unknown,
     number: number,

@@ -21,7 +21,7 @@ import { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import { SeededChoices, type Choices, LOST } from "./choices.ts";
 import { SimEvent, type Kind } from "./sim-event.ts";
-import { Host } from "./host.ts";
+import { Host, type HostEvent } from "./host.ts";
 import { Network, type Way } from "./network.ts";
 import { OldCopies } from "./old-copies.ts";
 import { type Observer, observerOf } from "./observer.ts";
@@ -47,7 +47,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   failed: NodeId | undefined;
 
   private readonly hosts: Map<NodeId, Host<V, P>> = new Map();
-  private readonly queue: EventQueue<SimEvent<V, P>> = new EventQueue();
+  private readonly queue: EventQueue<HostEvent<V, P>> = new EventQueue();
   private readonly asked: Map<RequestId, (response: V["Response"]) => void> = new Map();
   private readonly network: Network;
   private readonly capacity: number;
@@ -359,7 +359,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return !busy;
   }
 
-  private happen(host: Host<V, P>, process: P, event: SimEvent<V, P>): void {
+  private happen(host: Host<V, P>, process: P, event: HostEvent<V, P>): void {
     const { kind, from, payload, number } = event;
     switch (kind) {
       case "message":
@@ -463,7 +463,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     from: NodeId,
     payload: unknown,
     number: number,
-  ): SimEvent<V, P> {
+  ): HostEvent<V, P> {
     const time = this.now + delay;
     const order = this.order++;
     const { incarnation } = host;
@@ -474,7 +474,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   }
 
   /** Moves an event in the queue, as if it were scheduled now. */
-  reschedule(event: SimEvent<V, P>, delay: number): void {
+  reschedule(event: HostEvent<V, P>, delay: number): void {
     this.queue.remove(event);
     event.time = this.now + delay;
     event.order = this.order++;
@@ -482,7 +482,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.queue.push(event);
   }
 
-  callOff(event: SimEvent<V, P>): void {
+  callOff(event: HostEvent<V, P>): void {
     if (event.at !== OUT) this.queue.remove(event);
     else {
       const { backlog } = event.host;

@@ -5,7 +5,9 @@
 
 import { invariant } from "@quorate/kernel";
 
-import type { Block, BlockId, Hash, Validator } from "./engine.ts";
+import type { Block, BlockId } from "./block.ts";
+import type { Validator } from "./seals.ts";
+import type { Hash } from "./crypto.ts";
 
 export interface Entry<S> {
   readonly hash: Hash;

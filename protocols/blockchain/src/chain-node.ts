@@ -24,23 +24,21 @@ import {
 import { BlockTree, type Entry, idOf } from "./block-tree.ts";
 import type { ChainCheckpoint, ChainConfig } from "./config.ts";
 import type {
-  Address,
-  Block,
-  BlockId,
   Engine,
   EngineOutput,
   EngineRequest,
   EngineResponse,
   EngineVocabulary,
-  Hash,
-  Header,
-  Validator,
 } from "./engine.ts";
+import type { Block, BlockId, Header } from "./block.ts";
+import type { Validator } from "./seals.ts";
+import type { Address, Hash } from "./crypto.ts";
 import { ForeignChain } from "./foreign-chain.ts";
 import { hashOf } from "./hashing.ts";
 import type { Message, Record, Timer } from "./messages.ts";
 import { PeerFaults } from "./peer-faults.ts";
-import type { ConsensusState, Rules } from "./rules.ts";
+import type { Rules } from "./rules.ts";
+import type { ConsensusState } from "./state.ts";
 import { stateAfter } from "./verification.ts";
 
 export type Ctx = Context<EngineVocabulary>;

@@ -2,8 +2,10 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Block, Crypto, Signer, Validator } from "./engine.ts";
-import type { ConsensusState } from "./rules.ts";
+import type { Block } from "./block.ts";
+import type { Validator } from "./seals.ts";
+import type { Crypto, Signer } from "./crypto.ts";
+import type { ConsensusState } from "./state.ts";
 
 export interface ChainConfig {
   readonly crypto: Crypto;

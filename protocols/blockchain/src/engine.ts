@@ -28,73 +28,9 @@
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";
 
 import type { Message, Note, Record, Timer } from "./messages.ts";
-import type { Seal } from "./seals.ts";
-
-/** The hash of a header, as {@link Crypto.hash} writes it. */
-export type Hash = string;
-
-/** The public identity of a signer, as {@link Crypto.verify} reads it. */
-export type Address = string;
-
-export type Signature = string;
-
-/** Pure functions. Production uses real ones, and simulators a fake that is fast. The object must be frozen. */
-export interface Crypto {
-  hash(bytes: Uint8Array): Hash;
-  /** Returns false for a malformed address or signature, and never throws. */
-  verify(signer: Address, hash: Hash, signature: Signature): boolean;
-}
-
-/** A private key. `sign` is deterministic (RFC 6979, Ed25519). The object must be frozen. */
-export interface Signer {
-  readonly address: Address;
-  sign(hash: Hash): Signature;
-}
-
-/** All that light clients need of a block. */
-export interface Header {
-  /** The hash of the block before; "" for the first block. */
-  readonly parent: Hash;
-  readonly height: number;
-  /** Unix time in whole seconds, greater than the parent's. */
-  readonly timestamp: number;
-  /** Receives the fees. */
-  readonly proposer: Address;
-  readonly payloadHash: Hash;
-  /** Hash of the engine's state before this block, so that a node or a light client can begin at any block. */
-  readonly stateHash: Hash;
-  /** What the rules of the engine need. Its `type` is that of the engine. */
-  readonly seal: Seal;
-  /** Signatures over the hash, which therefore does not cover them. */
-  readonly proof: Proof;
-}
-
-export interface Block extends Header {
-  readonly payload: Uint8Array;
-}
-
-export interface Proof {
-  /** Proof of stake: the round in which the block was committed. */
-  readonly round: number;
-  /** Of the proposer, or of the validators that have committed the block. */
-  readonly signatures: readonly Signed[];
-}
-
-export interface Signed {
-  readonly signer: Address;
-  readonly signature: Signature;
-}
-
-export interface BlockId {
-  readonly hash: Hash;
-  readonly height: number;
-}
-
-/** A validator, and its voting power. */
-export interface Validator {
-  readonly address: Address;
-  readonly power: number;
-}
+import type { Validator } from "./seals.ts";
+import type { Hash, Address } from "./crypto.ts";
+import type { Block, BlockId } from "./block.ts";
 
 export type EngineOutput =
   /** Asks for a payload of a block with these fields, on the state after `parent`, which is the head. */

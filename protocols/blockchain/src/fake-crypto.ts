@@ -2,7 +2,7 @@
 
 import { fingerprint } from "@quorate/kernel";
 
-import type { Address, Crypto, Signer } from "./engine.ts";
+import type { Address, Crypto, Signer } from "./crypto.ts";
 
 export const fakeCrypto: Crypto = Object.freeze({
   hash: (bytes: Uint8Array) => fingerprint(bytes).toString(36),

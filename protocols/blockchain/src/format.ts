@@ -2,10 +2,11 @@
 
 import { type Format, plainText } from "@quorate/kernel";
 
-import type { Block, BlockId, Engine, EngineOutput, EngineRequest } from "./engine.ts";
-import type { EngineVocabulary, Hash } from "./engine.ts";
+import type { Engine, EngineOutput, EngineRequest, EngineVocabulary } from "./engine.ts";
+import type { Block, BlockId } from "./block.ts";
+import type { Hash } from "./crypto.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
-import type { Vote } from "./stake/votes.ts";
+import type { Vote } from "./seals.ts";
 
 /** Enough of a hash to tell blocks apart. */
 function shortHash(hash: Hash): string {

@@ -2,8 +2,9 @@
 
 import { type Codec, encode, struct, text, uint } from "@quorate/kernel";
 
-import type { Block, Crypto, Hash, Header } from "./engine.ts";
-import type { ConsensusState } from "./rules.ts";
+import type { Block, Header } from "./block.ts";
+import type { Crypto, Hash } from "./crypto.ts";
+import type { ConsensusState } from "./state.ts";
 import type { Seal } from "./seals.ts";
 import { sealCodec, stateCodec } from "./wire.ts";
 

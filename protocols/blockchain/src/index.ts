@@ -5,22 +5,15 @@ export {
   ProofOfAuthority,
 } from "./authority/proof-of-authority.ts";
 export type {
-  Address,
-  Block,
-  BlockId,
-  Crypto,
   Engine,
   EngineOutput,
   EngineRequest,
   EngineResponse,
   EngineVocabulary,
-  Hash,
-  Header,
-  Proof,
-  Signature,
-  Signer,
-  Validator,
 } from "./engine.ts";
+export type { Block, BlockId, Header, Proof } from "./block.ts";
+export type { Validator } from "./seals.ts";
+export type { Address, Crypto, Hash, Signature, Signer } from "./crypto.ts";
 export { CHAIN_DEFAULTS, type ChainCheckpoint, type ChainConfig } from "./config.ts";
 export { fakeCrypto, fakeSigner } from "./fake-crypto.ts";
 export { ForeignChain } from "./foreign-chain.ts";
@@ -50,13 +43,15 @@ export {
   merkleRoot,
 } from "./merkle.ts";
 export { PeerFaults } from "./peer-faults.ts";
-export type { ConsensusState, Rules } from "./rules.ts";
+export type { Rules } from "./rules.ts";
+export type { ConsensusState } from "./state.ts";
 export type { AuthoritySeal, Seal, SignerVote, StakeSeal, WorkSeal } from "./seals.ts";
 export { STAKE_DEFAULTS, type StakeConfig } from "./stake/config.ts";
 export { stakeGenesis } from "./stake/genesis.ts";
 export { ProofOfStake } from "./stake/proof-of-stake.ts";
-export { StakeRules, type StakeState } from "./stake/rules.ts";
-export type { Vote, VoteKind } from "./stake/votes.ts";
+export { StakeRules } from "./stake/rules.ts";
+export type { StakeState } from "./state.ts";
+export type { Vote, VoteKind } from "./seals.ts";
 export { skipTo, type Skipped, type TrustingPeriod } from "./stake/light-client.ts";
 export { type Checkpoint, beginAt, type Verified, verifyNext } from "./verification.ts";
 export { ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "./work/proof-of-work.ts";

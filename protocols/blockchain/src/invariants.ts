@@ -3,13 +3,14 @@
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 
 import { type BlockTree, idOf } from "./block-tree.ts";
-import type { Address, Block, BlockId, Hash, Validator } from "./engine.ts";
+import type { Block, BlockId } from "./block.ts";
+import type { Validator, Vote } from "./seals.ts";
+import type { Address, Hash } from "./crypto.ts";
 import type { Message } from "./messages.ts";
 import { idText } from "./format.ts";
 import type { Rules } from "./rules.ts";
 import { hasCorrect } from "./stake/validators.ts";
 import type { VoteBook } from "./stake/vote-book.ts";
-import type { Vote } from "./stake/votes.ts";
 
 /** What the invariants see of any engine. */
 export interface ObservedChain {

@@ -2,9 +2,10 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Address, Block, BlockId, Hash, Signature, Validator } from "./engine.ts";
-import type { ConsensusState } from "./rules.ts";
-import type { Vote, VoteKind } from "./stake/votes.ts";
+import type { Block, BlockId } from "./block.ts";
+import type { Validator, Vote, VoteKind } from "./seals.ts";
+import type { Address, Hash, Signature } from "./crypto.ts";
+import type { ConsensusState } from "./state.ts";
 
 export type Message =
   /** A new block of the sender. */

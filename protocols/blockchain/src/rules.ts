@@ -1,12 +1,8 @@
 /** The rules of an engine as functions of the headers alone. Nodes and light clients share them. */
 
-import type { Address, Crypto, Hash, Header, Validator } from "./engine.ts";
-import type { AuthorityState } from "./authority/rules.ts";
-import type { StakeState } from "./stake/rules.ts";
-import type { WorkState } from "./work/rules.ts";
-
-/** What an engine derives from the headers up to a block. Frozen, so that blocks can share it. */
-export type ConsensusState = AuthorityState | StakeState | WorkState;
+import type { Header } from "./block.ts";
+import type { Validator } from "./seals.ts";
+import type { Address, Crypto, Hash } from "./crypto.ts";
 
 export interface Rules<S> {
   /** The state after the first block. @throws RangeError if no chain can begin with it. */

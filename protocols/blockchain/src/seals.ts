@@ -1,7 +1,6 @@
 /** What each engine adds to a header. */
 
-import type { Address, Validator } from "./engine.ts";
-import type { Equivocation } from "./stake/votes.ts";
+import type { Address, Hash, Signature } from "./crypto.ts";
 
 export type Seal = AuthoritySeal | StakeSeal | WorkSeal;
 
@@ -37,4 +36,28 @@ export interface WorkSeal {
   /** The target in compact form. */
   readonly bits: number;
   readonly nonce: number;
+}
+
+/** A validator, and its voting power. */
+export interface Validator {
+  readonly address: Address;
+  readonly power: number;
+}
+
+export type VoteKind = "prevote" | "precommit";
+
+export interface Vote {
+  readonly kind: VoteKind;
+  readonly height: number;
+  readonly round: number;
+  /** Of the block; "" is a vote for none (nil). */
+  readonly hash: Hash;
+  readonly voter: Address;
+  readonly signature: Signature;
+}
+
+/** Two votes of one validator that contradict each other. */
+export interface Equivocation {
+  readonly first: Vote;
+  readonly second: Vote;
 }

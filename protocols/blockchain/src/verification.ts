@@ -5,9 +5,11 @@
  * the headers from there. For proof of stake it may skip headers: see {@link skipTo}.
  */
 
-import type { Crypto, Hash, Header } from "./engine.ts";
+import type { Header } from "./block.ts";
+import type { Crypto, Hash } from "./crypto.ts";
 import { hashOf, stateHashOf } from "./hashing.ts";
-import type { ConsensusState, Rules } from "./rules.ts";
+import type { Rules } from "./rules.ts";
+import type { ConsensusState } from "./state.ts";
 
 /** A header that has been verified, and the state of the engine after it. */
 export interface Verified<S> {

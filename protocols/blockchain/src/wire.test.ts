@@ -6,12 +6,11 @@ import { test } from "node:test";
 import { type Codec, decode, encode, MalformedInput } from "@quorate/kernel";
 
 import { authorityGenesis } from "./authority/proof-of-authority.ts";
-import type { Block } from "./engine.ts";
+import type { Block } from "./block.ts";
 import { fakeCrypto } from "./fake-crypto.ts";
 import type { Message, Record } from "./messages.ts";
-import type { ConsensusState } from "./rules.ts";
-import type { Seal } from "./seals.ts";
-import type { Vote } from "./stake/votes.ts";
+import type { ConsensusState } from "./state.ts";
+import type { Seal, Vote } from "./seals.ts";
 import { messageCodec, recordCodec } from "./wire.ts";
 
 const VOTE: Vote = { kind: "prevote", height: 7, round: 2, hash: "h", voter: "a", signature: "s" };

@@ -16,13 +16,11 @@ import {
   union,
 } from "@quorate/kernel";
 
-import type { AuthorityState } from "./authority/rules.ts";
-import type { Block, BlockId, Proof, Signed, Validator } from "./engine.ts";
+import type { AuthorityState, ConsensusState } from "./state.ts";
+import type { Block, BlockId, Proof, Signed } from "./block.ts";
+import type { Validator, Seal, SignerVote, Equivocation, Vote } from "./seals.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
-import type { ConsensusState } from "./rules.ts";
-import type { Seal, SignerVote } from "./seals.ts";
 import type { Seat } from "./stake/validators.ts";
-import type { Equivocation, Vote } from "./stake/votes.ts";
 
 /** Heights and Unix times of this size can be added without loss. */
 const NUMBER = uintBelow(2 ** 48);

@@ -2,13 +2,8 @@
 
 import { type Format, plainText, unreachable } from "@quorate/kernel";
 
-import type {
-  SerfMessage,
-  SerfOutput,
-  SerfRequest,
-  SerfResponse,
-  SerfVocabulary,
-} from "./serf/messages.ts";
+import type { SerfMessage } from "./serf/messages.ts";
+import type { SerfOutput, SerfRequest, SerfResponse, SerfVocabulary } from "./serf/vocabulary.ts";
 import type { Serf } from "./serf/serf.ts";
 import type { MemberRecord } from "./swim/member.ts";
 import type { Message, Part } from "./swim/messages.ts";

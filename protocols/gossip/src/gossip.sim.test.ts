@@ -9,7 +9,7 @@ import { lan, local } from "./swim/config.ts";
 import { plainWire } from "./plain-wire.ts";
 import { serfDefaults } from "./serf/config.ts";
 import { Serf } from "./serf/serf.ts";
-import type { SerfOutput, SerfVocabulary } from "./serf/messages.ts";
+import type { SerfOutput, SerfVocabulary } from "./serf/vocabulary.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 12);
 const NODES = ["a", "b", "c", "d", "e", "f", "g"];

@@ -6,7 +6,8 @@ import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 
 import { plainWire } from "./plain-wire.ts";
 import { type SerfConfig, serfDefaults } from "./serf/config.ts";
-import type { SerfMessage, SerfVocabulary } from "./serf/messages.ts";
+import type { SerfMessage } from "./serf/messages.ts";
+import type { SerfVocabulary } from "./serf/vocabulary.ts";
 import { Serf } from "./serf/serf.ts";
 import { lan, type SwimConfig } from "./swim/config.ts";
 import { type MemberRecord, type Name, VERSIONS } from "./swim/member.ts";

@@ -14,29 +14,31 @@ export {
   type JoinIntent,
   type KeyAnswer,
   type KeyOperation,
-  type KeyOutcome,
   type LeaveIntent,
   type LTime,
   LTIME_MAX,
   type Member,
-  type MemberChange,
   type MemberStatus,
   type PastEvents,
   type Query,
   type QueryFilter,
-  type QueryRequest,
   type QueryResponse,
   type Relay,
   type SerfMessage,
-  type SerfNote,
-  type SerfOutput,
   type SerfState,
-  type SerfVocabulary,
   type Tags,
   type UserEvent,
 } from "./serf/messages.ts";
+export type {
+  KeyOutcome,
+  MemberChange,
+  QueryRequest,
+  SerfNote,
+  SerfOutput,
+  SerfVocabulary,
+} from "./serf/vocabulary.ts";
 export { Serf } from "./serf/serf.ts";
-export type { Admission } from "./swim/admission.ts";
+export type { Admission } from "./swim/config.ts";
 export { checkConfig, lan, local, type SwimConfig, type SwimIdentity, wan } from "./swim/config.ts";
 export { type DetectionBounds, detectionBounds } from "./swim/detection-bounds.ts";
 export {

@@ -7,7 +7,7 @@ import { gossipFormat } from "./format.ts";
 import { gossipInvariants } from "./invariants.ts";
 import { plainWire } from "./plain-wire.ts";
 import { type SerfConfig, serfDefaults } from "./serf/config.ts";
-import type { SerfRequest, SerfVocabulary } from "./serf/messages.ts";
+import type { SerfRequest, SerfVocabulary } from "./serf/vocabulary.ts";
 import { Serf } from "./serf/serf.ts";
 import { lan } from "./swim/config.ts";
 

@@ -6,7 +6,7 @@ import { type Address, createAddressFromString, createZeroAddress } from "@ether
 import type { ExecutedBlock } from "./chain/executed-block.ts";
 import type { Proposal } from "./chain/executor.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./development/accounts.ts";
-import type { Genesis } from "./execution/genesis.ts";
+import type { Genesis } from "./execution/genesis-state.ts";
 import { Rules } from "./execution/rules.ts";
 import { ExecutionClient } from "./execution-client.ts";
 import { MemoryStore } from "./storage/store.ts";

@@ -5,7 +5,7 @@ import type { Context } from "@quorate/kernel";
 import { EagerSends } from "@quorate/lab";
 
 import { type Planted, planted } from "../log/planted.ts";
-import type { AuthoritySettings } from "./authority.ts";
+import type { AuthoritySettings } from "./settings.ts";
 
 type Ctx = Context<EngineVocabulary>;
 

@@ -1,20 +1,12 @@
 /** Proof of authority for the lab. */
 
-import {
-  type AuthorityConfig,
-  authorityGenesis,
-  authorityInvariants,
-  ProofOfAuthority,
-} from "@quorate/blockchain";
+import { authorityGenesis, authorityInvariants, ProofOfAuthority } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
 import { authorityBugs } from "./authority-bugs.ts";
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST, REORGANISED } from "./workload.ts";
-
-export type AuthoritySettings = Partial<AuthorityConfig> &
-  Pick<AuthorityConfig, "crypto" | "genesis" | "peers">;
 
 export const proofOfAuthority: Subject<
   LedgerVocabulary,

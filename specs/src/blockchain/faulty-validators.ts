@@ -3,7 +3,7 @@
 import { type Block, type EngineVocabulary, hashOf, ProofOfStake } from "@quorate/blockchain";
 import type { Context, NodeId } from "@quorate/kernel";
 
-import type { StakeSettings } from "./stake.ts";
+import type { StakeSettings } from "./settings.ts";
 
 type Ctx = Context<EngineVocabulary>;
 type Message = EngineVocabulary["Message"];

@@ -1,6 +1,6 @@
 /** Proof of stake for the lab, with faulty validators. */
 
-import { ProofOfStake, type StakeConfig, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
+import { ProofOfStake, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
 import { ATTACKS } from "./faulty-validators.ts";
@@ -8,9 +8,6 @@ import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import { stakeBugs } from "./stake-bugs.ts";
 import { chainSubject } from "./subject.ts";
 import { FINAL, FIRST } from "./workload.ts";
-
-export type StakeSettings = Partial<StakeConfig> &
-  Pick<StakeConfig, "crypto" | "genesis" | "peers">;
 
 export const proofOfStake: Subject<
   LedgerVocabulary,

@@ -18,7 +18,7 @@ interface CellState {
   readonly holder: string | undefined;
 }
 
-export class Witness {
+export class Checker {
   private readonly isBounded: boolean;
   private cell: CellState = {
     revision: 0,

@@ -6,7 +6,7 @@ import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 import { ClientNode, isClientNote } from "./client-node.ts";
 import { ServerNode } from "./server-node.ts";
 import type { CellVocabulary, Operation } from "./vocabulary.ts";
-import { FILES, LOCK, Witness } from "./witness.ts";
+import { FILES, LOCK, Checker } from "./checker.ts";
 
 export type CellNode = ServerNode | ClientNode;
 
@@ -46,7 +46,7 @@ const OPERATIONS: readonly Operation["type"][] = [
 export class CellWorkload implements Workload<CellVocabulary, CellNode> {
   private readonly world: RunView<CellVocabulary, CellNode>;
   private readonly nodes: readonly NodeId[];
-  private readonly witness: Witness;
+  private readonly checker: Checker;
 
   /** @param isBounded - Whether clocks drift only as much as leases allow for. */
   constructor(
@@ -56,12 +56,12 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
   ) {
     this.world = world;
     this.nodes = nodes;
-    this.witness = new Witness(isBounded);
+    this.checker = new Checker(isBounded);
   }
 
   stepped(node: NodeId, process: CellNode): Broken | undefined {
-    if (process instanceof ClientNode) return this.witness.check(node, process);
-    this.witness.observe(process.cell);
+    if (process instanceof ClientNode) return this.checker.check(node, process);
+    this.checker.observe(process.cell);
     return undefined;
   }
 

@@ -22,7 +22,7 @@ import { EngineInvariant } from "../blockchain/engine-invariant.ts";
 import { Execution } from "../blockchain/execution.ts";
 import { Ledger, ledgerFormat, type LedgerVocabulary } from "../blockchain/ledger.ts";
 import { EPOCH_S, FIRST } from "../blockchain/workload.ts";
-import type { StakeSettings } from "../blockchain/stake.ts";
+import type { StakeSettings } from "../blockchain/settings.ts";
 
 export interface StakeParameters {
   /** Power of the faulty validator. The correct ones have 2 each. */

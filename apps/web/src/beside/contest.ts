@@ -44,9 +44,9 @@ export const GROUPS: readonly Group[] = [
 ];
 
 /** What is done to all protocols at the same time. */
-export type Deed = "ask" | "crash" | "isolate" | "repair";
+export type Action = "ask" | "crash" | "isolate" | "repair";
 
-const DEEDS: { readonly [deed in Deed]: (session: Session) => void } = {
+const ACTIONS: { readonly [action in Action]: (session: Session) => void } = {
   ask(session) {
     const { display, frame } = session;
     const target = display.target(frame);
@@ -67,7 +67,7 @@ const DEEDS: { readonly [deed in Deed]: (session: Session) => void } = {
 
 interface Done {
   readonly atMs: number;
-  readonly deed: Deed;
+  readonly action: Action;
 }
 
 /** `logs,seed=7,until=900,do=300.ask~600.crash`. */
@@ -87,7 +87,7 @@ export class Contest {
 
   /** @throws RunError for a line that {@link line} has not written. */
   static async open(line: string): Promise<Contest> {
-    const [, name, seed = "1", until = "0", deeds = ""] = LINE.exec(line) ?? [];
+    const [, name, seed = "1", until = "0", actions = ""] = LINE.exec(line) ?? [];
     const group = GROUPS.find((each) => each.name === name);
     if (group === undefined)
       throw new RunError(`"${line}" names no group of protocols, or has a malformed action`);
@@ -96,12 +96,12 @@ export class Contest {
       return new Session(display!, newRun(display!, Number(seed), { nodes: 5 }));
     });
     const contest = new Contest(group, Number(seed), runs);
-    for (const token of deeds.split("~").filter((each) => each !== "")) {
-      const [atMs, deed = ""] = token.split(".");
-      if (!Object.hasOwn(DEEDS, deed)) throw new RunError(`there is no action ${deed}`);
+    for (const token of actions.split("~").filter((each) => each !== "")) {
+      const [atMs, action = ""] = token.split(".");
+      if (!Object.hasOwn(ACTIONS, action)) throw new RunError(`there is no action ${action}`);
       contest.seek(Number(atMs) - 1);
       // As just checked.
-      contest.perform(deed as Deed);
+      contest.perform(action as Action);
     }
     contest.seek(Number(until));
     return contest;
@@ -111,8 +111,8 @@ export class Contest {
   get line(): string {
     const { group, seed, nowMs } = this;
     const done = this.done.filter(({ atMs }) => atMs <= nowMs);
-    const deeds = done.map(({ atMs, deed }) => `${atMs}.${deed}`).join("~");
-    return `${group.name},seed=${seed},until=${Math.floor(nowMs)}${deeds === "" ? "" : `,do=${deeds}`}`;
+    const actions = done.map(({ atMs, action }) => `${atMs}.${action}`).join("~");
+    return `${group.name},seed=${seed},until=${Math.floor(nowMs)}${actions === "" ? "" : `,do=${actions}`}`;
   }
 
   get nowMs(): number {
@@ -139,10 +139,10 @@ export class Contest {
   }
 
   /** Does the same to all protocols right after the shown moment, and drops all later actions. */
-  perform(deed: Deed): void {
+  perform(action: Action): void {
     const { nowMs } = this;
-    for (const session of this.sessions) DEEDS[deed](session);
+    for (const session of this.sessions) ACTIONS[action](session);
     const earlier = this.done.filter(({ atMs }) => atMs <= nowMs);
-    this.done = [...earlier, { atMs: this.nowMs, deed }];
+    this.done = [...earlier, { atMs: this.nowMs, action }];
   }
 }

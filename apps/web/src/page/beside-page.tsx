@@ -3,7 +3,7 @@
 import { RunError } from "@quorate/lab";
 import { type ComponentChildren, render } from "preact";
 
-import { Contest, type Deed, type Group, GROUPS } from "../beside/contest.ts";
+import { Contest, type Action, type Group, GROUPS } from "../beside/contest.ts";
 import { tallyOf } from "../beside/tally.ts";
 import type { Session } from "../play/session.ts";
 import { Ring } from "../stage/ring.tsx";
@@ -66,8 +66,8 @@ export class Beside {
     this.save("replaceState");
   }
 
-  private perform(deed: Deed): void {
-    this.contest!.perform(deed);
+  private perform(action: Action): void {
+    this.contest!.perform(action);
     this.save("pushState");
   }
 
@@ -80,13 +80,13 @@ export class Beside {
   press(key: string): boolean {
     const { contest } = this;
     if (contest === undefined) return false;
-    const deed = deedsOf(contest.group).find((each) => each.key === key)?.deed;
+    const action = actionsOf(contest.group).find((each) => each.key === key)?.action;
     if (key === " ") this.toggle();
     else if (key === ".") this.show(() => contest.step());
     else if (key === "ArrowLeft") this.show(() => contest.seek(contest.nowMs - 20));
     else if (key === "ArrowRight") this.show(() => contest.seek(contest.nowMs + 20));
-    else if (deed === undefined) return false;
-    else this.perform(deed);
+    else if (action === undefined) return false;
+    else this.perform(action);
     return true;
   }
 
@@ -110,7 +110,7 @@ export class Beside {
               <h1>The same faults, the same clients</h1>
               <p>{`Each button acts on all protocols at once. Each has its own ${contest.group.leader}.`}</p>
             </div>
-            <Deeds group={contest.group} onPerform={(deed) => this.perform(deed)} />
+            <Actions group={contest.group} onPerform={(action) => this.perform(action)} />
             <Tallies contest={contest} />
             {contest.sessions.map((session) => (
               <Cluster key={session.display.title} session={session} />
@@ -162,31 +162,31 @@ function Choice({ contest: { group, seed } }: { readonly contest: Contest }): Co
   );
 }
 
-function deedsOf({ leader, operation }: Group) {
+function actionsOf({ leader, operation }: Group) {
   return [
-    { deed: "ask", key: operation[0]!.toLowerCase(), label: operation },
-    { deed: "crash", key: "c", label: `Crash the ${leader}` },
-    { deed: "isolate", key: "i", label: `Isolate the ${leader}` },
-    { deed: "repair", key: "h", label: "Repair everything" },
+    { action: "ask", key: operation[0]!.toLowerCase(), label: operation },
+    { action: "crash", key: "c", label: `Crash the ${leader}` },
+    { action: "isolate", key: "i", label: `Isolate the ${leader}` },
+    { action: "repair", key: "h", label: "Repair everything" },
   ] as const;
 }
 
-function Deeds({
+function Actions({
   group,
   onPerform,
 }: {
   readonly group: Group;
-  readonly onPerform: (deed: Deed) => void;
+  readonly onPerform: (action: Action) => void;
 }): ComponentChildren {
   return (
     <div class="buttons" role="group" aria-label="Clients and faults">
-      {deedsOf(group).map(({ deed, key, label }) => (
+      {actionsOf(group).map(({ action, key, label }) => (
         <button
-          key={deed}
+          key={action}
           type="button"
-          id={deed}
+          id={action}
           title={`Key: ${key}`}
-          onClick={() => onPerform(deed)}
+          onClick={() => onPerform(action)}
         >
           {label}
         </button>

@@ -13,8 +13,8 @@ import {
   type Spectator,
 } from "@quorate/lab";
 
-import type { Display, Sentence } from "../protocols/display.ts";
 import { firstAfter, Track } from "./track.ts";
+import type { Sentence, Recordable } from "./recordable.ts";
 
 /** A message on its way. */
 export interface Flight {
@@ -79,7 +79,7 @@ export class Recording<V = unknown> implements Spectator {
   readonly untilMs: number;
   readonly finding: Finding | undefined;
 
-  private readonly display: Display<V>;
+  private readonly display: Recordable<V>;
   private simulation: { readonly now: number } = { now: 0 };
   private readonly requests: Map<RequestId, Operated> = new Map();
   /** Minor events since the last major one. */
@@ -88,7 +88,7 @@ export class Recording<V = unknown> implements Spectator {
   private readonly unsynced: Map<NodeId, { readonly position: number; readonly index: number }[]> =
     new Map();
 
-  constructor(display: Display<V>, run: Run, untilMs: number) {
+  constructor(display: Recordable<V>, run: Run, untilMs: number) {
     this.display = display;
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));

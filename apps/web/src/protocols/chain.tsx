@@ -6,7 +6,8 @@ import type { Subject } from "@quorate/lab";
 
 import type { Frame } from "../play/frame.ts";
 import { branchesOf, type ChainProcess, type ChainView, viewOf } from "./chain-view.ts";
-import type { Display, Goal, Headline, MessageKind, PanelProps, Sentence } from "./display.ts";
+import type { Display, Goal, Headline, MessageKind, PanelProps } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { IndexTable } from "./index-table.tsx";
 
 /** What differs between the chains. */

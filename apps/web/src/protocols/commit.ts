@@ -7,7 +7,8 @@ import type { Subject } from "@quorate/lab";
 import type { Frame } from "../play/frame.ts";
 import { CommitPanel } from "./commit-panel.tsx";
 import { type CommitView, inDoubt, pendingAt, viewOf } from "./commit-view.ts";
-import type { Display, Face, Goal, Headline, MessageKind, Sentence } from "./display.ts";
+import type { Display, Face, Goal, Headline, MessageKind } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 
 type Note = CommitVocabulary["Note"];
 

@@ -9,7 +9,8 @@ import {
 } from "@quorate/specs/crdt";
 
 import type { Frame } from "../play/frame.ts";
-import type { Display, Goal, Headline, Operation, PanelProps, Sentence } from "./display.ts";
+import type { Display, Goal, Headline, Operation, PanelProps } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { ColumnHeadings, NodeHeading } from "./headings.tsx";
 
 interface CrdtView {

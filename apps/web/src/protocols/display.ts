@@ -3,11 +3,12 @@
  * state. All members are methods or data, so that displays of different protocols can be in one table.
  */
 
-import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
-import type { Settings, Subject } from "@quorate/lab";
+import type { NodeId } from "@quorate/kernel";
+import type { Settings } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../play/frame.ts";
+import type { Recordable } from "../play/recordable.ts";
 
 /** What a message is for. Each kind has a shape and a colour. */
 export type MessageKind = "vote" | "data" | "heartbeat" | "other";
@@ -21,13 +22,6 @@ export interface Face {
   readonly role: string;
   /** A second line inside the node. */
   readonly detail: string;
-}
-
-/** An event in words. */
-export interface Sentence {
-  readonly text: string;
-  /** Important events are marked on the time axis. */
-  readonly isMajor: boolean;
 }
 
 export interface Headline {
@@ -70,8 +64,7 @@ export interface StageProps {
   readonly onLink?: (from: NodeId, to: NodeId) => void;
 }
 
-export interface Display<V = unknown> {
-  readonly subject: Subject;
+export interface Display<V = unknown> extends Recordable<V> {
   readonly title: string;
   /** What the protocol is for, in words for beginners. */
   readonly purpose: string;
@@ -81,26 +74,14 @@ export interface Display<V = unknown> {
   readonly stage?: (this: void, props: StageProps) => ComponentChildren;
   /** Settings of a new run that differ from the defaults of the subject. */
   readonly settings: Settings;
-  /** The timer that the page shows around a node, with its longest duration. */
-  readonly timer:
-    | { readonly name: string; readonly maxMs: number; readonly text: string }
-    | undefined;
   /** The kinds of messages for the legend. */
   readonly kinds: readonly (readonly [MessageKind, string])[];
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
-  /** Returns `before` if nothing that the page shows has changed. */
-  view(process: Process<Vocabulary>, before: V | undefined): V;
-  /** The first position in a log that a record changes. */
-  writes(record: unknown): number | undefined;
   face(view: V): Face;
   kindOf(message: unknown): MessageKind;
   /** Whether the message answers another one. */
   isReply(message: unknown): boolean;
-  request(request: unknown): { readonly text: string };
-  response(response: unknown): { readonly text: string; readonly isServed: boolean };
-  /** The event that a note reports, or `undefined` if it is not worth a line. */
-  sentence(node: NodeId, note: unknown): Sentence | undefined;
   /** Where a client sends its requests. @param selected - A running node that the reader has selected. */
   target(frame: Frame<V>, selected?: NodeId): NodeId | undefined;
   headline(frame: Frame<V>): Headline;

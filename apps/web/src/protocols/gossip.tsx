@@ -6,7 +6,8 @@ import { gossip as subject } from "@quorate/specs/gossip";
 
 import type { Frame } from "../play/frame.ts";
 import { Crowd } from "../stage/crowd.tsx";
-import type { Display, Face, Goal, Headline, MessageKind, Sentence } from "./display.ts";
+import type { Display, Face, Goal, Headline, MessageKind } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { GossipPanel } from "./gossip-panel.tsx";
 import { accurate, type GossipView, hasEvent, informed, viewOf } from "./gossip-view.ts";
 

@@ -5,7 +5,8 @@ import type { NodeId } from "@quorate/kernel";
 import type { Subject } from "@quorate/lab";
 
 import type { Frame } from "../play/frame.ts";
-import type { Display, Face, Headline, MessageKind, Operation, Sentence } from "./display.ts";
+import type { Display, Face, Headline, MessageKind, Operation } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { LOG_GOALS } from "./log-goals.ts";
 import { LogPanel } from "./log-panel.tsx";
 import { type AnyLog, leaderOf, type LogView, viewOf } from "./log-view.ts";

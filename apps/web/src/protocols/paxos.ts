@@ -4,7 +4,8 @@ import type { MultiPaxosVocabulary } from "@quorate/consensus/paxos";
 import type { NodeId } from "@quorate/kernel";
 import { paxos as subject } from "@quorate/specs/paxos";
 
-import type { Display, Sentence } from "./display.ts";
+import type { Display } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { logDisplay } from "./log.ts";
 import type { LogView } from "./log-view.ts";
 

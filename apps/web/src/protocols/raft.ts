@@ -4,7 +4,8 @@ import type { RaftVocabulary } from "@quorate/consensus/raft";
 import type { NodeId } from "@quorate/kernel";
 import { raft as subject } from "@quorate/specs/raft";
 
-import type { Display, Sentence } from "./display.ts";
+import type { Display } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { logDisplay } from "./log.ts";
 import type { LogView } from "./log-view.ts";
 

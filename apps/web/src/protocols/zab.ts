@@ -4,7 +4,8 @@ import type { ZabVocabulary } from "@quorate/consensus/zab";
 import type { NodeId } from "@quorate/kernel";
 import { zab as subject } from "@quorate/specs/zab";
 
-import type { Display, Sentence } from "./display.ts";
+import type { Display } from "./display.ts";
+import type { Sentence } from "../play/recordable.ts";
 import { logDisplay } from "./log.ts";
 import type { LogView } from "./log-view.ts";
 

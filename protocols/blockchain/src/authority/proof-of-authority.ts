@@ -6,17 +6,13 @@
 import type { Entry } from "../block-tree.ts";
 import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
 import { CHAIN_DEFAULTS, type ChainConfig, checkSettings } from "../config.ts";
-import type { Address, Block, Crypto, EngineRequest, EngineResponse } from "../engine.ts";
+import type { EngineRequest, EngineResponse } from "../engine.ts";
+import type { Block } from "../block.ts";
+import type { Address, Crypto } from "../crypto.ts";
 import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { AuthoritySeal, SignerVote } from "../seals.ts";
-import {
-  AuthorityRules,
-  type AuthorityState,
-  endsEpoch,
-  isInTurn,
-  isUseful,
-  maySign,
-} from "./rules.ts";
+import { AuthorityRules, endsEpoch, isInTurn, isUseful, maySign } from "./rules.ts";
+import type { AuthorityState } from "../state.ts";
 
 export interface AuthorityConfig extends ChainConfig {
   /** Least time between two blocks, in seconds. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { fakeCrypto } from "../fake-crypto.ts";
-import type { Header } from "../engine.ts";
+import type { Header } from "../block.ts";
 import { AuthorityRules } from "./rules.ts";
 
 /** The signers after some blocks, or the rule that one breaks. `A+C`: a block of A with a vote to add C. `A-C`: to remove it. `A`: a block without a vote. */

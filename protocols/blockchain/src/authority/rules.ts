@@ -5,26 +5,11 @@
  * consecutive blocks, so a minority of N signers cannot build a long chain.
  */
 
-import type { Address, Crypto, Hash, Header, Validator } from "../engine.ts";
+import type { Header } from "../block.ts";
+import type { Validator, AuthoritySeal, SignerVote } from "../seals.ts";
+import type { Address, Crypto, Hash } from "../crypto.ts";
 import { equalPower, isSignedByProposer, type Rules } from "../rules.ts";
-import type { AuthoritySeal, SignerVote } from "../seals.ts";
-
-export interface AuthorityState {
-  readonly type: "authority";
-  readonly weight: number;
-  /** Of the last block. */
-  readonly timestamp: number;
-  /** Sorted. */
-  readonly signers: readonly Address[];
-  /** Proposers of the last ⌊N/2⌋ blocks, the oldest first: they may not sign the next one. */
-  readonly recent: readonly Address[];
-  /** Votes of this epoch that have not led to a change. */
-  readonly ballots: readonly Ballot[];
-}
-
-interface Ballot extends SignerVote {
-  readonly voter: Address;
-}
+import type { AuthorityState, Ballot } from "../state.ts";
 
 export interface AuthorityRulesConfig {
   readonly crypto: Crypto;

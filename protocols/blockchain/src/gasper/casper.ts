@@ -9,7 +9,8 @@
  * rules, and the votes prove it.
  */
 
-import type { Address, Hash, Validator } from "../engine.ts";
+import type { Validator } from "../seals.ts";
+import type { Address, Hash } from "../crypto.ts";
 import { totalPower } from "../stake/validators.ts";
 
 export interface EpochCheckpoint {

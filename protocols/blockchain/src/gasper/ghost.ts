@@ -3,7 +3,8 @@
  * justified block on, it follows at each fork the branch for which most stake has voted last.
  */
 
-import type { Address, Hash, Validator } from "../engine.ts";
+import type { Validator } from "../seals.ts";
+import type { Address, Hash } from "../crypto.ts";
 
 /** A block as the fork choice sees it. */
 export interface BlockLink {

@@ -1,7 +1,7 @@
 /** Proofs that validators have voted twice, until a block contains them. */
 
-import type { Address, Validator } from "../engine.ts";
-import type { Equivocation } from "./votes.ts";
+import type { Validator, Equivocation } from "../seals.ts";
+import type { Address } from "../crypto.ts";
 
 const MOST = 16;
 

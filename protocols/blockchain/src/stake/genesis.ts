@@ -1,6 +1,8 @@
 /** The first block of a chain under proof of stake. */
 
-import type { Block, Crypto, Validator } from "../engine.ts";
+import type { Block } from "../block.ts";
+import type { Validator } from "../seals.ts";
+import type { Crypto } from "../crypto.ts";
 import { type First, genesisBlock } from "../hashing.ts";
 
 export function stakeGenesis(

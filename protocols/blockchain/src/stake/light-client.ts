@@ -7,10 +7,12 @@
  * left could sign another chain (a long-range attack).
  */
 
-import type { Crypto, Header } from "../engine.ts";
+import type { Header } from "../block.ts";
+import type { Crypto } from "../crypto.ts";
 import { hashOf, stateHashOf } from "../hashing.ts";
 import type { Checkpoint, Verified } from "../verification.ts";
-import type { StakeRules, StakeState } from "./rules.ts";
+import type { StakeRules } from "./rules.ts";
+import type { StakeState } from "../state.ts";
 import { totalPower } from "./validators.ts";
 
 /** `tooFar`: too many validators have changed. The client verifies a header between first. */

@@ -21,18 +21,21 @@ import {
   type Verdict,
 } from "../chain-node.ts";
 import { checkSettings } from "../config.ts";
-import type { Address, Block, EngineResponse, Hash, Header } from "../engine.ts";
+import type { EngineResponse } from "../engine.ts";
+import type { Block, Header } from "../block.ts";
+import type { Address, Hash } from "../crypto.ts";
 import { hashOf, stateHashOf } from "../hashing.ts";
 import type { Message, Proposal, Record } from "../messages.ts";
-import type { StakeSeal } from "../seals.ts";
+import type { StakeSeal, Vote, VoteKind } from "../seals.ts";
 import { STAKE_DEFAULTS, type StakeConfig } from "./config.ts";
 import { EarlyMessages, type HeightMessage } from "./early-messages.ts";
-import { absentFrom, isSameUpdates, offendersOf, StakeRules, type StakeState } from "./rules.ts";
+import { absentFrom, isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
+import type { StakeState } from "../state.ts";
 import { EvidenceBook } from "./evidence-book.ts";
 import { ProposalBook } from "./proposal-book.ts";
 import { isQuorum, proposerOf, type Seat } from "./validators.ts";
 import { VoteBook } from "./vote-book.ts";
-import { isProposal, isSigned, signProposal, signVote, type Vote, type VoteKind } from "./votes.ts";
+import { isProposal, isSigned, signProposal, signVote } from "./votes.ts";
 
 /** A block, and the round in which it had a quorum of prevotes. */
 interface Backed {

@@ -1,6 +1,7 @@
 /** The proposals for one height, and whether the execution layer has accepted their blocks. */
 
-import type { Block, Hash } from "../engine.ts";
+import type { Block } from "../block.ts";
+import type { Hash } from "../crypto.ts";
 import type { Proposal } from "../messages.ts";
 
 interface KnownProposal {

@@ -3,12 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Header } from "../engine.ts";
+import type { Header } from "../block.ts";
 import { fakeCrypto, fakeSigner } from "../fake-crypto.ts";
-import type { StakeSeal } from "../seals.ts";
-import { StakeRules, type StakeState } from "./rules.ts";
+import type { StakeSeal, Vote } from "../seals.ts";
+import { StakeRules } from "./rules.ts";
+import type { StakeState } from "../state.ts";
 import { proposerOf, rotate, updated } from "./validators.ts";
-import { signVote, type Vote } from "./votes.ts";
+import { signVote } from "./votes.ts";
 
 const CHAIN = "chain";
 const rules = new StakeRules({

@@ -6,20 +6,13 @@
  */
 
 import type { Entry } from "../block-tree.ts";
-import type { Address, Crypto, Hash, Header, Validator } from "../engine.ts";
+import type { Header } from "../block.ts";
+import type { Validator, StakeSeal } from "../seals.ts";
+import type { Address, Crypto, Hash } from "../crypto.ts";
 import type { Rules } from "../rules.ts";
-import type { StakeSeal } from "../seals.ts";
 import { isQuorum, rotate, type Seat, updated } from "./validators.ts";
 import { isEquivocation, votedHash } from "./votes.ts";
-
-export interface StakeState {
-  readonly type: "stake";
-  readonly height: number;
-  /** Those that decide on the next block, sorted by address. */
-  readonly validators: readonly Seat[];
-  /** Validators that have voted twice. They never return. */
-  readonly expelled: readonly Address[];
-}
+import type { StakeState } from "../state.ts";
 
 export interface StakeRulesConfig {
   readonly crypto: Crypto;

@@ -1,6 +1,7 @@
 /** Validators with their voting power, and the order in which they propose. */
 
-import type { Address, Validator } from "../engine.ts";
+import type { Validator } from "../seals.ts";
+import type { Address } from "../crypto.ts";
 
 /** A validator as the chain keeps it. */
 export interface Seat extends Validator {

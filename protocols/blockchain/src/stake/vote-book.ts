@@ -3,9 +3,9 @@
  * for its block: another node may have seen only that one.
  */
 
-import type { Address, Hash, Validator } from "../engine.ts";
+import type { Validator, Vote, VoteKind } from "../seals.ts";
+import type { Address, Hash } from "../crypto.ts";
 import { hasCorrect } from "./validators.ts";
-import type { Vote, VoteKind } from "./votes.ts";
 
 /** Votes for later rounds that are kept of each validator, however far ahead of this node it is. */
 const VOTES_AHEAD = 100;

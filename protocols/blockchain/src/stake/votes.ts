@@ -2,27 +2,10 @@
 
 import { utf8 } from "@quorate/kernel";
 
-import type { Address, Crypto, Hash, Signature, Signer } from "../engine.ts";
+import type { Address, Crypto, Hash, Signer } from "../crypto.ts";
 import { hashOf } from "../hashing.ts";
 import type { Proposal } from "../messages.ts";
-
-export type VoteKind = "prevote" | "precommit";
-
-export interface Vote {
-  readonly kind: VoteKind;
-  readonly height: number;
-  readonly round: number;
-  /** Of the block; "" is a vote for none (nil). */
-  readonly hash: Hash;
-  readonly voter: Address;
-  readonly signature: Signature;
-}
-
-/** Two votes of one validator that contradict each other. */
-export interface Equivocation {
-  readonly first: Vote;
-  readonly second: Vote;
-}
+import type { Vote, Equivocation } from "../seals.ts";
 
 /** What a validator signs. `chain`: the hash of the first block, so that a vote counts on one chain only. */
 export function votedHash(

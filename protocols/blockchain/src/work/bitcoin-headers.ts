@@ -1,6 +1,7 @@
 /** Verifies headers of Bitcoin, in their own format of 80 bytes, by the rules of {@link nextWorkState}. */
 
-import { firstWorkState, nextWorkState, type WorkState } from "./rules.ts";
+import { firstWorkState, nextWorkState } from "./rules.ts";
+import type { WorkState } from "../state.ts";
 import { BITCOIN, targetOf } from "./targets.ts";
 
 const HEADER_BYTES = 80;

@@ -7,10 +7,13 @@
 
 import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
 import { CHAIN_DEFAULTS, type ChainConfig, checkSettings } from "../config.ts";
-import type { Block, Crypto, EngineResponse, Hash } from "../engine.ts";
+import type { EngineResponse } from "../engine.ts";
+import type { Block } from "../block.ts";
+import type { Crypto, Hash } from "../crypto.ts";
 import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { WorkSeal } from "../seals.ts";
-import { nextBits, type WorkFunction, WorkRules, type WorkState } from "./rules.ts";
+import { nextBits, type WorkFunction, WorkRules } from "./rules.ts";
+import type { WorkState } from "../state.ts";
 import { type Difficulty, targetOf } from "./targets.ts";
 
 export interface WorkConfig extends ChainConfig {

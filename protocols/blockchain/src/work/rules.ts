@@ -1,21 +1,11 @@
 /** The rules of Nakamoto's proof of work, for this package's headers and for those of Bitcoin. */
 
-import type { Hash, Header, Validator } from "../engine.ts";
+import type { Header } from "../block.ts";
+import type { Validator } from "../seals.ts";
+import type { Hash } from "../crypto.ts";
 import type { Rules } from "../rules.ts";
 import { adjusted, type Difficulty, targetOf, workOf } from "./targets.ts";
-
-export interface WorkState {
-  readonly type: "work";
-  /** Expected number of attempts for the whole chain. */
-  readonly work: bigint;
-  readonly height: number;
-  /** Target of the block, in compact form. */
-  readonly bits: number;
-  /** When the first block of this period was found. */
-  readonly periodFrom: number;
-  /** Timestamps of the last 11 blocks, the oldest first. */
-  readonly recent: readonly number[];
-}
+import type { WorkState } from "../state.ts";
 
 /** What the rules need of a header. */
 export interface Stamped {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { AROUND_ADJUSTMENT, GENESIS, PERIOD_START } from "./bitcoin-headers.fixture.ts";
 import { verifyBitcoinHeaders } from "./bitcoin-headers.ts";
-import type { WorkState } from "./rules.ts";
+import type { WorkState } from "../state.ts";
 import { adjusted, BITCOIN, bitsOf, targetOf, workOf } from "./targets.ts";
 
 function sha256d(bytes: Uint8Array): Uint8Array {

@@ -8,7 +8,8 @@ import type { Context } from "@quorate/kernel";
 import type { Name } from "../swim/member.ts";
 import type { SerfConfig } from "./config.ts";
 import type { MemberEvent } from "./members.ts";
-import type { Member, MemberChange, SerfVocabulary, UserEvent } from "./messages.ts";
+import type { Member, UserEvent } from "./messages.ts";
+import type { MemberChange, SerfVocabulary } from "./vocabulary.ts";
 
 type Ctx = Context<SerfVocabulary>;
 

@@ -7,7 +7,8 @@ import type { Swim } from "../swim/swim.ts";
 import { UserEventCoalescer } from "./coalescer.ts";
 import type { SerfConfig } from "./config.ts";
 import { LamportClock } from "./lamport.ts";
-import { LTIME_MAX, type PastEvents, type SerfVocabulary, type UserEvent } from "./messages.ts";
+import { LTIME_MAX, type PastEvents, type UserEvent } from "./messages.ts";
+import type { SerfVocabulary } from "./vocabulary.ts";
 import { RecentMessages } from "./recent-messages.ts";
 
 type Ctx = Context<SerfVocabulary>;

@@ -2,7 +2,8 @@
 
 import type { Address, Name } from "../swim/member.ts";
 import type { Wire } from "../wire.ts";
-import type { KeyAnswer, KeyOperation, KeyOutcome, QueryRequest } from "./messages.ts";
+import type { KeyAnswer, KeyOperation } from "./messages.ts";
+import type { KeyOutcome, QueryRequest } from "./vocabulary.ts";
 
 /** Prefix of their names. Users cannot send such queries, except for a ping. */
 export const INTERNAL = "_serf_";

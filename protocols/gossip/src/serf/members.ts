@@ -15,9 +15,9 @@ import {
   type LTime,
   LTIME_MAX,
   type Member,
-  type MemberChange,
   type MemberStatus,
 } from "./messages.ts";
+import type { MemberChange } from "./vocabulary.ts";
 
 export interface MemberEvent {
   readonly change: MemberChange;

@@ -17,13 +17,10 @@ import {
   type LTime,
   LTIME_MAX,
   type Query,
-  type QueryRequest,
   type QueryResponse,
-  type QueryTimer,
   type SerfMessage,
-  type SerfTimer,
-  type SerfVocabulary,
 } from "./messages.ts";
+import type { QueryRequest, QueryTimer, SerfTimer, SerfVocabulary } from "./vocabulary.ts";
 import { RecentMessages } from "./recent-messages.ts";
 
 type Ctx = Context<SerfVocabulary>;

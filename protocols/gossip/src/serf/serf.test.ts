@@ -16,7 +16,8 @@ import {
   userMessages,
 } from "../harness.fixture.ts";
 import { serfDefaults } from "./config.ts";
-import { LTIME_MAX, type SerfMessage, type SerfState, type SerfVocabulary } from "./messages.ts";
+import { LTIME_MAX, type SerfMessage, type SerfState } from "./messages.ts";
+import type { SerfVocabulary } from "./vocabulary.ts";
 import { Serf } from "./serf.ts";
 
 function statuses(harness: SerfHarness): { [name: string]: string } {

@@ -35,22 +35,24 @@ import {
   packKeyAnswer,
 } from "./internal-queries.ts";
 import { type IntentResult, type MemberEvent, MemberList } from "./members.ts";
-import {
-  type JoinIntent,
-  type KeyOperation,
-  type LeaveIntent,
-  type Member,
-  type Query,
-  type QueryRequest,
-  type SerfMessage,
-  type SerfNote,
-  type SerfRecord,
-  type SerfRequest,
-  type SerfResponse,
-  type SerfState,
-  type SerfTimer,
-  type SerfVocabulary,
+import type {
+  JoinIntent,
+  KeyOperation,
+  LeaveIntent,
+  Member,
+  Query,
+  SerfMessage,
+  SerfState,
 } from "./messages.ts";
+import type {
+  QueryRequest,
+  SerfNote,
+  SerfRecord,
+  SerfRequest,
+  SerfResponse,
+  SerfTimer,
+  SerfVocabulary,
+} from "./vocabulary.ts";
 import { isQueryTimer, type OpenQuery, Queries, sendMessage } from "./queries.ts";
 import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapshot.ts";
 

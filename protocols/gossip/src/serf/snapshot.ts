@@ -4,7 +4,8 @@
  */
 
 import type { Address, MemberRecord, Name } from "../swim/member.ts";
-import type { LTime, SerfRecord } from "./messages.ts";
+import type { LTime } from "./messages.ts";
+import type { SerfRecord } from "./vocabulary.ts";
 
 /** Serf's three clocks: times of the next intent, event and query. */
 export type ClockTimes = readonly [intents: LTime, events: LTime, queries: LTime];

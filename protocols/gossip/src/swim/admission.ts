@@ -5,16 +5,9 @@
 
 import { unreachable } from "@quorate/kernel";
 
-import type { Tags } from "../serf/messages.ts";
 import type { SwimConfig } from "./config.ts";
-import { isPresent, type MemberRecord, type Name } from "./member.ts";
+import { isPresent, type MemberRecord } from "./member.ts";
 import type { MemberTable } from "./member-table.ts";
-
-export type Admission =
-  | { readonly type: "any" }
-  /** Members have all of these tags. Separates two clusters with overlapping addresses. */
-  | { readonly type: "tagged"; readonly tags: Tags }
-  | { readonly type: "named"; readonly names: readonly Name[] };
 
 /** The reason why `member` must not be added to `table`; `undefined` if it may. */
 export function refusalOf(

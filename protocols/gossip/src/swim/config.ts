@@ -4,10 +4,10 @@
  * the number of members in the table, those that died or left included.
  */
 
-import type { Admission } from "./admission.ts";
 import { META_BYTES, type Name, VERSIONS, type Versions } from "./member.ts";
 import type { InitialMembers } from "./member-table.ts";
 import type { Wire } from "../wire.ts";
+import type { Tags } from "../serf/messages.ts";
 
 export interface SwimConfig {
   /** This node's name, unique in the cluster. */
@@ -254,3 +254,9 @@ export function checkConfig(config: SwimConfig): void {
   }
   if (!(config.packetBytes >= 1024)) wrong("packetBytes", "be at least 1024");
 }
+
+export type Admission =
+  | { readonly type: "any" }
+  /** Members have all of these tags. Separates two clusters with overlapping addresses. */
+  | { readonly type: "tagged"; readonly tags: Tags }
+  | { readonly type: "named"; readonly names: readonly Name[] };

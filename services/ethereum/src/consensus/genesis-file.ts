@@ -1,7 +1,7 @@
 /** The first accounts of a chain, from a genesis file as go-ethereum reads it. */
 
 import { address, bytes, type Fields, fields, optional, quantity } from "../rpc/parameters.ts";
-import type { Genesis, GenesisAccount } from "../execution/genesis.ts";
+import type { Genesis, GenesisAccount } from "../execution/genesis-state.ts";
 import type { Hex } from "../execution/transactions.ts";
 
 /**

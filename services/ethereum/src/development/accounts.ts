@@ -5,7 +5,7 @@
 
 import { hexToBytes, privateToAddress, Address } from "@ethereumjs/util";
 
-import type { GenesisAccount } from "../execution/genesis.ts";
+import type { GenesisAccount } from "../execution/genesis-state.ts";
 import type { Hex } from "../execution/transactions.ts";
 
 export const DEVELOPMENT_KEYS: readonly Hex[] = [

@@ -6,7 +6,7 @@ import type { Registry } from "prom-client";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { type ChainInspection, inspectionOf } from "../consensus/inspection.ts";
-import type { Genesis } from "../execution/genesis.ts";
+import type { Genesis } from "../execution/genesis-state.ts";
 import type { HardforkName } from "../execution/rules.ts";
 import type { Hex } from "../execution/transactions.ts";
 import { ExecutionClient } from "../execution-client.ts";

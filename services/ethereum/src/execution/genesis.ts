@@ -17,22 +17,7 @@ import type { ExecutedBlock } from "../chain/executed-block.ts";
 import type { Rules } from "./rules.ts";
 import { BEACON_ROOTS_CONTRACT, HISTORY_CONTRACT } from "./system-contracts.ts";
 import type { Hex } from "./transactions.ts";
-
-export interface GenesisAccount {
-  readonly balance: bigint;
-  readonly nonce?: bigint;
-  readonly code?: Hex;
-  readonly storage?: Readonly<Record<Hex, Hex>>;
-}
-
-export interface Genesis {
-  /** By address. */
-  readonly accounts: ReadonlyMap<string, GenesisAccount>;
-  /** In seconds. */
-  readonly timestamp: number;
-  readonly gasLimit: bigint;
-  readonly baseFeePerGas: bigint;
-}
+import type { GenesisAccount, Genesis } from "./genesis-state.ts";
 
 /**
  * Deploys contracts to addresses that depend only on their code (EIP-1014). Compilers and wallets

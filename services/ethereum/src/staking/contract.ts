@@ -16,7 +16,7 @@ import {
 } from "@ethereumjs/util";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import type { Genesis, GenesisAccount } from "../execution/genesis.ts";
+import type { Genesis, GenesisAccount } from "../execution/genesis-state.ts";
 import { keccak256 } from "../execution/hashing.ts";
 import type { StateView } from "../execution/state-view.ts";
 import type { Hex } from "../execution/transactions.ts";

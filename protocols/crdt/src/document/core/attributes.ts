@@ -1,10 +1,7 @@
 /** Attributes of formatted text: what the marks before a position set. */
 
 import { sameValue, type Value } from "../wire/any.ts";
-import { NONE, type Sequence } from "./branch.ts";
-import { type AttributeMap } from "./changes.ts";
-import { type Mark } from "./content.ts";
-import { type Store } from "./store.ts";
+import type { Mark, Items } from "./items.ts";
 
 export const NO_ATTRIBUTES: AttributeMap = new Map();
 
@@ -14,20 +11,13 @@ export function assign(attributes: Map<string, Value>, { key, value }: Mark): vo
   else attributes.set(key, value);
 }
 
-export function isLiveMark(store: Store, item: number): boolean {
+export function isLiveMark(store: Items, item: number): boolean {
   return store.isMark(item) && !store.isDeleted(item);
-}
-
-/** The attributes right after `item`, which may be a mark; those at the start for {@link NONE}. */
-export function attributesAfter(store: Store, list: Sequence, item: number): Map<string, Value> {
-  if (item === NONE || list.marks === 0) return new Map();
-  if (list.index !== null) return list.index.attributesAfter(store, item);
-  return applied(store, new Map(), list.first, store.next[item]!);
 }
 
 /** Applies the marks from `start` up to `end` to `attributes`. */
 export function applied(
-  store: Store,
+  store: Items,
   attributes: Map<string, Value>,
   start: number,
   end: number,
@@ -44,3 +34,5 @@ export function sameAttributes(a: AttributeMap, b: AttributeMap): boolean {
   for (const [key, value] of a) if (!b.has(key) || !sameValue(b.get(key), value)) return false;
   return true;
 }
+
+export type AttributeMap = ReadonlyMap<string, Value>;

@@ -9,11 +9,8 @@
  * changes them for the blocks in the range only: the following ones are found unchanged, and not computed again.
  */
 
-import { applied, NO_ATTRIBUTES, sameAttributes } from "./attributes.ts";
-import { NONE, type Sequence } from "./branch.ts";
-import { type AttributeMap } from "./changes.ts";
-import { DELETED, type Mark, UNCOUNTED } from "./content.ts";
-import { type Store } from "./store.ts";
+import { applied, NO_ATTRIBUTES, sameAttributes, type AttributeMap } from "./attributes.ts";
+import { NONE, DELETED, type Mark, UNCOUNTED, type Items } from "./items.ts";
 import { type Value } from "../wire/any.ts";
 
 const BLOCK_ITEMS = 128;
@@ -46,7 +43,7 @@ export class BlockIndex {
   private start = 0;
 
   /** The list may have changed in the transaction `stamp`. */
-  constructor(store: Store, sequence: Sequence, stamp: number) {
+  constructor(store: Items, sequence: { readonly first: number }, stamp: number) {
     let block = NONE;
     let filled = BLOCK_ITEMS;
     for (let item = sequence.first; item !== NONE; item = store.next[item]!) {
@@ -95,7 +92,7 @@ export class BlockIndex {
   }
 
   /** An item was linked behind `left`, or at the front. */
-  insert(store: Store, item: number, left: number, stamp: number): void {
+  insert(store: Items, item: number, left: number, stamp: number): void {
     const neighbour = left === NONE ? store.next[item]! : left;
     const block = store.block[neighbour]!;
     store.block[item] = block;
@@ -107,14 +104,14 @@ export class BlockIndex {
   }
 
   /** The right part of a split item was linked: the number of visible units stays the same. */
-  insertPart(store: Store, item: number, left: number): void {
+  insertPart(store: Items, item: number, left: number): void {
     const block = store.block[left]!;
     store.block[item] = block;
     if (++this.count[block]! > BLOCK_ITEMS) this.divide(store, block);
   }
 
   /** The visible units of `item` have changed by `delta`. */
-  resize(store: Store, item: number, delta: number, stamp: number): void {
+  resize(store: Items, item: number, delta: number, stamp: number): void {
     const block = store.block[item]!;
     this.stamp[block] = stamp;
     if (store.isMark(item)) this.disturb(block);
@@ -133,7 +130,7 @@ export class BlockIndex {
   }
 
   /** `item` is about to be unlinked; its left neighbour has taken over its `units`. */
-  absorb(store: Store, item: number, units: number): void {
+  absorb(store: Items, item: number, units: number): void {
     const block = store.block[item]!;
     const left = store.block[store.prev[item]!]!;
     if (left !== block && units > 0) {
@@ -150,7 +147,7 @@ export class BlockIndex {
     } else if (this.first[block] === item) this.first[block] = store.next[item]!;
   }
 
-  private divide(store: Store, block: number): void {
+  private divide(store: Items, block: number): void {
     const place = this.placeOf(block);
     let item = this.first[block]!;
     const keep = this.count[block]! >> 1;
@@ -177,7 +174,7 @@ export class BlockIndex {
    * Finds the item that holds the unit before `position` (which is at least 1), and leaves in
    * `store.offset` how many of its units lie before the position.
    */
-  seek(store: Store, position: number): number {
+  seek(store: Items, position: number): number {
     let { place, start } = this;
     const { order, visible } = this;
     while (start >= position) start -= visible[order[--place]!]!;
@@ -199,7 +196,7 @@ export class BlockIndex {
   }
 
   /** How many visible units lie before `item`. */
-  positionOf(store: Store, item: number): number {
+  positionOf(store: Items, item: number): number {
     const block = store.block[item]!;
     let { place, start } = this;
     if (this.order[place] !== block) {
@@ -235,14 +232,14 @@ export class BlockIndex {
   }
 
   /** The attributes right after `item`. */
-  attributesAfter(store: Store, item: number): Map<string, Value> {
+  attributesAfter(store: Items, item: number): Map<string, Value> {
     const place = this.placeOf(store.block[item]!);
     const attributes = new Map(this.attributesAt(store, place));
     return applied(store, attributes, this.firstAt(place), store.next[item]!);
   }
 
   /** The attributes at the start of the block at `place`. */
-  attributesAt(store: Store, place: number): AttributeMap {
+  attributesAt(store: Items, place: number): AttributeMap {
     const { order, before } = this;
     while (this.settled <= place) {
       const at = this.settled;
@@ -262,7 +259,7 @@ export class BlockIndex {
   }
 
   /** The attributes at the end of a block, from those at its start. */
-  private after(store: Store, place: number): AttributeMap {
+  private after(store: Items, place: number): AttributeMap {
     const block = this.order[place]!;
     const start = place === 0 ? NO_ATTRIBUTES : this.before[block]!;
     const effect = (this.effects[block] ??= this.effectOf(store, place));
@@ -275,7 +272,7 @@ export class BlockIndex {
     return attributes;
   }
 
-  private effectOf(store: Store, place: number): AttributeMap {
+  private effectOf(store: Items, place: number): AttributeMap {
     const effect = new Map<string, Value>();
     const end = this.firstAt(place + 1);
     for (let item = this.firstAt(place); item !== end; item = store.next[item]!) {

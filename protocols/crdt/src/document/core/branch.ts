@@ -4,10 +4,9 @@
  */
 
 import { type BlockIndex } from "./block-index.ts";
-import { type ChangeEvent } from "./events.ts";
-import { type Listeners } from "./listeners.ts";
-
-export const NONE = -1;
+import { NONE, type Items } from "./items.ts";
+import type { Value } from "../wire/any.ts";
+import { applied } from "./attributes.ts";
 
 /** Numbers of shared types on the wire; a root has no number until it is opened. */
 export const UNOPENED = -1;
@@ -61,8 +60,6 @@ export class Branch {
   keys: Map<string, Sequence> | null = null;
   /** The typed view, created once. */
   view: object | null = null;
-  /** Observers; see `events.ts`. */
-  watchers: Watchers | null = null;
 
   constructor(kind: number, name: string) {
     this.kind = kind;
@@ -70,8 +67,9 @@ export class Branch {
   }
 }
 
-/** Callbacks of a branch: for its own changes, and for those below it. */
-export interface Watchers {
-  readonly own: Listeners<[event: ChangeEvent]>;
-  readonly deep: Listeners<[events: readonly ChangeEvent[]]>;
+/** The attributes right after `item`, which may be a mark; those at the start for {@link NONE}. */
+export function attributesAfter(store: Items, list: Sequence, item: number): Map<string, Value> {
+  if (item === NONE || list.marks === 0) return new Map();
+  if (list.index !== null) return list.index.attributesAfter(store, item);
+  return applied(store, new Map(), list.first, store.next[item]!);
 }

@@ -7,8 +7,9 @@
  */
 
 import { type Sequence } from "./branch.ts";
-import { type ClientLog } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 import { type Value } from "../wire/any.ts";
+import type { AttributeMap } from "./attributes.ts";
 
 /** Ranges of clocks by client: clock, length, … */
 export type Ranges = Map<ClientLog, number[]>;
@@ -19,8 +20,6 @@ export interface Span {
   readonly clock: number;
   readonly length: number;
 }
-
-export type AttributeMap = ReadonlyMap<string, Value>;
 
 /** A local edit that formatted a range: the new values, and the former ones of each run, in document order. */
 export interface Formatting {

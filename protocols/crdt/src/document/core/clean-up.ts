@@ -7,11 +7,13 @@
  */
 
 import { sameValue, type Value } from "../wire/any.ts";
-import { applied, assign, attributesAfter, NO_ATTRIBUTES } from "./attributes.ts";
-import { NONE, type Sequence } from "./branch.ts";
-import { GC, type Mark } from "./content.ts";
+import { applied, assign, NO_ATTRIBUTES } from "./attributes.ts";
+import { attributesAfter, type Sequence } from "./branch.ts";
+import { NONE, type Mark } from "./items.ts";
+import { GC } from "./content.ts";
 import { erase } from "./integrate.ts";
-import { type ClientLog, type Store } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 
 /** The texts that a remote transaction may have left with redundant marks. */
 export interface UntidyTexts {

@@ -4,23 +4,12 @@
  * encoding a linear copy.
  */
 
-import { type Branch, NONE } from "./branch.ts";
-import {
-  ANY,
-  DELETED,
-  flagsOf,
-  GC,
-  joined,
-  JSONS,
-  KEPT,
-  KIND,
-  STRING,
-  TOMBSTONE,
-  TYPE,
-  UNSEEN,
-} from "./content.ts";
+import type { Branch } from "./branch.ts";
+import { NONE, DELETED, KEPT, KIND, UNSEEN } from "./items.ts";
+import { ANY, flagsOf, GC, joined, JSONS, STRING, TOMBSTONE, TYPE } from "./content.ts";
 import { listsOf } from "./integrate.ts";
-import { type ClientLog, type Store } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 
 /** Ranges in which items may have become joinable: client index, first clock and end. */
 const ranges: number[] = [];

@@ -20,6 +20,7 @@ import {
   writeText,
   writeUint,
 } from "../wire/wire.ts";
+import { DELETED, UNCOUNTED, type Mark } from "./items.ts";
 
 /** Kinds of structs, by their number on the wire. */
 export const GC = 0;
@@ -33,22 +34,6 @@ export const TYPE = 7;
 export const ANY = 8;
 export const SUBDOCUMENT = 9;
 export const SKIP = 10;
-
-/** The flags of an item: its kind and its state. */
-export const KIND = 0x0f;
-export const DELETED = 0x10;
-/** Has no visible units: format marks, and tombstones without content. */
-export const UNCOUNTED = 0x20;
-/** An undo step may restore it, or something below it: its content must be kept. */
-export const KEPT = 0x40;
-/** Deleted by a replica that had not received it, and may restore it: see `retention.ts`. */
-export const UNSEEN = 0x80;
-
-/** One end of a range of formatted text: from here on, `key` has `value`; null ends it. */
-export interface Mark {
-  readonly key: string;
-  readonly value: Value;
-}
 
 /**
  * A reference to another document, by its id. The caller opens and synchronizes it. Insert a new instance into a map or an

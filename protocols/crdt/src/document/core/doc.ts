@@ -17,7 +17,8 @@ import { cleanUp, type UntidyTexts, untidyTexts } from "./clean-up.ts";
 import { type Bytes, bytesOf, notAnUpdate } from "../wire/input.ts";
 import { Listeners } from "./listeners.ts";
 import { Pending } from "./pending.ts";
-import { type ClientLog, Store } from "./store.ts";
+import { Store } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 import { decodeClocks, mergeUpdates } from "../wire/updates.ts";
 import { wellFormed } from "../wire/wire.ts";
 

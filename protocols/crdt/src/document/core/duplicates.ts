@@ -1,7 +1,8 @@
 /** Recognizes two replicas that have used the same client id, where received structs contradict known ones. */
 
 import { GC, STRING, TOMBSTONE } from "./content.ts";
-import { type ClientLog, type Store } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 
 /**
  * Whether the items from `first` up to `end`, which are not integrated, differ from the known ones with the same ids.

@@ -8,8 +8,9 @@
 import { sameValue, type Value } from "../wire/any.ts";
 import { assign, sameAttributes } from "./attributes.ts";
 import { type BlockIndex } from "./block-index.ts";
-import { type Branch, NONE, type Sequence, TEXT, type Watchers, XML_TEXT } from "./branch.ts";
-import { type Mark, STRING, type Subdocument, TYPE, UNCOUNTED, valueAt } from "./content.ts";
+import { type Branch, type Sequence, TEXT, XML_TEXT } from "./branch.ts";
+import { NONE, type Mark, UNCOUNTED } from "./items.ts";
+import { STRING, type Subdocument, TYPE, valueAt } from "./content.ts";
 import { type Doc, type Tracker } from "./doc.ts";
 import { Listeners } from "./listeners.ts";
 import { type Attributes, recordOf } from "../types/formatting.ts";
@@ -46,6 +47,14 @@ export interface ChangeEvent {
   readonly isLocal: boolean;
 }
 
+/** Callbacks of a branch: for its own changes, and for those below it. */
+export interface Watchers {
+  readonly own: Listeners<[event: ChangeEvent]>;
+  readonly deep: Listeners<[events: readonly ChangeEvent[]]>;
+}
+
+const watchersOf = new WeakMap<Branch, Watchers>();
+
 /**
  * Subscribes to events of `branch`, which are computed as long as there are observers. Returns a function that ends the
  * subscription.
@@ -58,8 +67,9 @@ export function watch(
   let announcer = announcers.get(doc);
   if (announcer === undefined) announcers.set(doc, (announcer = new Announcer(doc)));
   const events = announcer;
-  branch.watchers ??= { own: new Listeners(), deep: new Listeners() };
-  const end = subscribe(branch.watchers);
+  const watchers = watchersOf.get(branch) ?? { own: new Listeners(), deep: new Listeners() };
+  watchersOf.set(branch, watchers);
+  const end = subscribe(watchers);
   events.count(1);
   let isOn = true;
   return () => {
@@ -99,7 +109,7 @@ class Announcer implements Tracker {
     const deep = new Map<Watchers, [Branch, ChangeEvent][]>();
     for (const branch of changed) {
       const above = watchersAbove(store, branch);
-      const own = branch.watchers?.own;
+      const own = watchersOf.get(branch)?.own;
       if (above.length === 0 && (own === undefined || own.size === 0)) continue;
       const event = this.eventOf(branch, origin, isLocal);
       if (event.delta.length === 0 && event.keys.size === 0) continue;
@@ -152,7 +162,8 @@ function isErasedNow(store: Store, item: number): boolean {
 function watchersAbove(store: Store, branch: Branch): [Watchers, Branch][] {
   const found: [Watchers, Branch][] = [];
   for (let at = branch; ; at = store.sequenceOf(at.item).branch) {
-    if (at.watchers !== null && at.watchers.deep.size > 0) found.push([at.watchers, at]);
+    const watchers = watchersOf.get(at);
+    if (watchers !== undefined && watchers.deep.size > 0) found.push([watchers, at]);
     if (at.item === NONE) return found;
   }
 }

@@ -7,23 +7,12 @@
  * its key wins.
  */
 
-import { type Branch, NONE, type Sequence } from "./branch.ts";
-import {
-  ANY,
-  DELETED,
-  flagsOf,
-  GC,
-  joined,
-  KEPT,
-  severed,
-  STRING,
-  tailOf,
-  TOMBSTONE,
-  TYPE,
-  UNSEEN,
-} from "./content.ts";
+import type { Branch, Sequence } from "./branch.ts";
+import { NONE, DELETED, KEPT, UNSEEN } from "./items.ts";
+import { ANY, flagsOf, GC, joined, severed, STRING, tailOf, TOMBSTONE, TYPE } from "./content.ts";
 import { DocumentError } from "./errors.ts";
-import { type ClientLog, type Store } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 
 /** In the list column of an item that is not integrated yet: its list is that of its neighbours. */
 export const OF_NEIGHBOURS = -2;

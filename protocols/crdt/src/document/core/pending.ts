@@ -6,15 +6,16 @@
  * and their size is bounded.
  */
 
-import { NONE } from "./branch.ts";
+import { NONE, UNSEEN } from "./items.ts";
 import { encodeWaiting, writeDeleteSet, written } from "../wire/encode.ts";
 import { type Section, stage, type Staged } from "../wire/decode.ts";
 import { DocumentError } from "./errors.ts";
 import { eraseRange, OF_PARENT, Placement } from "./integrate.ts";
 import { addRange, contains, type Ranges, sortRanges } from "./changes.ts";
-import { flagsOf, GC, TOMBSTONE, UNSEEN } from "./content.ts";
+import { flagsOf, GC, TOMBSTONE } from "./content.ts";
 import { keepUnseen, release } from "./retention.ts";
-import { type ClientLog, type Store } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { ClientLog } from "./client-log.ts";
 import { mergeUpdates } from "../wire/updates.ts";
 import { writeUint } from "../wire/wire.ts";
 

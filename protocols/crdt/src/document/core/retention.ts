@@ -5,9 +5,10 @@
  * A type is also kept if only something below it is needed: the deleted items in it determine where that belongs.
  */
 
-import { type Branch, NONE } from "./branch.ts";
+import type { Branch } from "./branch.ts";
+import { NONE, KEPT, UNSEEN } from "./items.ts";
 import { type Ranges, type Span, without } from "./changes.ts";
-import { GC, KEPT, TOMBSTONE, TYPE, UNSEEN } from "./content.ts";
+import { GC, TOMBSTONE, TYPE } from "./content.ts";
 import { listsOf } from "./integrate.ts";
 import { type Store } from "./store.ts";
 

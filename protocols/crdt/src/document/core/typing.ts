@@ -6,8 +6,9 @@
  * extended to both halves.
  */
 
-import { type Branch, NONE, type Sequence } from "./branch.ts";
-import { DELETED, flagsOf, STRING, TOMBSTONE, UNCOUNTED } from "./content.ts";
+import type { Branch, Sequence } from "./branch.ts";
+import { NONE, DELETED, UNCOUNTED } from "./items.ts";
+import { flagsOf, STRING, TOMBSTONE } from "./content.ts";
 import { type Doc } from "./doc.ts";
 import { DocumentError } from "./errors.ts";
 import { appendTo, compose, erase, integrate } from "./integrate.ts";

@@ -7,16 +7,10 @@
  */
 
 import { sameValue, type Value } from "../wire/any.ts";
-import { attributesAfter, NO_ATTRIBUTES, sameAttributes } from "../core/attributes.ts";
-import { type Branch, NONE, type Sequence, TEXT, XML_TEXT } from "../core/branch.ts";
-import {
-  addRange,
-  type AttributeMap,
-  type Formatting,
-  type Ranges,
-  sortRanges,
-  type Span,
-} from "../core/changes.ts";
+import { NO_ATTRIBUTES, sameAttributes, type AttributeMap } from "../core/attributes.ts";
+import { attributesAfter, type Branch, type Sequence, TEXT, XML_TEXT } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
+import { addRange, type Formatting, type Ranges, sortRanges, type Span } from "../core/changes.ts";
 import { cleanBeside } from "../core/clean-up.ts";
 import { type Content, copyOf, FORMAT, GC, TYPE } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";

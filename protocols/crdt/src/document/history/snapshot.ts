@@ -20,7 +20,8 @@ import {
 } from "../wire/encode.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
 import { type Bytes, bytesOf } from "../wire/input.ts";
-import { type ClientLog, type Store } from "../core/store.ts";
+import type { Store } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 import { takeClocks } from "../wire/updates.ts";
 import { takeCount, takeSmall, takeUint, writeUint } from "../wire/wire.ts";
 

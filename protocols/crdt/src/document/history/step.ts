@@ -10,7 +10,7 @@ import {
   type Span,
   without,
 } from "../core/changes.ts";
-import { type ClientLog } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 
 export interface Step {
   readonly inserted: Ranges;

@@ -6,12 +6,13 @@
  * that a step may restore is kept: see `core/retention.ts`.
  */
 
-import { type Branch, NONE } from "../core/branch.ts";
+import type { Branch } from "../core/branch.ts";
+import { NONE, KEPT } from "../core/items.ts";
 import { addRange, type Ranges, sortRanges, type Span, without } from "../core/changes.ts";
-import { GC, KEPT, TOMBSTONE } from "../core/content.ts";
+import { GC, TOMBSTONE } from "../core/content.ts";
 import { type Doc, type Tracker } from "../core/doc.ts";
 import { release } from "../core/retention.ts";
-import { type ClientLog } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 import { type SharedType } from "../types/view.ts";
 import { Reversal } from "./reversal.ts";
 import { extendStep, holds, restorable, restores, spansOf, type Step, stepOf } from "./step.ts";

@@ -4,8 +4,9 @@
 
 import { Reader } from "@quorate/kernel";
 
-import { type Branch, NONE, UNOPENED } from "../core/branch.ts";
-import { GC, TYPE, UNCOUNTED, DELETED } from "../core/content.ts";
+import { type Branch, UNOPENED } from "../core/branch.ts";
+import { NONE, UNCOUNTED, DELETED } from "../core/items.ts";
+import { GC, TYPE } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { written } from "../wire/encode.ts";
 import { DocumentError, refusal } from "../core/errors.ts";

@@ -1,7 +1,8 @@
 /** New shared types that are not in a document yet: made from values, or copied from another place. */
 
 import { copyValue, type Value } from "../wire/any.ts";
-import { Branch, NONE, type Sequence, XML_ELEMENT, XML_HOOK } from "../core/branch.ts";
+import { Branch, type Sequence, XML_ELEMENT, XML_HOOK } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import {
   BINARY,
   type Content,

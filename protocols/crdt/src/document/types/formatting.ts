@@ -7,10 +7,11 @@
  */
 
 import { sameValue, setOwn, type Value } from "../wire/any.ts";
-import { assign, attributesAfter, isLiveMark } from "../core/attributes.ts";
-import { NONE, type Sequence } from "../core/branch.ts";
+import { assign, isLiveMark } from "../core/attributes.ts";
+import { attributesAfter, type Sequence } from "../core/branch.ts";
+import { NONE, DELETED, type Mark, UNCOUNTED } from "../core/items.ts";
 import { type Formatting } from "../core/changes.ts";
-import { type Content, DELETED, FORMAT, lengthOf, type Mark, UNCOUNTED } from "../core/content.ts";
+import { type Content, FORMAT, lengthOf } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { cleanGap } from "../core/clean-up.ts";
 import { compose, erase, integrate } from "../core/integrate.ts";

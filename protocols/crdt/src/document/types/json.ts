@@ -4,24 +4,14 @@ import { setOwn, type Value } from "../wire/any.ts";
 import {
   type Branch,
   MAP,
-  NONE,
   TEXT,
   XML_ELEMENT,
   XML_FRAGMENT,
   XML_HOOK,
   XML_TEXT,
 } from "../core/branch.ts";
-import {
-  DELETED,
-  FORMAT,
-  type Mark,
-  STRING,
-  type Subdocument,
-  SUBDOCUMENT,
-  TYPE,
-  UNCOUNTED,
-  valueAt,
-} from "../core/content.ts";
+import { NONE, DELETED, type Mark, UNCOUNTED } from "../core/items.ts";
+import { FORMAT, STRING, type Subdocument, SUBDOCUMENT, TYPE, valueAt } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import { type Store } from "../core/store.ts";

@@ -3,7 +3,7 @@
  */
 
 import { setOwn } from "../wire/any.ts";
-import { NONE } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import { ANY } from "../core/content.ts";
 import { outputOf } from "../core/events.ts";
 import { compose, erase, integrate } from "../core/integrate.ts";

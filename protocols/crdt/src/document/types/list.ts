@@ -1,8 +1,9 @@
 /** Children of a branch as a list of values: arrays, and the nodes of XML. */
 
 import { type Value } from "../wire/any.ts";
-import { ARRAY, NONE, type Sequence } from "../core/branch.ts";
-import { ANY, DELETED, UNCOUNTED } from "../core/content.ts";
+import { ARRAY, type Sequence } from "../core/branch.ts";
+import { NONE, DELETED, UNCOUNTED } from "../core/items.ts";
+import { ANY } from "../core/content.ts";
 import { outputOf } from "../core/events.ts";
 import { compose, integrate } from "../core/integrate.ts";
 import { jsonOf } from "./json.ts";
@@ -12,10 +13,19 @@ import { Nested } from "./nested.ts";
 import { change, type Output, SharedType } from "./view.ts";
 
 /** The common part of arrays and XML nodes. */
-export abstract class SharedList extends SharedType {
+export abstract class SharedList<Item extends Input> extends SharedType {
   get length(): number {
     void this.doc.store;
     return this.branch.children?.length ?? 0;
+  }
+
+  /** @throws DocumentError `out-of-range`, `detached`, `unsupported-value`. */
+  insert(index: number, items: readonly Item[]): void {
+    this.insertAll(index, items);
+  }
+
+  push(...items: Item[]): void {
+    this.insertAll(this.length, items);
   }
 
   /**
@@ -70,7 +80,7 @@ export abstract class SharedList extends SharedType {
   }
 
   /** Inserts items. Values are copied; drafts become shared types. */
-  protected insertAll(index: number, inputs: readonly Input[]): void {
+  private insertAll(index: number, inputs: readonly Input[]): void {
     const checked = inputs.map((input) => copyOfInput(input));
     change(this, () => {
       checkIndex(index, this.length);
@@ -104,7 +114,7 @@ export abstract class SharedList extends SharedType {
 }
 
 /** An ordered list of values and shared types. */
-export class SharedArray extends SharedList {
+export class SharedArray extends SharedList<Input> {
   static readonly kind: number = ARRAY;
 
   /** A new array to be inserted into an array, a map or a text. */
@@ -113,15 +123,6 @@ export class SharedArray extends SharedList {
     return new Draft(ARRAY, "", (doc, branch) => {
       if (copies.length > 0) new SharedArray(doc, branch).insert(0, copies);
     });
-  }
-
-  /** @throws DocumentError `out-of-range`, `detached`, `unsupported-value`. */
-  insert(index: number, items: readonly Input[]): void {
-    this.insertAll(index, items);
-  }
-
-  push(...items: Input[]): void {
-    this.insertAll(this.length, items);
   }
 
   /** All items as plain values, shared types included. */

@@ -1,8 +1,9 @@
 /** Text with formatting and embeds. */
 
 import { jsonValue, setOwn, type Value } from "../wire/any.ts";
-import { NONE, type Sequence, TEXT } from "../core/branch.ts";
-import { DELETED, EMBED, FORMAT, KIND, type Mark, STRING } from "../core/content.ts";
+import { type Sequence, TEXT } from "../core/branch.ts";
+import { NONE, DELETED, KIND, type Mark } from "../core/items.ts";
+import { EMBED, FORMAT, STRING } from "../core/content.ts";
 import { DocumentError } from "../core/errors.ts";
 import { type Delta, type DeltaItem, type DeltaStep, outputOf } from "../core/events.ts";
 import { type Attributes, recordOf, TextCursor } from "./formatting.ts";

@@ -1,7 +1,8 @@
 /** The common part of all views of shared types, and the values that they accept and return. */
 
 import { type Value } from "../wire/any.ts";
-import { type Branch, NONE } from "../core/branch.ts";
+import type { Branch } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import { type Subdocument } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";

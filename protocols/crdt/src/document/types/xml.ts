@@ -10,31 +10,8 @@ import { SharedKeys } from "./map.ts";
 import { fillText, SharedText } from "./text.ts";
 import { type Output } from "./view.ts";
 
-/** The common part of fragments and elements: a list of XML nodes. */
-abstract class XmlParent extends SharedList {
-  /**
-   * Inserts nodes created by the drafts of {@link XmlElement}, {@link XmlText} and {@link XmlHook}.
-   */
-  insert(index: number, nodes: readonly Draft[]): void {
-    this.insertAll(index, nodes);
-  }
-
-  push(...nodes: Draft[]): void {
-    this.insertAll(this.length, nodes);
-  }
-
-  /** The XML source, without escapes. */
-  override toString(): string {
-    return xmlSource(this.doc.store, this.branch, 0);
-  }
-
-  toJSON(): string {
-    return this.toString();
-  }
-}
-
 /** A list of XML nodes without a name: the root of a document, or a part of one. */
-export class XmlFragment extends XmlParent {
+export class XmlFragment extends SharedList<Draft> {
   static readonly kind: number = XML_FRAGMENT;
 
   static draft(nodes: readonly Draft[] = []): Draft {
@@ -42,9 +19,18 @@ export class XmlFragment extends XmlParent {
       if (nodes.length > 0) new XmlFragment(doc, branch).insert(0, nodes);
     });
   }
+
+  /** The XML source, without escapes. */
+  override toString(): string {
+    return this.toJSON();
+  }
+
+  toJSON(): string {
+    return xmlSource(this.doc.store, this.branch, 0);
+  }
 }
 
-export class XmlElement extends XmlParent {
+export class XmlElement extends SharedList<Draft> {
   static readonly kind: number = XML_ELEMENT;
 
   static draft(
@@ -84,6 +70,15 @@ export class XmlElement extends XmlParent {
 
   attributes(): Readonly<Record<string, Output>> {
     return keysOf(this);
+  }
+
+  /** The XML source, without escapes. */
+  override toString(): string {
+    return this.toJSON();
+  }
+
+  toJSON(): string {
+    return xmlSource(this.doc.store, this.branch, 0);
   }
 }
 

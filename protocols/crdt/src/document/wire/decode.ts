@@ -8,7 +8,7 @@
 
 import { Reader } from "@quorate/kernel";
 
-import { NONE } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import {
   flagsOf,
   GC,
@@ -20,7 +20,8 @@ import {
 } from "../core/content.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
 import { OF_NEIGHBOURS, OF_PARENT } from "../core/integrate.ts";
-import { type ClientLog, type Store } from "../core/store.ts";
+import type { Store } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 import { MAX_CLOCK, takeCount, takeSmall, takeText, takeUint } from "./wire.ts";
 
 /** The structs of one client: item numbers from `at` up to `end`, in clock order, possibly with gaps. */

@@ -5,10 +5,11 @@
 
 import { Writer } from "@quorate/kernel";
 
-import { NONE } from "../core/branch.ts";
-import { GC, KIND, SKIP, TOMBSTONE, writeContent } from "../core/content.ts";
+import { NONE, KIND } from "../core/items.ts";
+import { GC, SKIP, TOMBSTONE, writeContent } from "../core/content.ts";
 import { OF_PARENT } from "../core/integrate.ts";
-import { type ClientLog, type Store } from "../core/store.ts";
+import type { Store } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 import { putUint, writeText, writeUint } from "./wire.ts";
 
 /** One buffer for all encodings, since allocations dominate the cost. */

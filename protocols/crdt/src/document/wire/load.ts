@@ -3,14 +3,13 @@
 import { crc32c, Reader } from "@quorate/kernel";
 
 import { BlockIndex, INDEXED_FROM } from "../core/block-index.ts";
-import { type Branch, NONE, type Sequence } from "../core/branch.ts";
+import type { Branch, Sequence } from "../core/branch.ts";
+import { NONE, DELETED, KIND } from "../core/items.ts";
 import {
-  DELETED,
   flagsOf,
   FORMAT,
   GC,
   isDivisible,
-  KIND,
   lengthOf,
   STRING,
   takeContent,
@@ -25,7 +24,8 @@ import { type Bytes, bytesOf } from "./input.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
 import { Pending } from "../core/pending.ts";
 import { BitReader } from "./range-coder.ts";
-import { type ClientLog, Store } from "../core/store.ts";
+import { Store } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 import {
   AS_UPDATE,
   BEFORE,

@@ -2,18 +2,9 @@
 
 import { crc32c, Writer } from "@quorate/kernel";
 
-import { type Branch, NONE, type Sequence } from "../core/branch.ts";
-import {
-  DELETED,
-  GC,
-  KIND,
-  STRING,
-  TOMBSTONE,
-  TYPE,
-  UNCOUNTED,
-  writeContent,
-  isDivisible,
-} from "../core/content.ts";
+import type { Branch, Sequence } from "../core/branch.ts";
+import { NONE, DELETED, KIND, UNCOUNTED } from "../core/items.ts";
+import { GC, STRING, TOMBSTONE, TYPE, writeContent, isDivisible } from "../core/content.ts";
 import { type Doc } from "../core/doc.ts";
 import { encodeState } from "./encode.ts";
 import { BitWriter, type Model } from "./range-coder.ts";

@@ -8,7 +8,7 @@
  * continuations nest like brackets and are identified by their depth.
  */
 
-import { NONE } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import { Model } from "./range-coder.ts";
 
 export const MAGIC: readonly number[] = [0x51, 0x44, 0x4f, 0x43];

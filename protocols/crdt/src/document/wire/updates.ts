@@ -13,7 +13,8 @@ import { stage, type Staged } from "./decode.ts";
 import { byIdDescending, writeClocks, writeDeleteSet, writeStruct, written } from "./encode.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
 import { type Bytes, bytesOf, notAnUpdate } from "./input.ts";
-import { type ClientLog, Store } from "../core/store.ts";
+import { Store } from "../core/store.ts";
+import type { ClientLog } from "../core/client-log.ts";
 import { takeCount, takeUint, writeUint } from "./wire.ts";
 
 /** The structs of several updates, not integrated: item numbers by client, in clock order. */

@@ -1,0 +1,22 @@
+/** Hashes and signatures, which the host provides. */
+
+/** The hash of a header, as {@link Crypto.hash} writes it. */
+export type Hash = string;
+
+/** The public identity of a signer, as {@link Crypto.verify} reads it. */
+export type Address = string;
+
+export type Signature = string;
+
+/** Pure functions. Production uses real ones, and simulators a fake that is fast. The object must be frozen. */
+export interface Crypto {
+  hash(bytes: Uint8Array): Hash;
+  /** Returns false for a malformed address or signature, and never throws. */
+  verify(signer: Address, hash: Hash, signature: Signature): boolean;
+}
+
+/** A private key. `sign` is deterministic (RFC 6979, Ed25519). The object must be frozen. */
+export interface Signer {
+  readonly address: Address;
+  sign(hash: Hash): Signature;
+}

@@ -1,0 +1,158 @@
+/** Requests, outputs, records and timers of Serf. They extend those of SWIM. */
+
+import type { VocabularyOf } from "@quorate/kernel";
+import type { Address, Name } from "../swim/member.ts";
+import type { Message, SwimNote, SwimRequest, SwimResponse, SwimTimer } from "../swim/messages.ts";
+import type {
+  LTime,
+  UserEvent,
+  QueryFilter,
+  Query,
+  Tags,
+  Member,
+  KeyOperation,
+  KeyAnswer,
+} from "./messages.ts";
+
+export type SerfRequest =
+  | Exclude<SwimRequest, { readonly type: "setMeta" }>
+  | { readonly type: "setTags"; readonly tags: Tags }
+  | {
+      readonly type: "userEvent";
+      readonly name: string;
+      readonly payload: Uint8Array;
+      readonly coalesce: boolean;
+    }
+  | QueryRequest
+  /** Responds to a query that was an output. Once per query. */
+  | {
+      readonly type: "respond";
+      readonly ltime: LTime;
+      readonly id: number;
+      readonly payload: Uint8Array;
+    }
+  /** Turns a failed member into one that left; with `prune`, removes it. */
+  | { readonly type: "forceLeave"; readonly node: Name; readonly prune: boolean }
+  /** Performs a key operation at every member and collects the results. */
+  | { readonly type: "key"; readonly operation: KeyOperation; readonly key: Uint8Array }
+  /** The result of a `keyRequest` at this node. */
+  | {
+      readonly type: "keyDone";
+      readonly ltime: LTime;
+      readonly id: number;
+      readonly answer: KeyAnswer;
+    };
+
+export interface QueryRequest {
+  readonly type: "query";
+  readonly name: string;
+  readonly payload: Uint8Array;
+  readonly filters: readonly QueryFilter[];
+  readonly ack: boolean;
+  readonly relayFactor: number;
+  /** `undefined`: by the size of the cluster. */
+  readonly timeoutMs: number | undefined;
+}
+
+export type SerfResponse =
+  | SwimResponse
+  /** The event is queued for gossip. */
+  | { readonly type: "sent"; readonly ltime: LTime }
+  /** Responses follow as outputs with this time and id, then `queryDone`. */
+  | {
+      readonly type: "asked";
+      readonly ltime: LTime;
+      readonly id: number;
+      readonly timeoutMs: number;
+    }
+  | { readonly type: "keys"; readonly outcome: KeyOutcome };
+
+/** Results of a key operation at all members. */
+export interface KeyOutcome {
+  readonly nodes: number;
+  readonly responses: number;
+  readonly errors: number;
+  readonly messages: readonly (readonly [node: Name, message: string])[];
+  /** Number of members that have each key installed. */
+  readonly keys: readonly (readonly [key: string, members: number])[];
+  /** Number of members that encrypt with each key. */
+  readonly primaryKeys: readonly (readonly [key: string, members: number])[];
+}
+
+/** `reap`: the member's record was deleted. */
+export type MemberChange = "join" | "leave" | "failed" | "update" | "reap";
+
+export type SerfOutput =
+  /** One member, or several if changes are coalesced. */
+  | {
+      readonly type: "members";
+      readonly change: MemberChange;
+      readonly members: readonly Member[];
+    }
+  | { readonly type: "userEvent"; readonly event: UserEvent }
+  /** A query that this node may answer by `respond` before it times out. */
+  | { readonly type: "query"; readonly query: Query }
+  /** The driver performs the operation on its keyring and reports the result by `keyDone`. */
+  | {
+      readonly type: "keyRequest";
+      readonly ltime: LTime;
+      readonly id: number;
+      readonly operation: KeyOperation;
+      readonly key: Uint8Array;
+    }
+  | {
+      readonly type: "queryAck";
+      readonly ltime: LTime;
+      readonly id: number;
+      readonly from: Name;
+    }
+  | {
+      readonly type: "queryResponse";
+      readonly ltime: LTime;
+      readonly id: number;
+      readonly from: Name;
+      readonly payload: Uint8Array;
+    }
+  | { readonly type: "queryDone"; readonly ltime: LTime; readonly id: number }
+  /** Most members know this node's name at another address: the driver must stop the node. */
+  | { readonly type: "nameTaken"; readonly by: Address };
+
+/** Serf's snapshot, from which a restarted node rejoins. One line of its file each. */
+export type SerfRecord =
+  | { readonly type: "alive"; readonly name: Name; readonly address: Address }
+  | { readonly type: "notAlive"; readonly name: Name }
+  | { readonly type: "clock"; readonly ltime: LTime }
+  | { readonly type: "eventClock"; readonly ltime: LTime }
+  | { readonly type: "queryClock"; readonly ltime: LTime }
+  | { readonly type: "leave" };
+
+/** `query:` and the key of an open query. */
+export type QueryTimer = `query:${LTime}/${number}`;
+
+export type SerfTimer =
+  | SwimTimer
+  | "reap"
+  | "reconnect"
+  | "rejoin"
+  /** End of the window in which member changes are coalesced, and of the pause that ends it early. */
+  | "coalesce"
+  | "quiet"
+  /** The same for user events. */
+  | "userCoalesce"
+  | "userQuiet"
+  /** The leave intent was gossiped for long enough. */
+  | "intent"
+  | "snapshot"
+  | QueryTimer;
+
+export type SerfNote = SwimNote | { readonly type: "reaped"; readonly node: Name };
+
+export type SerfVocabulary = VocabularyOf<{
+  Message: Message;
+  Timer: SerfTimer;
+  Record: SerfRecord;
+  Request: SerfRequest;
+  Response: SerfResponse;
+  Output: SerfOutput;
+  Note: SerfNote;
+}>;

@@ -1,0 +1,40 @@
+/** Finds chains of inheritance that are too long to read. */
+import { readFileSync } from "node:fs";
+import path from "node:path";
+
+/** Classes of this repository in one chain. */
+const MAX_DEPTH = 3;
+
+/** @returns pairs of a file and its problem. */
+export function classProblems(files) {
+  const classes = files.filter((file) => /\.tsx?$/.test(file)).flatMap(classesOf);
+  const chainOf = (child) => {
+    // Of several classes with the name, the nearest one is meant.
+    const distance = ({ file }) =>
+      file === child.file ? 0 : path.relative(child.file, file).split(path.sep).length;
+    const [base] = classes
+      .filter((each) => each !== child && each.name === child.base)
+      .toSorted((a, b) => distance(a) - distance(b));
+    return [child.name, ...(base === undefined ? [] : chainOf(base))];
+  };
+  return classes.flatMap((each) => {
+    const chain = chainOf(each);
+    return chain.length > MAX_DEPTH
+      ? [[each.file, `more than ${MAX_DEPTH} classes deep: ${chain.join(" → ")}`]]
+      : [];
+  });
+}
+
+function classesOf(file) {
+  const text = readFileSync(file, "utf8").replaceAll(/\/\*.*?\*\/|\/\/[^\n]*/gs, "");
+  return [...text.matchAll(/\bclass\b/g)].flatMap(({ index }) => {
+    const head = withoutTypeParameters(text.slice(index, index + 400).replaceAll("=>", ""));
+    const match = /^class\s+(?:(\w+)\s+)??(?:extends (\w+)|implements|\{)/.exec(head);
+    return match === null ? [] : [{ file, name: match[1] ?? "(anonymous)", base: match[2] }];
+  });
+}
+
+function withoutTypeParameters(text) {
+  const shorter = text.replaceAll(/<[^<>]*>/g, "");
+  return shorter === text ? text : withoutTypeParameters(shorter);
+}
