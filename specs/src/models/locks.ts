@@ -17,7 +17,7 @@ import { type CellClasses, PRODUCTION } from "../locks/bugs.ts";
 import { ClientNode, isClientNote } from "../locks/client-node.ts";
 import { ClosedHandles } from "../locks/closed-handles.ts";
 import type { CellVocabulary, ClientNote, Operation } from "../locks/vocabulary.ts";
-import { Witness } from "../locks/witness.ts";
+import { Checker } from "../locks/checker.ts";
 
 /** Operations of each client, in their order. */
 export type Operations = readonly (readonly Operation[])[];
@@ -189,22 +189,22 @@ class NamedClient extends ClientNode {
 type LockNode = IdealServers | ClientNode;
 
 interface Seen {
-  readonly witness: Witness;
+  readonly checker: Checker;
   readonly handles: ClosedHandles;
   readonly broken: string | undefined;
 }
 
 const HISTORY: History<CellVocabulary, LockNode, Seen> = {
-  initial: { witness: new Witness(true), handles: new ClosedHandles(), broken: undefined },
+  initial: { checker: new Checker(true), handles: new ClosedHandles(), broken: undefined },
   after(before, node, event) {
     if (event.type !== "step") return before;
     const { process } = event;
-    const witness = copy(before.witness);
+    const checker = copy(before.checker);
     const isClient = process instanceof ClientNode;
     const handles = isClient ? before.handles : copy(before.handles);
-    if (!isClient) witness.observe(process.cell);
-    const broken = isClient ? witness.check(node, process) : handles.observe(process.cell);
-    return { witness, handles, broken: broken && `${broken.invariant}: ${broken.text}` };
+    if (!isClient) checker.observe(process.cell);
+    const broken = isClient ? checker.check(node, process) : handles.observe(process.cell);
+    return { checker, handles, broken: broken && `${broken.invariant}: ${broken.text}` };
   },
   broken: ({ broken }) => broken,
 };

@@ -21,13 +21,17 @@ const NODES = ["a", "b", "c"];
 /** Loses some of the entries that it recovers. */
 class Damaged extends Raft {
   private readonly losses: Random;
+  private readonly kind: Kind;
+  private forgot = false;
 
-  constructor(config: LeaderSettings, losses: Random) {
+  constructor(config: LeaderSettings, losses: Random, kind: Kind) {
     super(config);
+    this.kind = kind;
     this.losses = losses;
   }
 
   override recover(record: Record): void {
+    if (this.forgot && record.type !== "state") return;
     if (record.type !== "entries" || this.losses.chance(2, 3)) return super.recover(record);
     this.lose(
       record.index,
@@ -35,8 +39,9 @@ class Damaged extends Raft {
     );
   }
 
-  protected lose(index: Index, terms: readonly Term[]): void {
-    super.recover({ type: "damaged", index, terms });
+  private lose(index: Index, terms: readonly Term[]): void {
+    if (this.kind === "drops") this.forgot = true;
+    else super.recover({ type: "damaged", index, terms });
   }
 
   get isWhole(): boolean {
@@ -44,20 +49,8 @@ class Damaged extends Raft {
   }
 }
 
-/** Treats lost entries as absent. */
-class DropsLostEntries extends Damaged {
-  private forgot = false;
-
-  override recover(record: Record): void {
-    if (!this.forgot || record.type === "state") super.recover(record);
-  }
-
-  protected override lose(): void {
-    this.forgot = true;
-  }
-}
-
-type Kind = new (config: LeaderSettings, losses: Random) => Damaged;
+/** `drops` is a bug: the node forgets a damaged entry and all later ones. */
+type Kind = "repairs" | "drops";
 
 function play(seed: number, Kind: Kind): { readonly damaged: number; readonly committed: number } {
   const losses = new Random(seed * 7);
@@ -68,7 +61,7 @@ function play(seed: number, Kind: Kind): { readonly damaged: number; readonly co
   const simulation = new Simulation<RaftVocabulary, Raft>({
     seed,
     nodes: NODES,
-    create: (id) => (id === damagedNode ? new Kind(config, losses) : new Raft(config)),
+    create: (id) => (id === damagedNode ? new Damaged(config, losses, kind) : new Raft(config)),
     latencyMs: [1, [5, 40][seed % 2]!],
     lossPermille: [0, 50][(seed >> 1) % 2]!,
     duplicatePermille: 20,
@@ -136,7 +129,7 @@ test("a snapshot covers the lost entries before its end", () => {
 test("lost entries are fetched, or dropped because they were not committed", () => {
   const totals = { damaged: 0, committed: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const { damaged, committed } = play(seed, Damaged);
+    const { damaged, committed } = play(seed, "repairs");
     totals.damaged += damaged;
     totals.committed += committed;
   }
@@ -148,7 +141,7 @@ test("committed entries are lost if lost ones are treated as absent", () => {
   const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
   const found = seeds.some((seed) => {
     try {
-      play(seed, DropsLostEntries);
+      play(seed, "drops");
       return false;
     } catch (error) {
       assert.match(String(error), /I\d+: |Expected values/);

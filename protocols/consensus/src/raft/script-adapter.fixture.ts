@@ -112,12 +112,6 @@ export function compacts(
   return true;
 }
 
-class CompactingRaft extends Raft {
-  override onRequest(...[ctx, id, request]: Parameters<Raft["onRequest"]>): void {
-    if (!compacts(this, request)) super.onRequest(ctx, id, request);
-  }
-}
-
 /** Parses `damage=c:2`: when c restarts, entry 2 is lost. Returns the entry that a starting node has lost. */
 export function losesOnce(): (
   id: string,
@@ -132,16 +126,21 @@ export function losesOnce(): (
   };
 }
 
-/** Raft after a restart on a disk that has lost the bytes of one entry. */
-class DamagedRaft extends CompactingRaft {
-  private readonly lost: Index;
+/** Compacts its log on request, and may start on a disk that has lost the bytes of one entry. */
+class ScriptedRaft extends Raft {
+  private readonly lost: Index | undefined;
 
-  constructor(config: LeaderSettings, lost: Index) {
+  constructor(config: LeaderSettings, lost: Index | undefined) {
     super(config);
     this.lost = lost;
   }
 
+  override onRequest(...[ctx, id, request]: Parameters<Raft["onRequest"]>): void {
+    if (!compacts(this, request)) super.onRequest(ctx, id, request);
+  }
+
   override recover(record: Record): void {
+    if (this.lost === undefined) return super.recover(record);
     if (record.type !== "entries") return super.recover(record);
     for (const [i, entry] of record.entries.entries()) {
       const one = { type: "entries", index: record.index + i, entries: [entry] } as const;
@@ -157,7 +156,7 @@ export function raftScriptAdapter(): ScriptAdapter<RaftVocabulary, Raft> {
     create: (id, nodes, settings) => {
       const config = raftConfig(nodes, settings);
       const index = lost(id, settings);
-      return index === undefined ? new CompactingRaft(config) : new DamagedRaft(config, index);
+      return new ScriptedRaft(config, index);
     },
     parseRequest: compactingRequest,
     format: raftFormat(),

@@ -16,22 +16,21 @@ import type { Record, ZabVocabulary } from "./messages.ts";
 import { placeholderOf } from "./repair.ts";
 import { Zab } from "./zab.ts";
 
-class CompactingZab extends Zab {
-  override onRequest(...[ctx, id, request]: Parameters<Zab["onRequest"]>): void {
-    if (!compacts(this, request)) super.onRequest(ctx, id, request);
-  }
-}
+/** Compacts its log on request, and may start on a disk that has lost the bytes of one entry. */
+class ScriptedZab extends Zab {
+  private readonly lostIndex: Index | undefined;
 
-/** A node that has lost one entry when it restarts. */
-class DamagedZab extends CompactingZab {
-  private readonly lostIndex: Index;
-
-  constructor(config: ZabConfig, lostIndex: Index) {
+  constructor(config: ZabConfig, lostIndex: Index | undefined) {
     super(config);
     this.lostIndex = lostIndex;
   }
 
+  override onRequest(...[ctx, id, request]: Parameters<Zab["onRequest"]>): void {
+    if (!compacts(this, request)) super.onRequest(ctx, id, request);
+  }
+
   override recover(record: Record): void {
+    if (this.lostIndex === undefined) return super.recover(record);
     if (record.type !== "history" || record.entries.length === 0) return super.recover(record);
     for (const [i, entry] of record.entries.entries()) {
       const one = { type: "history", index: record.index + i, entries: [entry] } as const;
@@ -47,7 +46,7 @@ export function zabScriptAdapter(): ScriptAdapter<ZabVocabulary, Zab> {
     create: (id, nodes, settings) => {
       const config = raftConfig(nodes, settings);
       const index = lost(id, settings);
-      return index === undefined ? new CompactingZab(config) : new DamagedZab(config, index);
+      return new ScriptedZab(config, index);
     },
     parseRequest: compactingRequest,
     format: zabFormat(),

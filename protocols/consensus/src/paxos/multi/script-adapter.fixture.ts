@@ -31,22 +31,21 @@ function paxosConfig(
   };
 }
 
-class CompactingPaxos extends MultiPaxos {
-  override onRequest(...[ctx, id, request]: Parameters<MultiPaxos["onRequest"]>): void {
-    if (!compacts(this, request)) super.onRequest(ctx, id, request);
-  }
-}
-
-/** Multi-Paxos with a disk that has lost the first value of one slot when the node restarts. */
-class DamagedPaxos extends CompactingPaxos {
+/** Compacts its log on request, and may start on a disk that has lost the bytes of one entry. */
+class ScriptedPaxos extends MultiPaxos {
   private lost: Index | undefined;
 
-  constructor(config: MultiPaxosConfig, lost: Index) {
+  constructor(config: MultiPaxosConfig, lost: Index | undefined) {
     super(config);
     this.lost = lost;
   }
 
+  override onRequest(...[ctx, id, request]: Parameters<MultiPaxos["onRequest"]>): void {
+    if (!compacts(this, request)) super.onRequest(ctx, id, request);
+  }
+
   override recover(record: Record): void {
+    if (this.lost === undefined) return super.recover(record);
     if (record.type !== "accepted") return super.recover(record);
     for (const [i, entry] of record.entries.entries()) {
       const index = record.index + i;
@@ -68,7 +67,7 @@ export function paxosScriptAdapter(): ScriptAdapter<MultiPaxosVocabulary, MultiP
     create: (id, nodes, settings) => {
       const config = paxosConfig(nodes, settings);
       const index = lost(id, settings);
-      return index === undefined ? new CompactingPaxos(config) : new DamagedPaxos(config, index);
+      return new ScriptedPaxos(config, index);
     },
     parseRequest: compactingRequest,
     format: paxosFormat(),
