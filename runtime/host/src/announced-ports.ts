@@ -24,18 +24,7 @@ interface Announcement {
 /** Groups have ids from 1. */
 const CHANNEL = 0;
 const portsCodec: Codec<readonly Entry[]> = list(struct<Entry>({ name: text, port: uint }));
-/** Follows the ports. Earlier builds neither send nor read it. */
-const urlsCodec: Codec<readonly string[]> = list(text);
-const announcementCodec: Codec<Announcement> = {
-  write(writer, { ports, clientUrls }) {
-    portsCodec.write(writer, ports);
-    urlsCodec.write(writer, clientUrls);
-  },
-  read(reader) {
-    const ports = portsCodec.read(reader);
-    return { ports, clientUrls: reader.left > 0 ? urlsCodec.read(reader) : [] };
-  },
-};
+const announcementCodec = struct<Announcement>({ ports: portsCodec, clientUrls: list(text) });
 
 export class AnnouncedPorts implements Receiver {
   readonly ports: Map<NodeId, Ports> = new Map();

@@ -22,9 +22,9 @@ test("disks are remembered, and a damaged file stops only the node that owns it"
   const text = readFileSync(file, "utf8");
   writeFileSync(file, text.replace("ab12", "ab13"));
   assert.throws(() => new RecordedDisks(directory), HostError);
-  // As earlier releases wrote it.
+  // Without a checksum.
   writeFileSync(file, '{ "n2": "ab12" }');
-  assert.equal(new RecordedDisks(directory).get("n2")?.directory, "ab12");
+  assert.throws(() => new RecordedDisks(directory), HostError);
 });
 
 test("a save that is overtaken by another start of a member does not take that back", async (t) => {

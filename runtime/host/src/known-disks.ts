@@ -14,7 +14,7 @@ import { HostError } from "./errors.ts";
 import type { KnownDisks } from "./transport/handshake.ts";
 
 const FILE = "members.json";
-/** Not a node's name. Files of earlier releases have none. */
+/** Not a node's name. */
 const CHECKSUM = "#crc32c";
 
 type Disks = Readonly<Record<NodeId, DiskState>>;
@@ -115,7 +115,7 @@ function parse(text: string): Disks | undefined {
   }
   if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
   const { [CHECKSUM]: checksum, ...members } = value as Readonly<Record<string, unknown>>;
-  if (checksum !== undefined && checksum !== checksumOf(members)) return undefined;
+  if (checksum !== checksumOf(members)) return undefined;
   const disks = Object.entries(members).map(([node, state]) => [node, diskState(state)] as const);
   if (!disks.every((entry): entry is [NodeId, DiskState] => entry[1] !== undefined)) {
     return undefined;
@@ -124,8 +124,6 @@ function parse(text: string): Disks | undefined {
 }
 
 function diskState(value: unknown): DiskState | undefined {
-  // Earlier releases remembered the directory alone.
-  if (typeof value === "string") return { directory: value, starts: 0, start: "", position: 0 };
   if (typeof value !== "object" || value === null) return undefined;
   const { directory, starts, start, position }: Partial<Record<keyof DiskState, unknown>> = value;
   if (typeof directory !== "string" || typeof start !== "string") return undefined;

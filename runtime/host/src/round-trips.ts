@@ -1,6 +1,6 @@
 /**
  * Measures the round-trip time to each peer, while there are listeners. A probe and its echo use the connections of
- * the groups, so the time includes waiting behind their messages and for both event loops. Earlier builds ignore probes.
+ * the groups, so the time includes waiting behind their messages and for both event loops.
  */
 
 import { bool, type Codec, type NodeId, type Reader, struct, uint } from "@quorate/kernel";

@@ -111,9 +111,9 @@ test("an unsupported format, a corrupt identity and a missing one have different
     code: "unsupportedFormat",
     path: format,
     found: 9,
-    supported: 2,
+    supported: 3,
   });
-  fs.writeFileSync(format, "quorate data 1\n");
+  fs.writeFileSync(format, "quorate data 2\n");
   const earlier = await fault(() => DataDirectory.open({ path, ...OWNER }));
   assert.match(
     earlier.message,
@@ -123,7 +123,7 @@ test("an unsupported format, a corrupt identity and a missing one have different
   const damaged = await fault(() => DataDirectory.open({ path, ...OWNER }));
   assert.equal(damaged.code, "corruptIdentity");
   assert.match(damaged.message, /remove this node from the cluster and add another/);
-  fs.writeFileSync(format, "quorate data 2\n");
+  fs.writeFileSync(format, "quorate data 3\n");
   for (const text of ["", "{", "null", "[]", '{"clusterId":1}']) {
     fs.writeFileSync(identity, text);
     const error = await fault(() => DataDirectory.open({ path, ...OWNER }));

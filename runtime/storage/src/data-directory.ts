@@ -2,7 +2,7 @@
  * The data directory of one node: its owner, its format, and a lock against a
  * second process.
  *
- *     FORMAT          "quorate data 2": decides whether the rest can be read
+ *     FORMAT          "quorate data 3": decides whether the rest can be read
  *     identity.json   formatVersion, directoryId, clusterId, nodeId, created, hasLog, starts
  *     lock.*          the process that uses it (see lock.ts)
  *     wal/            the write-ahead log and the checkpoints
@@ -40,11 +40,11 @@ export interface Identity extends Owner {
   readonly created: string;
   /** Whether the directory has had a log. Then a missing log is an error. */
   readonly hasLog: boolean;
-  /** How many times the log was opened. Directories of earlier releases have not counted. */
+  /** How many times the log was opened. */
   readonly starts: number;
 }
 
-const FORMAT = 2;
+const FORMAT = 3;
 const FORMAT_NAME = "FORMAT";
 const IDENTITY_NAME = "identity.json";
 const WAL_NAME = "wal";
@@ -287,7 +287,7 @@ function parseIdentity(content: Uint8Array): Identity | undefined {
     nodeId,
     created,
     hasLog,
-    starts = 0,
+    starts,
   }: Partial<Record<keyof Identity, unknown>> = value;
   if (typeof formatVersion !== "number" || typeof clusterId !== "string") return undefined;
   if (typeof nodeId !== "string" || typeof created !== "string") return undefined;

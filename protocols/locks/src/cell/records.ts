@@ -47,7 +47,7 @@ export const nodeCodec: Codec<FileNode> = struct<FileNode>({
   lockDelayMs: uint,
 });
 
-/** The last field of a command or row. It has no bytes if it is undefined, as in those of earlier builds. */
+/** The last field of a command or row. It has no bytes if it is undefined. */
 export const retriesCodec: Codec<number | undefined> = {
   write: (writer, value) => {
     if (value !== undefined) uint.write(writer, value);

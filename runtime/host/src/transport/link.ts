@@ -91,11 +91,8 @@ export class Link {
   private retryMs = FIRST_RETRY_MS;
   private retry: NodeJS.Timeout | undefined;
   private silentEnds = 0;
-  /** The last position that the peer has reported, and when. */
-  private position = -1;
+  /** When the peer last reported its durable position, which it does once a second. */
   private reportedAt = 0;
-  /** Whether the peer also reports an unchanged position once a second. Earlier releases do not. */
-  private repeatsPosition = false;
   private readonly flush = (): void => this.onTurnEnd();
 
   constructor(options: LinkOptions) {
@@ -238,8 +235,7 @@ export class Link {
     socket.setTimeout(0);
     this.retryMs = FIRST_RETRY_MS;
     this.ready = true;
-    this.position = -1;
-    this.repeatsPosition = false;
+    this.reportedAt = performance.now();
     this.options.onUp();
     this.onTurnEnd();
   }
@@ -247,15 +243,13 @@ export class Link {
   private onPosition(position: number): void {
     this.options.known.advance(this.options.peer, position);
     this.reportedAt = performance.now();
-    this.repeatsPosition ||= position === this.position;
-    this.position = position;
   }
 
   private onTurnEnd(): void {
     this.flushDue = false;
     if (!this.ready || this.out.length === 0) return;
     // The packets may be lost: TCP repeats them at intervals of up to two minutes.
-    if (this.repeatsPosition && performance.now() - this.reportedAt > SILENT_MS) {
+    if (performance.now() - this.reportedAt > SILENT_MS) {
       this.socket?.destroy();
       return;
     }

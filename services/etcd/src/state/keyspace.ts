@@ -126,11 +126,7 @@ export class Keyspace {
     hash = mix(hash, this.compactRevision);
     hash = mix(hash, this.tree.live);
     hash = mix(hash, this.leases.hash);
-    // Snapshots of earlier releases have a digest without it.
-    if (this.prepared.size > 0) hash = mix(hash, this.prepared.digest());
-    for (const more of [this.auth.digest(), this.alarms.digest()]) {
-      if (more !== 0) hash = mix(hash, more);
-    }
+    for (const part of [this.prepared, this.auth, this.alarms]) hash = mix(hash, part.digest());
     return (this.history & 0x1f_ffff) * 0x1_0000_0000 + (hash >>> 0);
   }
 

@@ -50,8 +50,7 @@ type StoredBlock = [
   transactions: BlockItem[],
   receipts: StoredReceipt[],
   stateRoot: Uint8Array,
-  /** Missing in blocks that an earlier version has stored. */
-  offenders?: Uint8Array[],
+  offenders: Uint8Array[],
 ];
 
 const NOTHING = new Uint8Array(0);
@@ -72,7 +71,7 @@ export function encodeExecuted(executed: ExecutedBlock): Uint8Array {
 export function decodeExecuted(bytes: Uint8Array, rules: Rules): ExecutedBlock {
   // Written by `encodeExecuted`.
   const stored = RLP.decode(bytes) as unknown as StoredBlock;
-  const [header, items, results, stateRoot, offenders = []] = stored;
+  const [header, items, results, stateRoot, offenders] = stored;
   const receipts = results.map(([succeeded, gasUsed, sender, contract, logs]): Receipt => ({
     succeeded: succeeded.length > 0,
     gasUsed: bytesToBigInt(gasUsed),

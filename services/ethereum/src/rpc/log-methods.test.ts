@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { createTx } from "@ethereumjs/tx";
 import { createAddressFromString } from "@ethereumjs/util";
 
-import { numberOf } from "../chain/executed-block.ts";
 import { extend, genesis, keys, rules, settings } from "../execution-client.fixture.ts";
 import { ExecutionClient } from "../execution-client.ts";
 import { MemoryStore } from "../storage/store.ts";
@@ -53,11 +52,5 @@ test("a search for logs reads only the blocks that have some", async (t) => {
   assert.deepEqual(await search("0x0"), [1, 24]);
   assert.ok(read.mock.callCount() <= 3);
   assert.deepEqual(await search("0x2"), [24]);
-  // As an earlier version has written them.
-  for (let number = 0; number <= numberOf(chain.head); number++) {
-    const { hash } = (await chain.at(number))!;
-    await store.write([[`n${number.toString(16).padStart(12, "0")}`, Buffer.from(hash)]]);
-  }
-  assert.deepEqual(await search("0x0"), [1, 24]);
   filters.close();
 });

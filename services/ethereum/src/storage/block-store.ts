@@ -58,8 +58,7 @@ export class BlockStore {
   async lastWithLogs(number: number): Promise<number> {
     const entry = textOf(await readFrom(this.store, numberKey(number)));
     if (entry === undefined) return -1;
-    // Earlier versions wrote only the hash: the block may have logs.
-    return entry.length === HASH_LENGTH ? number : Number(entry.slice(HASH_LENGTH));
+    return Number(entry.slice(HASH_LENGTH));
   }
 
   /** The canonical block with a transaction. */

@@ -75,7 +75,7 @@ export type ServerCommand =
     }
   /** Replaces the text of `/zookeeper/config` if that has this version, the zxid of its last change. */
   | { readonly type: "reconfigure"; readonly config: string; readonly version: number }
-  /** The same without a condition, in the logs of earlier builds. */
+  /** The same without a condition. */
   | { readonly type: "configure"; readonly config: string };
 
 const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
