@@ -16,7 +16,10 @@ import { ethereumOperations } from "./operations.ts";
 import { chainKindOf, type EthereumSettings, STALLED_SECONDS } from "./settings.ts";
 import { LEAST_HISTORY } from "./storage/state-history.ts";
 
-export function prepare(host: ServiceHost, settings: EthereumSettings): PreparedService {
+export function prepare(
+  host: ServiceHost,
+  settings: EthereumSettings,
+): PreparedService | Promise<PreparedService> {
   const kind = chainKindOf(settings, host.founders.length);
   return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
 }
@@ -44,11 +47,11 @@ function prepareDevelopment(
   };
 }
 
-function prepareNetwork(
+async function prepareNetwork(
   host: ServiceHost,
   settings: EthereumSettings,
   kind: EngineKind,
-): PreparedService {
+): Promise<PreparedService> {
   const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
   const { ethereumOrigins: origins, validators } = settings;
   const isDerived = validators.length === 0;
@@ -72,7 +75,7 @@ function prepareNetwork(
     key:
       isDerived && names.includes(node.name)
         ? derivedKey(clusterToken, node.name)
-        : keyOf(settings),
+        : await keyOf(settings),
     origins,
     tls,
     version: `quorate/${host.version}`,
@@ -108,13 +111,13 @@ function genesisOf({ chainId, genesisFile }: EthereumSettings): ReturnType<typeo
 }
 
 /** @throws ServerError if the file or the password is wrong. */
-function keyOf(settings: EthereumSettings): Uint8Array | undefined {
+async function keyOf(settings: EthereumSettings): Promise<Uint8Array | undefined> {
   const { validatorKeyFile: file, validatorPasswordFile } = settings;
   if (file === "") return undefined;
   try {
     const password =
       validatorPasswordFile === "" ? "" : readFileSync(validatorPasswordFile, "utf8").trimEnd();
-    return readKeystore(readFileSync(file, "utf8"), password);
+    return await readKeystore(readFileSync(file, "utf8"), password);
   } catch (error) {
     const reason = `--validator-key-file: ${file} cannot be read: ${reasonOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);

@@ -175,7 +175,7 @@ export async function key(
   const secret = newKey();
   try {
     const password = fs.readFileSync(passwordFile, "utf8").trimEnd();
-    fs.writeFileSync(file, writeKeystore(secret, password), { flag: "wx", mode: 0o600 });
+    fs.writeFileSync(file, await writeKeystore(secret, password), { flag: "wx", mode: 0o600 });
   } catch (error) {
     throw new CliError({ code: "usage", reason: reasonOf(error) });
   }

@@ -9,17 +9,17 @@ import { readKeystore, writeKeystore } from "./keystore.ts";
 const key = Buffer.from(DEVELOPMENT_KEYS[0]!.slice(2), "hex");
 
 test("ethers reads a keystore of this package, and this package one of ethers", async () => {
-  const own = writeKeystore(key, "secret");
+  const own = await writeKeystore(key, "secret");
   const wallet = await Wallet.fromEncryptedJson(own, "secret");
   assert.equal("privateKey" in wallet && wallet.privateKey, DEVELOPMENT_KEYS[0]);
   const { address, privateKey } = new Wallet(DEVELOPMENT_KEYS[0]!);
   const options = { scrypt: { N: 1024 } };
   const theirs = await encryptKeystoreJson({ address, privateKey }, "pässword", options);
-  assert.deepEqual(Buffer.from(readKeystore(theirs, "pässword")), key);
-  assert.throws(() => readKeystore(theirs, "other"), /password is wrong/);
+  assert.deepEqual(Buffer.from(await readKeystore(theirs, "pässword")), key);
+  await assert.rejects(readKeystore(theirs, "other"), /password is wrong/);
 });
 
-test("other files are refused with a reason", () => {
-  assert.throws(() => readKeystore("{", ""), /not JSON/);
-  assert.throws(() => readKeystore("{}", ""), /not a keystore/);
+test("other files are refused with a reason", async () => {
+  await assert.rejects(readKeystore("{", ""), /not JSON/);
+  await assert.rejects(readKeystore("{}", ""), /not a keystore/);
 });
