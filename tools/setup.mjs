@@ -2,10 +2,14 @@
  * Prepares a clone: installs dependencies, then builds. Fast when nothing has changed, so `npm
  * start` and `npm test` run it every time. Uses only Node's own modules, since it runs before
  * anything is installed.
+ *
+ *     node tools/setup.mjs [--product]
+ *
+ * `--product` prepares only what a node needs: no tools for development, no tests, no check of types.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { bundle } from "./bundle.mjs";
@@ -19,16 +23,31 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.exit(1);
 }
 
+const isProduct = process.argv.includes("--product");
 const stamp = "node_modules/.quorate-setup";
-const wanted = createHash("sha256").update(readFileSync("package-lock.json")).digest("hex");
+const complete = createHash("sha256").update(readFileSync("package-lock.json")).digest("hex");
+const partial = `${complete} product`;
+const wanted = isProduct ? partial : complete;
 const current = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
-if (current !== wanted) {
-  console.error("Installing dependencies (once) ...");
-  run("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"]);
-  mkdirSync("node_modules", { recursive: true });
+if (current !== wanted && current !== complete) {
+  console.error("Installing dependencies and building (once) ...");
+  // `ci` would remove the files of a cluster that is running.
+  const command = current === partial ? ["install", "--no-save"] : ["ci"];
+  const scope = isProduct
+    ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]
+    : ["--include=dev"];
+  run("npm", [
+    ...command,
+    ...scope,
+    "--prefer-offline",
+    "--no-audit",
+    "--no-fund",
+    "--loglevel=error",
+  ]);
   writeFileSync(stamp, wanted);
 }
-run(process.execPath, ["node_modules/typescript/bin/tsc", "-b"]);
+const projects = isProduct ? ["apps/cli", "package", "--noCheck"] : [];
+run(process.execPath, ["node_modules/typescript/bin/tsc", "-b", ...projects]);
 await site();
 await bundle();
 

@@ -20,9 +20,7 @@ import type { Port, WorkloadNode } from "./workload.ts";
 /** Converts between Maelstrom's bodies and the process's messages. */
 export interface Translation<V extends Vocabulary> {
   /** Converts a client's body into a request, or into a response if the process is not needed. */
-  readonly request: (
-    body: Body,
-  ) =>
+  readonly request: (body: Body) =>
     | {
         readonly request: V["Request"];
         readonly answer: (response: V["Response"]) => Body | "retry";

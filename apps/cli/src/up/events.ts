@@ -119,7 +119,10 @@ function nextSteps(
 ): string {
   const { http = "", etcd, ethereum } = nodes[0]!.addresses;
   const trust = authority === undefined ? "" : ` --cacert ${authority}`;
-  const lines = [`Status page     ${scheme}://${http}/`];
+  const lines = [
+    `Status page     ${scheme}://${http}/`,
+    `The lab         ${scheme}://${http}/lab/`,
+  ];
   if (etcd !== undefined) {
     const endpoints = nodes.map(({ addresses }) => addresses["etcd"] ?? "");
     const prefix = authority === undefined ? "" : "https://";
