@@ -63,7 +63,9 @@ for (const { runner, packages, file, header, command } of [
 
 test("a node replaces an etcd", async (t) => {
   const host = ownAddress();
-  const [serve = "", ...etcdctl] = exampleOf("Replace an etcd").trim().split("\n");
+  const [serve = "", ...etcdctl] = exampleOf("Replace an etcd", "docs/start/package.md")
+    .trim()
+    .split("\n");
   const node = installed.start(`env QUORATE_HOST=${host} ${serve.replace("npx ", "")}`);
   t.after(() => node.kill());
   await node.prints(/n1 serves/, COMMAND_MS);

@@ -59,7 +59,7 @@ test("a lock protects a service, and a cluster runs in a test", async () => {
   installed.write("service.mjs", program);
   const { status, stdout, stderr } = await installed.shell("node service.mjs");
   assert.deepEqual([status, stdout], [0, "invoice 1\ninvoice 2\n"], stderr);
-  installed.write("leader.test.mjs", exampleOf("A cluster in a test"));
+  installed.write("leader.test.mjs", exampleOf("A cluster in a test", "docs/start/package.md"));
   const tested = await installed.shell("node --test leader.test.mjs");
   assert.equal(tested.status, 0, tested.stdout + tested.stderr);
 });
@@ -75,7 +75,7 @@ test("the examples of the package's own page run", async () => {
 });
 
 test("Raft works in a page, and in the simulator", async (t) => {
-  const lab = installed.start(exampleOf("See Raft work"));
+  const lab = installed.start(exampleOf("See Raft work", "docs/start/package.md"));
   t.after(() => lab.kill());
   const [url] = await lab.prints(/http:\S+/, COMMAND_MS);
   for (const file of ["", "main.js"]) assert.equal((await fetch(`${url}${file}`)).status, 200);
