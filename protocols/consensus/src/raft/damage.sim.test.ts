@@ -52,7 +52,7 @@ class Damaged extends Raft {
 /** `drops` is a bug: the node forgets a damaged entry and all later ones. */
 type Kind = "repairs" | "drops";
 
-function play(seed: number, Kind: Kind): { readonly damaged: number; readonly committed: number } {
+function play(seed: number, kind: Kind): { readonly damaged: number; readonly committed: number } {
   const losses = new Random(seed * 7);
   const config = leaderDefaults({ voters: NODES });
   const checker = new InvariantChecker(raftInvariants());

@@ -310,11 +310,8 @@ export class Transport {
       return undefined;
     }
     this.inbound.set(connection, hello.identity.node);
-    // The welcome contains the position at the start. The current one is sent twice, so that the peer knows that
-    // unchanged positions are repeated, and closes the connection if they do not arrive.
-    const position = framed(uint, this.options.durablePosition());
-    connection.send(position);
-    connection.send(position);
+    // The welcome contains only the position at the start.
+    connection.send(framed(uint, this.options.durablePosition()));
     return hello.identity.node;
   }
 

@@ -1,6 +1,7 @@
 /** Filters of `serf members`: regular expressions that must match completely, as in Serf. */
 
 import type { Member } from "@quorate/gossip";
+import { RE2JS } from "re2js";
 
 import { AgentError } from "../agent/files.ts";
 
@@ -14,15 +15,15 @@ export function memberFilter(request: {
   const status = request.status === "" ? undefined : complete(request.status);
   const name = request.name === "" ? undefined : complete(request.name);
   return (member) =>
-    tags.every(([tag, expression]) => expression.test(member.tags[tag] ?? "")) &&
-    (status === undefined || status.test(member.status)) &&
-    (name === undefined || name.test(member.name));
+    tags.every(([tag, expression]) => expression.matcher(member.tags[tag] ?? "").find()) &&
+    (status === undefined || status.matcher(member.status).find()) &&
+    (name === undefined || name.matcher(member.name).find());
 }
 
-function complete(expression: string): RegExp {
+function complete(expression: string): RE2JS {
   try {
     // As in Serf: `a|b` becomes `^a|b$`, and scripts may depend on that.
-    return new RegExp(`^${expression}$`);
+    return RE2JS.compile(`^${expression}$`);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new AgentError(`Failed to compile regex: ${reason}`);
