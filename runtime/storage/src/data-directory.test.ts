@@ -33,7 +33,7 @@ test("a new directory is created with its parents, is private to its owner, and 
   const first = await DataDirectory.open({ path, ...OWNER });
   const { identity } = first;
   assert.equal(identity.clusterId, "c1");
-  assert.equal(identity.formatVersion, 2);
+  assert.equal(identity.formatVersion, 3);
   await first.close();
   const second = await DataDirectory.open({ path, ...OWNER });
   assert.deepEqual(second.identity, identity);
@@ -117,7 +117,7 @@ test("an unsupported format, a corrupt identity and a missing one have different
   const earlier = await fault(() => DataDirectory.open({ path, ...OWNER }));
   assert.match(
     earlier.message,
-    /has format 1, but this version reads format 2: run the version that/,
+    /has format 2, but this version reads format 3: run the version that/,
   );
   fs.writeFileSync(format, "?");
   const damaged = await fault(() => DataDirectory.open({ path, ...OWNER }));

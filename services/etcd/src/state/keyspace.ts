@@ -126,7 +126,10 @@ export class Keyspace {
     hash = mix(hash, this.compactRevision);
     hash = mix(hash, this.tree.live);
     hash = mix(hash, this.leases.hash);
-    for (const part of [this.prepared, this.auth, this.alarms]) hash = mix(hash, part.digest());
+    if (this.prepared.size > 0) hash = mix(hash, this.prepared.digest());
+    for (const more of [this.auth.digest(), this.alarms.digest()]) {
+      if (more !== 0) hash = mix(hash, more);
+    }
     return (this.history & 0x1f_ffff) * 0x1_0000_0000 + (hash >>> 0);
   }
 
