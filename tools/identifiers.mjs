@@ -2,12 +2,10 @@
  * Checks that each rule and each scenario is defined in exactly one place:
  *
  * - a rule (`raft-R3`, `K4`) where a list item or a heading of a document begins with it;
- * - a scenario in a row of docs/internals/scenarios.md, with a link to each transcript of that name.
+ * - a scenario in the first comment of its transcript.
  */
 import { existsSync, readFileSync } from "node:fs";
-import path from "node:path";
 
-const SCENARIOS = "docs/internals/scenarios.md";
 const DEFINED = /^(?:(?:[-*]|\d+\.) +\*\*([a-z][a-z-]*-[A-Z]{1,2}\d+)\b|#+ +(K\d+)\b)/gm;
 
 /** @returns {[file: string, text: string][]} Problems in `files`, which are all files in git. */
@@ -41,21 +39,7 @@ function ruleProblems(texts) {
 }
 
 function scenarioProblems(texts) {
-  const problems = [];
-  const [, table = ""] = texts.find(([file]) => file === SCENARIOS) ?? [];
-  const rows = [...table.matchAll(/^\| `([a-z\d-]+)` .*$/gm)];
-  const names = rows.map(([, name]) => name);
-  for (const name of names.filter((each, i) => names.indexOf(each) !== i)) {
-    problems.push([SCENARIOS, `has two rows for ${name}`]);
-  }
-  const linked = new Set();
-  for (const [, link] of table.matchAll(/\]\(([^)]+)\)/g)) {
-    const file = path.join(path.dirname(SCENARIOS), link);
-    linked.add(file);
-    if (!existsSync(file)) problems.push([SCENARIOS, `links to ${link}, which is not there`]);
-  }
-  for (const [file] of texts.filter(([name]) => name.endsWith(".script.txt"))) {
-    if (!linked.has(file)) problems.push([file, `is not in ${SCENARIOS}`]);
-  }
-  return problems;
+  return texts
+    .filter(([file, text]) => file.endsWith(".script.txt") && !text.startsWith("# "))
+    .map(([file]) => [file, "must begin with a comment that describes its scenario"]);
 }
