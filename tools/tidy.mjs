@@ -115,6 +115,7 @@ const LAYERS = {
     "client",
   ],
   bench: [
+    "testkit",
     "kernel",
     "protocols/clocks",
     "protocols/consensus",
@@ -129,7 +130,7 @@ const LAYERS = {
     "services/etcd",
     "services/transactions",
   ],
-  testkit: ["services/transactions"],
+  testkit: [],
   tests: [
     "testkit",
     "runtime/http",

@@ -8,13 +8,13 @@ import { test } from "node:test";
 import { testFaults } from "./suites/faults.fixture.ts";
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
-import { EtcdCluster, startEtcd, startNode } from "./suites/servers.fixture.ts";
+import { startEtcd, startEtcdCluster, startNode } from "./suites/servers.fixture.ts";
 import { testWatches } from "./suites/watches.fixture.ts";
 
 testKeys("etcd", startEtcd);
 testWatches("etcd", startEtcd);
 testLocks("etcd", startEtcd);
-testFaults("etcd", () => EtcdCluster.start(3));
+testFaults("etcd", startEtcdCluster);
 
 for (const [server, start] of [
   ["etcd", startEtcd],

@@ -4,9 +4,12 @@
  * Linux all addresses 127.x.y.z belong to the machine itself.
  */
 
+import { randomInt } from "node:crypto";
 import net from "node:net";
 
-export { ownAddress } from "@quorate/transactions/testing";
+export function ownAddress(): string {
+  return `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
+}
 
 /** The first port of the first node, and the number of ports of each. */
 export const PORT_BASE = 7000;

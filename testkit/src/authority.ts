@@ -1,7 +1,4 @@
-/**
- * A certificate authority for tests. It signs certificates at run time: X.509 v3 (RFC 5280) over
- * P-256, with only the fields that TLS checks.
- */
+/** A certificate authority for tests. It signs X.509 certificates over P-256, with only the fields that TLS checks. */
 
 import {
   createPublicKey,
@@ -13,127 +10,139 @@ import {
 } from "node:crypto";
 import net from "node:net";
 
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import * as x509 from "@peculiar/asn1-x509";
+
+/** In PEM, with the names of the options of `node:tls`. */
 export interface Identity {
-  /** PEM. */
   readonly cert: string;
   readonly key: string;
 }
 
 export interface Issue {
-  /** DNS names and IP addresses. */
+  /** DNS names and IP addresses for subjectAltName. */
   readonly names: readonly string[];
+  /** Default: the first name. */
+  readonly commonName?: string;
+  /** Default: from a day ago until a day from now. */
   readonly from?: Date;
   readonly until?: Date;
 }
 
 const DAY_MS = 86_400_000;
-const ECDSA_WITH_SHA256 = sequence(oid(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
+const COMMON_NAME = "2.5.4.3";
+const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.10045.4.3.2" });
 
 export class Authority {
-  /** Its own certificate, in PEM. */
+  /** Its own certificate. */
   readonly pem: string;
-  private readonly name: Buffer;
-  private readonly key: KeyObject;
+  private readonly name: x509.Name;
+  private readonly key: KeyObject = newKey();
 
   constructor(name: string) {
     this.name = distinguished(name);
-    this.key = newKey();
-    // basicConstraints: an authority.
-    const authority = extension(0x13, sequence(element(0x01, Buffer.from([0xff]))));
-    this.pem = this.sign(this.name, this.key, authority, {});
+    const isAuthority = extension(
+      x509.id_ce_basicConstraints,
+      new x509.BasicConstraints({ cA: true }),
+    );
+    this.pem = this.certify(this.name, this.key, isAuthority, {});
   }
 
-  issue({ names, ...validity }: Issue): Identity {
+  issue({ names, commonName = names[0] ?? "", ...validity }: Issue): Identity {
     const key = newKey();
-    const alternatives = names.map((name) =>
-      net.isIPv4(name)
-        ? element(0x87, Buffer.from(name.split(".").map(Number)))
-        : element(0x82, Buffer.from(name)),
-    );
-    const subject = distinguished(names[0] ?? "");
-    const cert = this.sign(subject, key, extension(0x11, sequence(...alternatives)), validity);
+    const alternatives = names.map((name) => {
+      return new x509.GeneralName(net.isIP(name) === 0 ? { dNSName: name } : { iPAddress: name });
+    });
+    const named =
+      names.length === 0
+        ? undefined
+        : extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(alternatives));
+    const cert = this.certify(distinguished(commonName), key, named, validity);
     return { cert, key: key.export({ type: "pkcs8", format: "pem" }).toString() };
+  }
+
+  /** A new identity that trusts this authority. */
+  credentials(...names: readonly string[]): Identity & { readonly ca: string } {
+    return { ca: this.pem, ...this.issue({ names }) };
   }
 
   /** A list of revoked certificates (RFC 5280 §5), in PEM. */
   revocationList(...certificates: readonly string[]): string {
-    const now = time(new Date());
-    const revoked = certificates.map((pem) => {
-      const { serialNumber } = new X509Certificate(pem);
-      return sequence(element(0x02, Buffer.from(serialNumber, "hex")), now);
+    const now = new x509.Time(new Date());
+    const revoked = certificates.map((cert) => {
+      const userCertificate = copy(Buffer.from(new X509Certificate(cert).serialNumber, "hex"));
+      return new x509.RevokedCertificate({ userCertificate, revocationDate: now });
     });
-    const list = revoked.length === 0 ? [] : [sequence(...revoked)];
-    return this.signed("X509 CRL", sequence(ECDSA_WITH_SHA256, this.name, now, ...list));
+    const tbsCertList = new x509.TBSCertList({
+      signature: ECDSA_WITH_SHA256,
+      issuer: this.name,
+      thisUpdate: now,
+      ...(revoked.length > 0 && { revokedCertificates: revoked }),
+    });
+    const signed = { signatureAlgorithm: ECDSA_WITH_SHA256, signature: this.sign(tbsCertList) };
+    return pem("X509 CRL", new x509.CertificateList({ tbsCertList, ...signed }));
   }
 
-  private sign(
-    subject: Buffer,
+  private certify(
+    subject: x509.Name,
     key: KeyObject,
-    constraint: Buffer,
-    {
-      from = new Date(Date.now() - DAY_MS),
-      until = new Date(Date.now() + DAY_MS),
-    }: Omit<Issue, "names">,
+    only: x509.Extension | undefined,
+    { from, until }: Pick<Issue, "from" | "until">,
   ): string {
-    const body = sequence(
-      element(0xa0, element(0x02, Buffer.from([2]))),
+    const publicKey = createPublicKey(key).export({ type: "spki", format: "der" });
+    const tbsCertificate = new x509.TBSCertificate({
+      version: x509.Version.v3,
       // Positive and unique.
-      element(0x02, Buffer.concat([Buffer.from([1]), randomBytes(12)])),
-      ECDSA_WITH_SHA256,
-      this.name,
-      sequence(time(from), time(until)),
+      serialNumber: copy([1, ...randomBytes(12)]),
+      signature: ECDSA_WITH_SHA256,
+      issuer: this.name,
+      validity: new x509.Validity({
+        notBefore: from ?? new Date(Date.now() - DAY_MS),
+        notAfter: until ?? new Date(Date.now() + DAY_MS),
+      }),
       subject,
-      createPublicKey(key).export({ type: "spki", format: "der" }),
-      element(0xa3, sequence(constraint)),
-    );
-    return this.signed("CERTIFICATE", body);
+      subjectPublicKeyInfo: AsnConvert.parse(publicKey, x509.SubjectPublicKeyInfo),
+      ...(only && { extensions: new x509.Extensions([only]) }),
+    });
+    const signed = {
+      signatureAlgorithm: ECDSA_WITH_SHA256,
+      signatureValue: this.sign(tbsCertificate),
+    };
+    return pem("CERTIFICATE", new x509.Certificate({ tbsCertificate, ...signed }));
   }
 
-  private signed(label: string, body: Buffer): string {
-    const signature = element(
-      0x03,
-      Buffer.concat([Buffer.from([0]), sign("sha256", body, this.key)]),
-    );
-    const lines = sequence(body, ECDSA_WITH_SHA256, signature)
-      .toString("base64")
-      .match(/.{1,64}/g);
-    return `-----BEGIN ${label}-----\n${lines!.join("\n")}\n-----END ${label}-----\n`;
+  private sign(body: object): ArrayBuffer {
+    return copy(sign("sha256", Buffer.from(AsnConvert.serialize(body)), this.key));
   }
+}
+
+/** Credentials for a server or client on this machine, from an authority of their own. */
+export function localCredentials(): Identity & { readonly ca: string } {
+  return new Authority("local authority").credentials("localhost", "127.0.0.1");
 }
 
 function newKey(): KeyObject {
   return generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
 }
 
-/** A distinguished name with only a commonName. */
-function distinguished(commonName: string): Buffer {
-  const attribute = sequence(oid(0x55, 0x04, 0x03), element(0x0c, Buffer.from(commonName)));
-  return sequence(element(0x31, attribute));
+function distinguished(commonName: string): x509.Name {
+  const value = new x509.AttributeValue({ utf8String: commonName });
+  const attribute = new x509.AttributeTypeAndValue({ type: COMMON_NAME, value });
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
 }
 
-/** A critical extension of id-ce, by the last byte of its number. */
-function extension(number: number, value: Buffer): Buffer {
-  const critical = element(0x01, Buffer.from([0xff]));
-  return sequence(oid(0x55, 0x1d, number), critical, element(0x04, value));
+function extension(extnID: string, value: object): x509.Extension {
+  const extnValue = new OctetString(AsnConvert.serialize(value));
+  return new x509.Extension({ extnID, critical: true, extnValue });
 }
 
-function time(date: Date): Buffer {
-  const text = date.toISOString().replaceAll(/[-:T]|\.\d+/g, "");
-  return element(0x18, Buffer.from(text));
+function pem(label: string, value: object): string {
+  const lines = Buffer.from(AsnConvert.serialize(value))
+    .toString("base64")
+    .match(/.{1,64}/g);
+  return `-----BEGIN ${label}-----\n${lines!.join("\n")}\n-----END ${label}-----\n`;
 }
 
-function oid(...bytes: readonly number[]): Buffer {
-  return element(0x06, Buffer.from(bytes));
-}
-
-function sequence(...parts: readonly Buffer[]): Buffer {
-  return element(0x30, Buffer.concat(parts));
-}
-
-/** One DER element: tag, length, value. */
-function element(tag: number, value: Buffer): Buffer {
-  const { length } = value;
-  if (length < 0x80) return Buffer.concat([Buffer.from([tag, length]), value]);
-  const bytes = length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.from([tag, ...bytes]), value]);
+function copy(bytes: Iterable<number>): ArrayBuffer {
+  return Uint8Array.from(bytes).buffer;
 }

@@ -5,19 +5,18 @@
  */
 
 import assert from "node:assert/strict";
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { NODE_PORTS, ownAddress, PORT_BASE } from "./addresses.ts";
+import { NODE_PORTS, PORT_BASE } from "./addresses.ts";
+import { Network } from "./network.ts";
 import { COMMAND, NodeProcess } from "./node-process.ts";
+import { argumentsOf, type Flags } from "./programs.ts";
 import { Security } from "./security.ts";
+import { Servers, withServers } from "./servers.ts";
 import { until, DEADLINE_MS } from "./wait.ts";
-import { Wires } from "./proxy.ts";
 
 export const NAMES = ["n1", "n2", "n3"] as const;
-export type NodeName = (typeof NAMES)[number] | "n4";
+export type NodeName = `n${number}`;
 
 /** The part of `/status` about the replicated group that tests use. */
 interface GroupStatus {
@@ -28,6 +27,8 @@ interface GroupStatus {
   readonly leader: NodeName | null;
   readonly commitIndex: number;
   readonly appliedIndex: number;
+  readonly voters: readonly string[];
+  readonly learners: readonly string[];
   readonly stats: Readonly<Record<string, number>>;
 }
 
@@ -36,6 +37,8 @@ export interface NodeStatus {
   readonly pid: number;
   readonly healthy: boolean;
   readonly peers: Readonly<Record<string, boolean>>;
+  readonly groups: readonly GroupStatus[];
+  /** The first of them. */
   readonly group: GroupStatus;
 }
 
@@ -64,66 +67,57 @@ export interface ClusterOptions {
   readonly services?: string;
   /** Further flags of `quorate serve`, for every node. */
   readonly flags?: readonly string[];
-  /** Whether the nodes are connected through {@link Wires} only. */
-  readonly wires?: boolean;
+  /** Whether the nodes are connected through a {@link Network} only. */
+  readonly proxied?: boolean;
   /** Whether all connections use TLS with certificates at both ends. */
   readonly tls?: boolean;
   /** The `quorate` command of the first start; default: that of this checkout. */
   readonly program?: string;
+  /** Default: a new loopback address. */
+  readonly host?: string;
+  /** The first port of `n1`. */
+  readonly portBase?: number;
   /** Called before the nodes start for the first time. */
   readonly prepare?: (cluster: Cluster) => void;
 }
 
-/** Flags of a node with their values; undefined removes one. */
-type Flags = Readonly<Record<string, string | undefined>>;
-
 /** A paused node does not answer. */
 const STATUS_MS = 1000;
 
-export class Cluster {
+export class Cluster extends Servers<NodeName, NodeProcess> {
+  /** The nodes that found the cluster. */
   readonly names: readonly NodeName[];
-  readonly directory: string;
   /** The certificates, in a cluster with TLS. */
   readonly security: Security | undefined;
-  readonly host: string = ownAddress();
   /** The protocol that replicates the store. */
   readonly engine: EngineName;
   /** The `quorate` command of the nodes that start from now on. */
   program: string;
   private readonly flags: readonly string[];
-  private readonly processes = new Map<NodeName, NodeProcess>();
-  private readonly peerWires: Wires<NodeName> | undefined;
+  private readonly portBase: number;
+  private readonly proxies: Network<NodeName> | undefined;
 
+  /** Starts no node. */
   constructor(options: ClusterOptions) {
-    const { flags = [], engine, services, wires = false, tls = false } = options;
+    super(options.host);
+    this.portBase = options.portBase ?? PORT_BASE;
+    const { flags = [], engine, services, proxied = false, tls = false } = options;
     this.names = options.names ?? NAMES;
     this.program = options.program ?? COMMAND;
     // The variable contains the name of one of them.
     this.engine =
       engine ?? (process.env["QUORATE_TEST_ENGINE"] as EngineName | undefined) ?? "raft";
-    this.flags = [
-      "--consensus",
-      `etcd=${this.engine}`,
-      "--services",
-      services ?? (wires ? "etcd" : "etcd,serf"),
-      ...(tls ? ["--client-cert-auth"] : []),
-      ...flags,
-    ];
-    this.directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
+    const served = services ?? (proxied ? "etcd" : "etcd,serf");
+    const consensus = served.includes("etcd") ? ["--consensus", `etcd=${this.engine}`] : [];
+    this.flags = [...consensus, "--services", served, ...flags];
     this.security = tls ? new Security(this.directory, this.host) : undefined;
-    this.peerWires = wires
-      ? new Wires(this.names, (name) => ({ host: this.host, port: this.base(name) + 1 }))
-      : undefined;
+    this.proxies = proxied ? new Network(this.names) : undefined;
   }
 
   /** The network between the nodes. Clients do not use it. */
-  get wires(): Wires<NodeName> {
-    assert.ok(this.peerWires, "the cluster has wires");
-    return this.peerWires;
-  }
-
-  dataDir(name: NodeName): string {
-    return path.join(this.directory, name);
+  get network(): Network<NodeName> {
+    assert.ok(this.proxies, "the cluster is proxied");
+    return this.proxies;
   }
 
   /** `host:port` of a port of the node. */
@@ -151,51 +145,37 @@ export class Cluster {
   }
 
   base(name: NodeName): number {
-    return PORT_BASE + this.names.indexOf(name) * NODE_PORTS;
+    return this.portBase + (Number(name.slice(1)) - 1) * NODE_PORTS;
   }
 
   others(name: NodeName): readonly NodeName[] {
     return this.names.filter((other) => other !== name);
   }
 
-  process(name: NodeName): NodeProcess {
-    const process = this.processes.get(name);
-    assert.ok(process, `${name} was started`);
-    return process;
-  }
-
   /** Starts a node; `flags` replace others with the same names. Does not wait until it serves. */
   launch(name: NodeName, flags: Flags = {}): NodeProcess {
-    assert.ok(this.processes.get(name)?.alive !== true, `${name} does not run`);
-    const process = this.launchAside(name, flags);
-    this.processes.set(name, process);
-    return process;
+    return this.add(name, this.launchAside(name, flags));
   }
 
   /** Starts a second process for a node. */
   launchAside(name: NodeName, flags: Flags = {}): NodeProcess {
     const address = (each: NodeName): string =>
-      (each === name ? undefined : this.peerWires?.address(name, each)) ?? this.peer(each);
+      (each === name ? undefined : this.proxies?.address(name, each)) ?? this.peer(each);
     const cluster = this.names.map((each) => `${each}=${address(each)}`).join(",");
     const settings: Flags = {
-      "--name": name,
-      "--data-dir": this.dataDir(name),
-      "--host": this.host,
       "--cluster": cluster,
-      // Otherwise the other nodes derive this URL from the address of a wire.
+      // Otherwise the other nodes derive this URL from the address of a proxy.
       "--etcd-advertise-urls":
-        this.peerWires && `${this.security ? "https" : "http"}://${this.etcd(name)}`,
-      ...this.security?.nodeFlags(name),
+        this.proxies && `${this.security ? "https" : "http"}://${this.etcd(name)}`,
       ...flags,
     };
-    const given = Object.entries(settings).flatMap(([flag, value]) => {
-      return value === undefined ? [] : [flag, value];
-    });
-    return new NodeProcess({
-      program: this.program,
-      arguments: [...given, ...this.flags],
-      log: path.join(this.directory, `${name}.log`),
-    });
+    return this.serve(name, settings, this.flags);
+  }
+
+  /** Starts a node that is no founder, with default settings. With `contact`, the peer address of a member, it joins. */
+  launchAdded(name: NodeName, contact?: string): void {
+    const settings = { "--port-base": String(this.base(name)), "--join": contact };
+    this.add(name, this.serve(name, settings, []));
   }
 
   /** Starts nodes and waits until they serve. */
@@ -207,21 +187,26 @@ export class Cluster {
   /** Waits until nodes serve under a leader. */
   async serving(...names: readonly NodeName[]): Promise<void> {
     for (const name of names) {
-      await until(`${name} serves`, async () => {
-        const process = this.process(name);
-        if (!process.alive) throw new Error(process.errorLines.join("; "));
-        return (await this.status(name)).healthy;
-      });
+      await this.process(name).until(
+        `${name} serves`,
+        async () => (await this.status(name)).healthy,
+      );
     }
+  }
+
+  /** Waits until a node serves and has this role in all groups. */
+  async takesPart(name: NodeName, part: "voters" | "learners"): Promise<void> {
+    await this.process(name).until(`${name} is among the ${part}`, async () => {
+      const { healthy, groups } = await this.status(name);
+      return healthy && groups.every((group) => group[part].includes(name));
+    });
   }
 
   /** @throws Error if the node does not answer. */
   async status(name: NodeName): Promise<NodeStatus> {
     // The format of the response is tested with the `status` command.
-    const { groups, ...rest } = (await this.ask(this.http(name))) as Omit<NodeStatus, "group"> & {
-      readonly groups: readonly GroupStatus[];
-    };
-    return { ...rest, group: groups[0]! };
+    const status = (await this.ask(this.http(name))) as Omit<NodeStatus, "group">;
+    return { ...status, group: status.groups[0]! };
   }
 
   /** The response of a node at `host:port` to `/status`. @throws Error if there is none. */
@@ -269,42 +254,35 @@ export class Cluster {
     }
   }
 
-  /** Kills all nodes. */
-  async stop(): Promise<void> {
-    await Promise.all([...this.processes.values()].map((process) => process.killed()));
-    await this.peerWires?.close();
+  override async stop(): Promise<void> {
+    await super.stop();
+    await this.proxies?.close();
   }
 
-  /** Copies the nodes' logs to a directory that is not removed. */
-  keepLogs(): string {
-    const kept = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-failed-"));
-    for (const file of fs.readdirSync(this.directory)) {
-      if (/\.(log|jsonl)$/.test(file)) {
-        fs.copyFileSync(path.join(this.directory, file), path.join(kept, file));
-      }
-    }
-    return kept;
+  private serve(name: NodeName, settings: Flags, more: readonly string[]): NodeProcess {
+    const { program, security } = this;
+    const own = { "--name": name, "--data-dir": this.dataDir(name), "--host": this.host };
+    const given = argumentsOf({ ...own, ...security?.nodeFlags(name), ...settings });
+    const secure = security === undefined ? [] : ["--client-cert-auth"];
+    return new NodeProcess({
+      program,
+      arguments: [...given, ...secure, ...more],
+      log: this.logFile(name),
+    });
   }
 }
 
 /** Runs a test on a cluster of three serving nodes, and cleans up after it. */
-export async function withCluster<T>(
+export function withCluster<T>(
   options: ClusterOptions,
   body: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
-  const cluster = new Cluster(options);
-  try {
-    if (options.wires === true) await cluster.wires.open();
+  return withServers(new Cluster(options), async (cluster) => {
+    if (options.proxied === true) {
+      await cluster.network.open((name) => ({ host: cluster.host, port: cluster.base(name) + 1 }));
+    }
     options.prepare?.(cluster);
     await cluster.start(...cluster.names);
-    return await body(cluster);
-  } catch (error) {
-    // The logs are complete once the nodes have ended.
-    await cluster.stop();
-    console.error(`the nodes' logs are in ${cluster.keepLogs()}`);
-    throw error;
-  } finally {
-    await cluster.stop();
-    fs.rmSync(cluster.directory, { recursive: true, force: true });
-  }
+    return body(cluster);
+  });
 }

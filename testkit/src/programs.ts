@@ -1,8 +1,8 @@
-/** Other programs that use a cluster, run to their end or controlled through their input and output. */
+/** Child processes, run to their end or controlled through their input, output and signals. */
 
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 
-import { until, DEADLINE_MS } from "./wait.ts";
+import { type Attempt, DEADLINE_MS, until, within } from "./wait.ts";
 
 export interface Ran {
   readonly status: number | null;
@@ -10,96 +10,100 @@ export interface Ran {
   readonly stderr: string;
 }
 
-/** Whether a program can be run. */
-export function installed(program: string, ...args: readonly string[]): boolean {
-  return spawnSync(program, args, { stdio: "ignore" }).status === 0;
-}
-
 /** Variables of a program by name; undefined removes one. */
 export type Variables = Readonly<Record<string, string | undefined>>;
 
-const environment = { ...process.env, ETCDCTL_API: "3" };
+/** Flags with their values; undefined omits one. */
+export type Flags = Readonly<Record<string, string | undefined>>;
+
+export type ProgramOptions = Pick<SpawnOptions, "cwd" | "stdio" | "uid" | "gid">;
+
+/** A node would read the first kind as its settings, and the second makes Node report to the test runner. */
+const NOT_INHERITED = /^(QUORATE_|NODE_TEST_CONTEXT)/;
 
 /** Running programs. All are killed when this process ends. */
-const talking = new Set<Conversation>();
+const running = new Set<Program>();
 process.on("exit", () => {
-  for (const each of talking) each.kill();
+  for (const each of running) each.kill();
 });
 
-/** Runs a program to its end. */
-export async function run(
-  program: string,
-  args: readonly string[],
-  stdin = "",
-  deadlineMs: number = DEADLINE_MS,
-  variables: Variables = {},
-): Promise<Ran> {
-  const conversation = new Conversation(program, args, variables);
-  conversation.write(stdin);
-  conversation.hangUp();
-  const status = await conversation.ended(deadlineMs);
-  return { status, stdout: conversation.stdout, stderr: conversation.stderr };
-}
-
 /** A running program, with its output so far. */
-export class Conversation {
+export class Program {
   stdout = "";
   stderr = "";
-  private readonly child: ChildProcess;
-  private status: number | null | undefined;
+  readonly child: ChildProcess;
+  /** The exit status, or null after a signal. Rejects if the program is not installed. */
+  readonly exited: Promise<number | null>;
 
-  /** @param more - Further variables of its environment. */
-  constructor(program: string, args: readonly string[], more: Variables = {}) {
-    this.child = spawn(program, args, { env: { ...environment, ...more } });
-    talking.add(this);
-    this.child.stdout!.on("data", (chunk: Buffer) => (this.stdout += chunk.toString()));
-    this.child.stderr!.on("data", (chunk: Buffer) => (this.stderr += chunk.toString()));
+  constructor(
+    program: string,
+    args: readonly string[],
+    variables: Variables = {},
+    options: ProgramOptions = {},
+  ) {
+    const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
+    const env = { ...Object.fromEntries(inherited), ETCDCTL_API: "3", ...variables };
+    const child = spawn(program, args, { ...options, env });
+    this.child = child;
+    running.add(this);
+    child.stdout?.setEncoding("utf8").on("data", (text: string) => (this.stdout += text));
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => (this.stderr += text));
     // The program may close its input first.
-    this.child.stdin!.on("error", () => {});
-    this.child.once("error", (error) => {
-      this.stderr += error.message;
-      this.finish(127);
-    });
-    this.child.once("close", (status) => this.finish(status));
+    child.stdin?.on("error", () => {});
+    this.exited = new Promise<number | null>((resolve, reject) => {
+      child.once("close", resolve);
+      child.once("error", (cause) => {
+        reject(new Error(`cannot run ${program}; "npm run peers" installs all peers`, { cause }));
+      });
+    }).finally(() => running.delete(this));
+  }
+
+  get pid(): number {
+    return this.child.pid ?? 0;
   }
 
   get isEnded(): boolean {
-    return this.status !== undefined;
+    return !running.has(this);
+  }
+
+  /** The complete lines of standard output. */
+  get lines(): readonly string[] {
+    return this.stdout.split("\n").slice(0, -1);
   }
 
   write(text: string): void {
     this.child.stdin!.write(text);
   }
 
-  hangUp(): void {
+  closeInput(): void {
     this.child.stdin!.end();
   }
 
-  /** Waits until the output matches. */
+  /** As {@link until}, but fails as soon as the program has ended. */
+  until<T>(what: string, attempt: Attempt<T>, deadlineMs?: number): Promise<T> {
+    return until(what, attempt, deadlineMs, () => {
+      if (!this.isEnded) return undefined;
+      const { exitCode, signalCode } = this.child;
+      return `the program ended with ${exitCode ?? signalCode}: ${this.stdout}${this.stderr}`;
+    });
+  }
+
+  /** Waits until standard output matches. */
   prints(pattern: RegExp, deadlineMs?: number): Promise<RegExpExecArray> {
-    return until(
-      `the program writes ${pattern}`,
-      () => {
-        const match = pattern.exec(this.stdout);
-        if (match !== null) return match;
-        if (this.status !== undefined) {
-          throw new Error(`it ended with ${this.status}: ${this.stdout}${this.stderr}`);
-        }
-        return undefined;
-      },
-      deadlineMs,
-    );
+    const match = () => pattern.exec(this.stdout) ?? undefined;
+    return this.until(`the program writes ${pattern}`, match, deadlineMs);
   }
 
   /** The exit status, once the program has ended by itself. */
-  async ended(deadlineMs?: number): Promise<number | null> {
-    await until("the program ends", () => this.status !== undefined, deadlineMs);
-    return this.status ?? null;
+  ended(deadlineMs?: number): Promise<number | null> {
+    return within(`${this.child.spawnargs.join(" ")} ends`, this.exited, deadlineMs);
   }
 
-  async interrupt(): Promise<void> {
-    this.child.kill("SIGINT");
-    await this.ended();
+  /** Sends `stdin` as the whole input, and waits for the end. */
+  async complete(stdin = "", deadlineMs?: number): Promise<Ran> {
+    this.child.stdin!.end(stdin);
+    const status = await this.ended(deadlineMs);
+    return { status, stdout: this.stdout, stderr: this.stderr };
   }
 
   signal(name: NodeJS.Signals): void {
@@ -108,19 +112,50 @@ export class Conversation {
 
   /** Sends SIGSTOP: the process does nothing until it is resumed. */
   pause(): void {
-    this.child.kill("SIGSTOP");
+    this.signal("SIGSTOP");
   }
 
   resume(): void {
-    this.child.kill("SIGCONT");
+    this.signal("SIGCONT");
   }
 
+  /** Sends SIGKILL. */
   kill(): void {
-    this.child.kill("SIGKILL");
+    this.signal("SIGKILL");
   }
 
-  private finish(status: number | null): void {
-    this.status ??= status;
-    talking.delete(this);
+  /** Sends SIGKILL and waits for the end. */
+  async killed(): Promise<void> {
+    this.kill();
+    await this.exited;
   }
+
+  /** Sends SIGINT. Resolves to the exit status. */
+  interrupt(): Promise<number | null> {
+    this.signal("SIGINT");
+    return this.ended();
+  }
+
+  /** Sends SIGTERM. Resolves to the exit status. */
+  terminate(): Promise<number | null> {
+    this.signal("SIGTERM");
+    return this.ended();
+  }
+}
+
+/** Runs a program to its end. */
+export function run(
+  program: string,
+  args: readonly string[],
+  stdin = "",
+  deadlineMs: number = DEADLINE_MS,
+  variables: Variables = {},
+): Promise<Ran> {
+  return new Program(program, args, variables).complete(stdin, deadlineMs);
+}
+
+export function argumentsOf(flags: Flags): readonly string[] {
+  return Object.entries(flags).flatMap(([flag, value]) => {
+    return value === undefined ? [] : [flag, value];
+  });
 }

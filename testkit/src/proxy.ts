@@ -1,143 +1,140 @@
-/**
- * The network between the nodes of a cluster, with one wire for each direction between two nodes. A
- * wire can be cut, without an error at either end, as in a real network: bytes wait, and when the
- * wire is repaired they arrive late or are lost with their connection.
- */
+/** A TCP proxy that delays or loses bytes without an error at either end, as a real network does. */
 
+import { once } from "node:events";
 import net, { type AddressInfo, type Socket } from "node:net";
 
 import { close } from "./addresses.ts";
 
-/** One connection over a wire: the socket of the node that opened it, and the one to the other node. */
-interface Connection {
-  readonly near: Socket;
-  readonly far: Socket;
-}
-
-interface Address {
+export interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-class Wire {
-  private readonly server: net.Server;
-  private readonly target: Address;
-  private readonly connections = new Set<Connection>();
-  private isCut = false;
+/** Takes the place of forwarding a request. */
+type Fault = (request: Buffer, client: Socket, server: Socket) => void;
 
-  /** @param target - The address for peers of the node at the other end. */
-  constructor(target: Address) {
-    this.target = target;
-    this.server = net.createServer({ noDelay: true, pauseOnConnect: true }, (near) => {
-      this.accept(near);
+/** A fault with a `text` happens once, at the next request that contains the text. */
+export class TcpProxy {
+  private readonly listener: net.Server;
+  private readonly sockets = new Set<Socket>();
+  /** Sockets from which neither bytes nor the end of the connection are forwarded. */
+  private readonly muted = new WeakSet<Socket>();
+  private isCut = false;
+  private next: { readonly text: string; readonly fault: Fault } | undefined;
+
+  static async open(target: Address): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target);
+    await once(proxy.listener.listen(0, "127.0.0.1"), "listening");
+    return proxy;
+  }
+
+  private constructor(target: Address) {
+    this.listener = net.createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
+      const server = net.connect({ ...target, noDelay: true });
+      this.forward(client, server, (request) => this.intercept(request, client, server));
+      this.forward(server, client, () => false);
     });
   }
 
-  get port(): number {
-    return (this.server.address() as AddressInfo).port;
+  /** `host:port` for clients. */
+  get address(): string {
+    // The proxy listens on TCP.
+    return `127.0.0.1:${(this.listener.address() as AddressInfo).port}`;
   }
 
-  async listen(): Promise<void> {
-    await new Promise<void>((resolve) => this.server.listen(0, "127.0.0.1", resolve));
-  }
-
+  /** Holds back all bytes, also those of later connections. */
   cut(): void {
     this.isCut = true;
-    for (const { near, far } of this.connections) {
-      near.pause();
-      far.pause();
-    }
+    for (const socket of this.sockets) socket.pause();
   }
 
+  /** Ends a cut. The bytes that were held back arrive late, or are lost with their connections. */
   repair(bytes: "late" | "lost"): void {
     this.isCut = false;
-    for (const { near, far } of this.connections) {
-      if (bytes === "lost") near.destroy();
-      near.resume();
-      far.resume();
-    }
+    if (bytes === "lost") this.disconnect();
+    else for (const socket of this.sockets) socket.resume();
+  }
+
+  /** Closes the open connections. Later ones work. */
+  disconnect(): void {
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  /** Drops all further bytes of the open connections, which stay open. Later ones work. */
+  hang(): void {
+    for (const socket of this.sockets) this.muted.add(socket);
+  }
+
+  /** Forwards the request, then hangs. */
+  hangAt(text: string): void {
+    this.at(text, (request, _client, server) => {
+      server.write(request);
+      this.hang();
+    });
+  }
+
+  /** Closes the client's side of the connection instead of forwarding the request. */
+  loseRequest(text: string): void {
+    void this.delayRequest(text);
+  }
+
+  /** Forwards the request, and drops all further replies on its connection. */
+  loseReplies(text: string): void {
+    this.at(text, (request, _client, server) => {
+      this.muted.add(server);
+      server.write(request);
+    });
+  }
+
+  /** As {@link loseRequest}. Resolves to a function that delivers the request after all, and awaits the reply. */
+  delayRequest(text: string): Promise<() => Promise<unknown>> {
+    return new Promise((resolve) => {
+      this.at(text, (request, client, server) => {
+        this.muted.add(client).add(server);
+        client.destroy();
+        resolve(() => {
+          server.write(request);
+          return once(server, "data");
+        });
+      });
+    });
   }
 
   close(): Promise<void> {
-    for (const { near } of this.connections) near.destroy();
-    return close(this.server);
+    this.disconnect();
+    return close(this.listener);
   }
 
-  private accept(near: Socket): void {
-    const far = net.connect({ ...this.target, noDelay: true });
-    const connection = { near, far };
-    this.connections.add(connection);
-    this.join(connection, near, far);
-    this.join(connection, far, near);
-    if (this.isCut) return;
-    near.resume();
+  private at(text: string, fault: Fault): void {
+    this.next = { text, fault };
   }
 
-  /** Forwards bytes with back-pressure. When one end closes, so does the other. */
-  private join(connection: Connection, from: Socket, to: Socket): void {
-    from.on("data", (chunk) => {
-      if (to.write(chunk)) return;
+  private intercept(request: Buffer, client: Socket, server: Socket): boolean {
+    const { next } = this;
+    if (next === undefined || !request.includes(next.text)) return false;
+    this.next = undefined;
+    next.fault(request, client, server);
+    return true;
+  }
+
+  /** Forwards bytes with back-pressure, and then the end of the connection. */
+  private forward(from: Socket, to: Socket, intercepts: (bytes: Buffer) => boolean): void {
+    this.sockets.add(from);
+    from.on("data", (bytes: Buffer) => {
+      if (this.muted.has(from) || intercepts(bytes) || to.write(bytes)) return;
       from.pause();
       to.once("drain", () => {
         if (!this.isCut) from.resume();
       });
     });
-    from.on("error", () => to.destroy());
-    from.on("close", () => {
-      this.connections.delete(connection);
-      to.destroy();
+    from.on("end", () => {
+      if (!this.muted.has(from)) to.end();
     });
-  }
-}
-
-export class Wires<Name extends string> {
-  private readonly names: readonly Name[];
-  private readonly wires = new Map<string, Wire>();
-
-  /** @param addressOf - The address for peers of each node. */
-  constructor(names: readonly Name[], addressOf: (name: Name) => Address) {
-    this.names = names;
-    for (const from of names) {
-      for (const to of names) {
-        if (from !== to) this.wires.set(`${from} ${to}`, new Wire(addressOf(to)));
-      }
-    }
-  }
-
-  async open(): Promise<void> {
-    await Promise.all([...this.wires.values()].map((wire) => wire.listen()));
-  }
-
-  /** `host:port` at which `from` reaches `to`, once the wires are open. */
-  address(from: Name, to: Name): string {
-    return `127.0.0.1:${this.wire(from, to).port}`;
-  }
-
-  /** Blocks all bytes from `from` to `to`. */
-  cut(from: Name, to: Name): void {
-    this.wire(from, to).cut();
-  }
-
-  /** Cuts the wires between two nodes. */
-  part(one: Name, other: Name): void {
-    this.cut(one, other);
-    this.cut(other, one);
-  }
-
-  /** Cuts the wires between a node and all others. */
-  isolate(name: Name): void {
-    for (const other of this.names) if (other !== name) this.part(name, other);
-  }
-
-  repair(bytes: "late" | "lost"): void {
-    for (const wire of this.wires.values()) wire.repair(bytes);
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([...this.wires.values()].map((wire) => wire.close()));
-  }
-
-  private wire(from: Name, to: Name): Wire {
-    return this.wires.get(`${from} ${to}`)!;
+    from.on("error", () => {});
+    from.on("close", () => {
+      this.sockets.delete(from);
+      if (!this.muted.has(from)) to.destroySoon();
+    });
+    if (this.isCut) from.pause();
   }
 }

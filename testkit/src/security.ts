@@ -4,8 +4,6 @@ import fs from "node:fs";
 import https from "node:https";
 import path from "node:path";
 
-import type { IOptions } from "etcd3";
-
 import { Authority, type Identity, type Issue } from "./authority.ts";
 
 /** Flags of a node, by name. */
@@ -44,7 +42,8 @@ export class Security {
     }).flat();
   }
 
-  get credentials(): NonNullable<IOptions["credentials"]> {
+  /** Those of the operator, for the npm package `etcd3`. */
+  get credentials(): Readonly<Record<"rootCertificate" | "certChain" | "privateKey", Buffer>> {
     return {
       rootCertificate: Buffer.from(this.authority.pem),
       certChain: Buffer.from(this.operator.cert),

@@ -4,34 +4,50 @@ import { setTimeout as pause } from "node:timers/promises";
 
 /** Enough for a machine with two busy cores. No test depends on the duration of a step within this limit. */
 export const DEADLINE_MS = 30_000;
+/** The pause between attempts doubles up to this. */
 const POLL_MS = 40;
 
+/** Fails by throwing, or by returning undefined or false. */
+export type Attempt<T> = () => Promise<T | undefined | false> | T | undefined | false;
+
 /**
- * Repeats `attempt` until it returns neither undefined nor false.
+ * Repeats `attempt` until it succeeds, and resolves to its result.
  *
- * @param what - Description of the condition for the error.
+ * @param what - Description of the condition for the error. Default: the source of `attempt`.
+ * @param abandon - Returns a reason once the condition can no longer change; the next attempt is then the last.
  * @throws Error that names the condition, and why the last attempt failed, after `deadlineMs`. An attempt that does not
  * end fails after the same time, but not before {@link DEADLINE_MS}.
  */
-export async function until<T>(
+export function until<T>(
   what: string,
-  attempt: () => Promise<T | undefined | false> | T | undefined | false,
+  attempt: Attempt<T>,
+  deadlineMs?: number,
+  abandon?: () => string | undefined,
+): Promise<T>;
+export function until<T>(attempt: Attempt<T>): Promise<T>;
+export async function until<T>(
+  what: string | Attempt<T>,
+  attempt?: Attempt<T>,
   deadlineMs: number = DEADLINE_MS,
+  abandon?: () => string | undefined,
 ): Promise<T> {
+  if (typeof what !== "string") return until(what.toString(), what);
   const deadline = performance.now() + deadlineMs;
-  for (;;) {
+  for (let pauseMs = 2; ; pauseMs = Math.min(2 * pauseMs, POLL_MS)) {
+    const abandoned = abandon?.();
     let reason = "";
     try {
       const limitMs = Math.max(deadlineMs, DEADLINE_MS);
-      const value = await within("the attempt ends", Promise.resolve(attempt()), limitMs);
+      const value = await within("the attempt ends", Promise.resolve(attempt!()), limitMs);
       if (value !== undefined && value !== false) return value;
     } catch (error) {
       reason = `: ${error instanceof Error ? error.message : String(error)}`;
     }
+    if (abandoned !== undefined) throw new Error(`never: ${what}: ${abandoned}`);
     if (performance.now() > deadline) {
       throw new Error(`not within ${deadlineMs} ms: ${what}${reason}`);
     }
-    await pause(POLL_MS);
+    await pause(pauseMs);
   }
 }
 

@@ -1,39 +1,49 @@
-/** Three ZooKeeper servers of Quorate, each configured by an ordinary zoo.cfg, on addresses of their own. */
+/** ZooKeeper servers, Quorate's or Apache's, each configured by an ordinary zoo.cfg. */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import net from "node:net";
-import { tmpdir } from "node:os";
 import path from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 
+import { Network } from "./network.ts";
+import { COMMAND } from "./node-process.ts";
+import { peerFile } from "./peers/installed.ts";
+import { Servers } from "./servers.ts";
 import { until } from "./wait.ts";
-import { Wires } from "./proxy.ts";
 
-export const QUORATE: string = fileURLToPath(
-  new URL("../../apps/cli/bin/quorate.mjs", import.meta.url),
-);
+export interface EnsembleOptions {
+  /** A version of Apache ZooKeeper; 3.8 is Debian's. Default: the servers are `quorate zookeeper`. */
+  readonly apache?: "3.8" | "3.9";
+  /** Default: three. They are numbered from 1, and a single one is standalone. */
+  readonly size?: number;
+}
 
-const SERVERS = [1, 2, 3] as const;
-/** Loopback addresses that no other process of this machine uses, so the ports can be fixed. */
-const HOST = `127.${1 + (process.pid >> 16)}.${(process.pid >> 8) & 255}.${process.pid & 255}`;
+const APACHE_MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+/** While Apache ZooKeeper starts, it leaves some connections open after its answer to a four-letter word. */
+const APACHE_ANSWER_MS = 1000;
 
 const FAULTS = ["kill", "cut off", "pause"] as const;
 /** Duration of a fault: longer than an election. */
 const FAULT_MS = 2000;
 const CALM_MS = 1000;
 
-export class Ensemble {
-  readonly host: string = HOST;
-  readonly directory: string = mkdtempSync(path.join(tmpdir(), "quorate-zookeeper-"));
-  private readonly processes = new Map<number, ChildProcess>();
-  private readonly logs = new Map<number, string>();
-  private wires: Wires<string> | undefined;
+export class Ensemble extends Servers<number> {
+  /** The servers that found the ensemble. */
+  readonly ids: readonly number[];
+  private readonly apache: EnsembleOptions["apache"];
+  private network: Network<number> | undefined;
 
+  /** Starts no server. */
+  constructor({ apache, size = 3 }: EnsembleOptions = {}) {
+    super();
+    this.apache = apache;
+    this.ids = Array.from({ length: size }, (_, index) => index + 1);
+  }
+
+  /** The connection string for clients. */
   get servers(): string {
-    return SERVERS.map((id) => `${HOST}:${this.port(id)}`).join(",");
+    return this.ids.map((id) => `${this.host}:${this.port(id)}`).join(",");
   }
 
   port(id: number): number {
@@ -42,28 +52,26 @@ export class Ensemble {
 
   /** @param settings - Further lines of each zoo.cfg. */
   async start(...settings: readonly string[]): Promise<void> {
-    for (const id of SERVERS) {
-      this.configure(id, SERVERS, settings);
+    for (const id of this.ids) {
+      this.configure(id, this.ids.length === 1 ? [] : this.ids, settings);
       this.launch(id);
     }
-    await this.serves();
+    for (const id of this.ids) await this.started(id, () => this.isServing(id));
   }
 
-  /** Starts the servers with a network between them that can be cut. Their names there are their numbers. */
-  async startWired(): Promise<Wires<string>> {
-    const names = SERVERS.map(String);
-    const wires = new Wires(names, (name) => ({ host: HOST, port: peerPort(Number(name)) }));
-    this.wires = wires;
-    await wires.open();
-    for (const id of SERVERS) {
-      this.configure(id, SERVERS, [], (member) => {
+  /** Starts the servers with a network between them that can be cut. */
+  async startProxied(): Promise<void> {
+    const network = new Network(this.ids);
+    this.network = network;
+    await network.open((id) => ({ host: this.host, port: peerPort(id) }));
+    for (const id of this.ids) {
+      this.configure(id, this.ids, [], (member) => {
         if (member === id) return this.member(id);
-        return `${wires.address(`${id}`, `${member}`)}:${electionPort(member)}`;
+        return `${network.address(id, member)}:${electionPort(member)}`;
       });
       this.launch(id);
     }
     await this.serves();
-    return wires;
   }
 
   /** Writes the zoo.cfg of a server, with `members` and further settings. */
@@ -73,16 +81,18 @@ export class Ensemble {
     settings: readonly string[],
     addressOf: (member: number) => string = (member) => this.member(member),
   ): void {
-    const dataDir = path.join(this.directory, `${id}`);
-    mkdirSync(dataDir);
+    const dataDir = this.dataDir(id);
+    mkdirSync(dataDir, { recursive: true });
     writeFileSync(path.join(dataDir, "myid"), `${id}`);
     const lines = [
       "tickTime=1000",
       `dataDir=${dataDir}`,
       `clientPort=${this.port(id)}`,
-      `clientPortAddress=${HOST}`,
+      `clientPortAddress=${this.host}`,
       "admin.enableServer=false",
-      `quorate.engine=${process.env["QUORATE_TEST_ENGINE"] ?? "zab"}`,
+      ...(this.apache === undefined
+        ? [`quorate.engine=${process.env["QUORATE_TEST_ENGINE"] ?? "zab"}`]
+        : ["initLimit=10", "syncLimit=5"]),
       ...settings,
       ...members.map((member) => `server.${member}=${addressOf(member)}`),
     ];
@@ -91,39 +101,17 @@ export class Ensemble {
 
   /** The address of a server for the others, as in zoo.cfg. */
   member(id: number): string {
-    return `${HOST}:${peerPort(id)}:${electionPort(id)}`;
+    return `${this.host}:${peerPort(id)}:${electionPort(id)}`;
   }
 
   launch(id: number): void {
     const file = path.join(this.directory, `${id}.cfg`);
-    const child = spawn(process.execPath, [QUORATE, "zookeeper", file], {
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    this.processes.set(id, child);
-    for (const output of [child.stdout, child.stderr]) {
-      output.on("data", (bytes: Buffer) => this.logs.set(id, this.log(id) + bytes.toString()));
-    }
-  }
-
-  /** The output of all processes of a server so far. */
-  log(id: number): string {
-    return this.logs.get(id) ?? "";
-  }
-
-  /** Kills a server's process. */
-  async kill(id: number): Promise<void> {
-    const child = this.processes.get(id)!;
-    if (child.exitCode !== null || child.signalCode !== null) return;
-    const ended = new Promise((resolve) => {
-      child.once("exit", resolve);
-    });
-    child.kill("SIGKILL");
-    await ended;
+    this.add(id, this.spawn(id, [...commandOf(this.apache), file]));
   }
 
   /**
    * Kills, cuts off and pauses one server after the other, every second time the leader, until `work` has ended. Needs
-   * {@link startWired}.
+   * {@link startProxied}.
    */
   async disturbDuring<T>(work: Promise<T>): Promise<T> {
     const state: { isDone: boolean } = { isDone: false };
@@ -142,46 +130,56 @@ export class Ensemble {
 
   private async disturb(id: number, fault: (typeof FAULTS)[number]): Promise<void> {
     if (fault === "kill") await this.kill(id);
-    else if (fault === "cut off") this.wires?.isolate(`${id}`);
+    else if (fault === "cut off") this.network?.isolate(id);
     else this.signal(id, "SIGSTOP");
     await pause(FAULT_MS);
     if (fault === "kill") this.launch(id);
-    else if (fault === "cut off") this.wires?.repair("lost");
+    else if (fault === "cut off") this.network?.repair("lost");
     else this.signal(id, "SIGCONT");
   }
 
   signal(id: number, signal: NodeJS.Signals): void {
-    this.processes.get(id)!.kill(signal);
+    this.process(id).signal(signal);
   }
 
   /** Waits until all servers have a leader. */
   async serves(): Promise<void> {
-    for (const id of SERVERS) {
-      await until(`server ${id} has a leader`, async () => {
-        return /Mode: (leader|follower)/.test(await this.word(id, "srvr"));
-      });
+    for (const id of this.ids) {
+      await until(`server ${id} has a leader`, () => this.isServing(id));
     }
   }
 
   /** The server that leads. */
   async leader(): Promise<number> {
     return until("a server leads", async () => {
-      const words = await Promise.all(SERVERS.map((id) => this.word(id, "srvr")));
-      return SERVERS[words.findIndex((answer) => answer.includes("Mode: leader"))];
+      const words = await Promise.all(this.ids.map((id) => this.word(id, "srvr")));
+      return this.ids[words.findIndex((answer) => answer.includes("Mode: leader"))];
     });
   }
 
   async word(id: number, word: string): Promise<string> {
-    const socket = net.connect(this.port(id), HOST);
+    const socket = net.connect(this.port(id), this.host);
+    if (this.apache !== undefined) socket.setTimeout(APACHE_ANSWER_MS, () => socket.destroy());
     socket.write(word);
     return text(socket);
   }
 
-  async stop(): Promise<void> {
-    await Promise.all([...this.processes.keys()].map((id) => this.kill(id)));
-    await this.wires?.close();
-    rmSync(this.directory, { recursive: true, force: true });
+  override async stop(): Promise<void> {
+    await super.stop();
+    await this.network?.close();
   }
+
+  private async isServing(id: number): Promise<boolean> {
+    const mode = this.ids.length === 1 ? /Mode: standalone/ : /Mode: (leader|follower)/;
+    return mode.test(await this.word(id, "srvr"));
+  }
+}
+
+/** What starts a server, before the path of its zoo.cfg. */
+function commandOf(apache: EnsembleOptions["apache"]): readonly string[] {
+  if (apache === undefined) return [process.execPath, COMMAND, "zookeeper"];
+  const jars = apache === "3.8" ? "/usr/share/java/*" : peerFile("zookeeper", "jars/*");
+  return ["java", "-cp", jars, APACHE_MAIN];
 }
 
 function peerPort(id: number): number {

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# Makes earlier-release.tar.gz for upgrade.long.test.ts: the data directories of three nodes, written by an earlier
+# Makes earlier-release.tar.gz for upgrade.clients.test.ts: the data directories of three nodes, written by an earlier
 # commit, and in hash.json what `etcdctl endpoint hashkv` said about them. Needs the history of the repository.
-#
-#     tests/data/make.sh dd018318
+# The file earlier-commit names the commit.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
-git -C "$here" worktree add --quiet --detach "$work/source" "$1"
+git -C "$here" worktree add --quiet --detach "$work/source" "$(cat "$here/earlier-commit")"
 trap 'git -C "$here" worktree remove --force "$work/source"; rm -rf "$work"' EXIT
 cd "$work/source"
 node tools/setup.mjs >&2

@@ -24,8 +24,6 @@ module.exports = {
   // Blocks of some chains take long.
   mocha: { timeout: 200_000 },
   networks: {
-    // For benchmarks: the node of Hardhat itself.
-    hardhat: { mining: { auto: false, interval: 1000 } },
     quorate: { url: process.env.QUORATE_URL ?? "", ...(keys && { accounts: keys }) },
   },
 };

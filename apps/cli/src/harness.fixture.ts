@@ -1,24 +1,14 @@
 /** Runs the real command as processes, for tests. */
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
-import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
+
+import { atEnd } from "@quorate/testkit/cleanup";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { Program, type Ran, type Variables } from "@quorate/testkit/programs";
 
 import { main } from "./main.ts";
 import { painter } from "./terminal/terminal.ts";
-
-const COMMAND = fileURLToPath(new URL("../bin/quorate.mjs", import.meta.url));
-
-export interface Ran {
-  readonly status: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
@@ -27,38 +17,15 @@ export interface RunOptions {
   readonly unread?: boolean;
 }
 
-const endings = new WeakMap<TestContext, (() => unknown)[]>();
-
-/** Runs `end` when the test ends; the last registered first. */
-function atEnd(t: TestContext, end: () => unknown): void {
-  const known = endings.get(t);
-  if (known !== undefined) return void known.push(end);
-  const stack = [end];
-  endings.set(t, stack);
-  t.after(async () => {
-    for (const each of stack.toReversed()) await each();
-  });
-}
-
-/** The environment without settings for nodes, which must not change the tests. */
-function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-  const clean = Object.entries(process.env).filter(([name]) => !name.startsWith("QUORATE_"));
-  return { ...Object.fromEntries(clean), NODE_TEST_CONTEXT: "", ...extra };
-}
+/** Commands such as `simulate` compute for a long time on a busy machine. */
+const COMMAND_MS = 300_000;
 
 /** Runs a command to its end. */
 export function run(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
   const { env, input, unread = false } = options;
-  const child = spawn(process.execPath, [COMMAND, ...args], { env: environment(env) });
-  let stdout = "";
-  let stderr = "";
-  child.stdout.on("data", (chunk: Buffer) => (stdout += chunk.toString()));
-  if (unread) child.stdout.destroy();
-  child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
-  child.stdin.end(input ?? "");
-  return new Promise((resolve) => {
-    child.on("close", (status) => resolve({ status, stdout, stderr }));
-  });
+  const command = new Program(process.execPath, [COMMAND, ...args], env);
+  if (unread) command.child.stdout!.destroy();
+  return command.complete(input, COMMAND_MS);
 }
 
 /** Runs a command within this process, which is much faster. Not for commands that wait for signals. */
@@ -75,47 +42,16 @@ export async function ask(...args: readonly string[]): Promise<Ran> {
 }
 
 /** A command that keeps running, with the lines that it prints. It is stopped at the end of the test. */
-export class Running {
-  readonly child: ChildProcess;
-  readonly lines: string[] = [];
-  readonly exited: Promise<number | null>;
-  stderr = "";
-  private wake: () => void = () => {};
-  private ended = false;
-
-  constructor(t: TestContext, args: readonly string[], env?: Readonly<Record<string, string>>) {
-    const child = spawn(process.execPath, [COMMAND, ...args], {
-      env: environment(env),
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    this.child = child;
-    child.stderr.on("data", (chunk: Buffer) => (this.stderr += chunk.toString()));
-    createInterface({ input: child.stdout }).on("line", (line) => {
-      this.lines.push(line);
-      this.wake();
-    });
-    this.exited = new Promise((resolve) => {
-      child.on("close", (status) => {
-        this.ended = true;
-        this.wake();
-        resolve(status);
-      });
-    });
-    atEnd(t, async () => {
-      child.kill("SIGTERM");
-      await this.exited;
-    });
+export class Running extends Program {
+  constructor(t: TestContext, args: readonly string[], env?: Variables) {
+    super(process.execPath, [COMMAND, ...args], env, { stdio: ["ignore", "pipe", "pipe"] });
+    atEnd(t, () => this.terminate());
   }
 
   /** Waits for the first line, after the first `from` lines, for which `wanted` holds. */
-  async line(wanted: (line: string) => boolean, from: number = 0): Promise<string> {
-    for (;;) {
-      const found = this.lines.slice(from).find((line) => wanted(line));
-      if (found !== undefined) return found;
-      if (this.ended)
-        assert.fail(`ended before the line came: ${this.lines.join("\n")}${this.stderr}`);
-      await new Promise<void>((resolve) => (this.wake = resolve));
-    }
+  line(wanted: (line: string) => boolean, from: number = 0): Promise<string> {
+    const found = () => this.lines.slice(from).find((line) => wanted(line));
+    return this.until(`a line for ${wanted.toString()}`, found, COMMAND_MS);
   }
 
   /** Waits for the first event with this name for which `wanted` holds. */
@@ -129,18 +65,6 @@ export class Running {
     });
     return JSON.parse(line) as Record<string, unknown>;
   }
-}
-
-/** A directory that is removed at the end of the test. */
-export function temporaryDirectory(t: TestContext): string {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-cli-"));
-  atEnd(t, () => fs.rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
-
-/** Polls until `wanted` holds. Only the time limit of the test ends it otherwise. */
-export async function eventually(wanted: () => Promise<boolean>): Promise<void> {
-  while (!(await wanted())) await new Promise((resolve) => setTimeout(resolve, 50));
 }
 
 /** Whether a process exists. */

@@ -5,7 +5,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { temporaryDirectory } from "./harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 const COMMAND = fileURLToPath(new URL("../bin/quorate.mjs", import.meta.url));
 

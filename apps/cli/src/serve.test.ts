@@ -7,9 +7,11 @@ import { test, type TestContext } from "node:test";
 
 import { HostError } from "@quorate/host";
 import { ServerError } from "@quorate/server/settings";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
 import { EXIT } from "./errors.ts";
-import { addressIn, ask, eventually, run, Running, temporaryDirectory } from "./harness.fixture.ts";
+import { addressIn, ask, run, Running } from "./harness.fixture.ts";
 import { isRecoverable } from "./serve.ts";
 
 interface NodeReport {
@@ -28,7 +30,7 @@ async function serveOne(t: TestContext, dir: string = temporaryDirectory(t)): Pr
   const node = new Running(t, argumentsFor(dir));
   const line = await node.line((each) => each.startsWith("n1 serves"));
   const address = addressIn(line, "http");
-  await eventually(async () => (await fetch(`http://${address}/health`)).status === 200);
+  await until(async () => (await fetch(`http://${address}/health`)).status === 200);
   return { node, dir, http: address, etcd: addressIn(line, "etcd") };
 }
 
@@ -129,7 +131,7 @@ test("a node starts or joins only with the access flags and key spaces of the da
   const access = ["--chubby-tokens-file", tokens];
   const node = new Running(t, argumentsFor(dir, ...services, ...access, "--keyspaces", "a,b"));
   const address = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");
-  await eventually(async () => (await fetch(`http://${address}/health`)).status === 200);
+  await until(async () => (await fetch(`http://${address}/health`)).status === 200);
   await ask("members", "add", "n2", "--address", "127.0.0.1:9", "--endpoints", address);
   const second = ["--name", "n2", "--data-dir", path.join(dir, "n2"), "--peer-port", "9"];
   const [joining, open, shifted] = await Promise.all([
@@ -147,7 +149,7 @@ test("a node with the chain of other settings says what to do", async (t) => {
   const chain = ["--services", "ethereum", "--chain", "proof-of-authority"];
   const node = new Running(t, argumentsFor(dir, ...chain));
   const address = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");
-  await eventually(async () => {
+  await until(async () => {
     return (await ask("chain", "block", "1", "--endpoints", address)).status === 0;
   });
   node.child.kill("SIGTERM");

@@ -9,12 +9,12 @@
 
 import { Chubby } from "@quorate/chubby/client";
 
-import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
+import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
 import { lockRequest } from "../etcd/etcd-requests.ts";
 import { firstWrite } from "../etcd/first-write.ts";
+import { report } from "../report.ts";
 import { beginSession } from "./lock-client.ts";
 import { grantLease, lockPorts } from "./lock-systems.ts";
-import { report } from "../report.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
 const SETTLED_MS = 2000;
@@ -24,10 +24,10 @@ function pause(ms: number): Promise<void> {
 }
 
 async function quorateRound(): Promise<number> {
-  const cluster = await startQuorate(undefined, ["--services", "chubby"]);
+  const cluster = startQuorate({ services: "chubby" });
   await cluster.ready;
   const ports = lockPorts(cluster);
-  const cell = new Chubby({ endpoints: ports.map((port) => `127.0.0.1:${port}`) });
+  const cell = new Chubby({ endpoints: ports.map((port) => `${HOST}:${port}`) });
   try {
     await (await cell.lock("/locks/x")).release();
     await pause(SETTLED_MS);
@@ -44,7 +44,7 @@ async function quorateRound(): Promise<number> {
 }
 
 async function etcdRound(): Promise<number> {
-  const cluster: Cluster = await startEtcd();
+  const cluster: Cluster = startEtcd();
   try {
     await firstWrite(cluster.ports);
     await pause(SETTLED_MS);

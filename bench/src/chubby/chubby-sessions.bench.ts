@@ -7,14 +7,15 @@
  * `QUORATE_BENCH_SESSIONS` is their number (10,000). The limit of open files must be higher.
  */
 
-import { spawn } from "node:child_process";
 import { setMaxListeners } from "node:events";
-import { createInterface } from "node:readline";
 
-import { cpuSeconds, quorateIn, startQuorate } from "../clusters.ts";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { Program } from "@quorate/testkit/programs";
+
+import { cpuSeconds, startQuorate, HOST } from "../clusters.ts";
+import { report, type Row } from "../report.ts";
 import { beginSession, LockClient } from "./lock-client.ts";
 import { lockPorts } from "./lock-systems.ts";
-import { report, type Row } from "../report.ts";
 
 const SESSIONS = Number(process.env["QUORATE_BENCH_SESSIONS"] ?? 10_000);
 const MEASURED_MS = 28_000;
@@ -57,15 +58,13 @@ async function measure(port: number, groups: readonly (readonly number[])[]) {
 
 /** Resolves to its port. */
 async function startProxy(endpoint: string) {
-  const args = [quorateIn(), "lock", "proxy", "--endpoints", endpoint, "--listen", "127.0.0.1:0"];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
-  const line = await new Promise<string>((resolve) => {
-    createInterface({ input: child.stdout }).once("line", resolve);
-  });
+  const args = [COMMAND, "lock", "proxy", "--endpoints", endpoint, "--listen", `${HOST}:0`];
+  const child = new Program(process.execPath, args);
+  const [line] = await child.prints(/.+(?=\n)/);
   return { child, port: Number(line.split(":").at(-1)) };
 }
 
-const cluster = await startQuorate(undefined, ["--services", "chubby"]);
+const cluster = startQuorate({ services: "chubby" });
 try {
   await cluster.ready;
   const ports = lockPorts(cluster);
@@ -80,7 +79,7 @@ try {
     rows.push({ clients, sessions: kept, ...cores, proxy: proxy?.toFixed(3) ?? "" });
   };
   add("direct", await measure(port, nodes));
-  const proxy = await startProxy(`127.0.0.1:${port}`);
+  const proxy = await startProxy(`${HOST}:${port}`);
   try {
     add("through a proxy", await measure(proxy.port, [...nodes, [proxy.child.pid!]]));
   } finally {

@@ -9,9 +9,9 @@
  */
 
 import { cpuSeconds, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
-import { etcdPairs, quoratePairs, zooKeeperPairs } from "./lock-systems.ts";
 import { report } from "../report.ts";
 import { serverKinds, ZooKeeperServers } from "../zookeeper/zookeeper-servers.ts";
+import { etcdPairs, quoratePairs, zooKeeperPairs } from "./lock-systems.ts";
 
 const ROUNDS = 3;
 /** Less than the lease of a session, 12 s: these clients send no KeepAlives. */
@@ -26,7 +26,7 @@ interface System {
 }
 
 async function start(): Promise<readonly System[]> {
-  const quorate = await startQuorate(undefined, ["--services", "chubby"]);
+  const quorate = startQuorate({ services: "chubby" });
   await quorate.ready;
   const systems: System[] = [
     { ...quorate, pairs: (...load) => quoratePairs(quorate, ...load) },
@@ -38,7 +38,7 @@ async function start(): Promise<readonly System[]> {
     },
   ];
   if (hasEtcd()) {
-    const etcd = await startEtcd();
+    const etcd = startEtcd();
     systems.push({ ...etcd, pairs: (...load) => etcdPairs(etcd, ...load) });
   }
   const kind = serverKinds().find(({ name }) => name === "zookeeper");

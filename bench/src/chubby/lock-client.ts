@@ -2,6 +2,8 @@
 
 import net from "node:net";
 
+import { HOST } from "../clusters.ts";
+
 export interface LockAnswer {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
@@ -24,7 +26,7 @@ export class LockClient {
   private received: Buffer = Buffer.alloc(0);
 
   static async open(port: number): Promise<LockClient> {
-    const socket = net.connect({ host: "127.0.0.1", port, noDelay: true });
+    const socket = net.connect({ host: HOST, port, noDelay: true });
     socket.write(`${UPGRADE.join("\r\n")}\r\n\r\n`);
     const head = await new Promise<Buffer>((resolve, reject) => {
       socket.once("data", resolve).once("error", reject);

@@ -1,11 +1,12 @@
 /** Locks of Quorate, etcd and ZooKeeper, as their clients use them, for benchmarks. */
 
 import type { Cluster } from "../clusters.ts";
+import { HOST } from "../clusters.ts";
 import { lockRequest, unlockRequest } from "../etcd/etcd-requests.ts";
 import { runLoad } from "../etcd/h2-load.ts";
-import { beginSession, LockClient } from "./lock-client.ts";
 import type { ZooKeeperServers } from "../zookeeper/zookeeper-servers.ts";
 import { create, createTicket, getChildren, remove, ZooKeeperSession } from "../zookeeper/zookeeper-session.ts";
+import { beginSession, LockClient } from "./lock-client.ts";
 
 /** Acquires a lock and releases it. */
 type Pair = () => Promise<void>;
@@ -74,7 +75,7 @@ export async function etcdPairs(cluster: Cluster, clients: number, ms: number): 
       { path: "/v3lockpb.Lock/Unlock", request: unlockRequest(`${name}/${lease.toString(16)}`) },
     ];
   };
-  const load = { host: "127.0.0.1", port, clients, durationMs: ms, callsOf };
+  const load = { host: HOST, port, clients, durationMs: ms, callsOf };
   const { calls, errors, seconds } = await runLoad(load);
   if (errors > 0) throw new Error(`${errors} calls failed`);
   return calls / seconds / 2;
@@ -83,7 +84,7 @@ export async function etcdPairs(cluster: Cluster, clients: number, ms: number): 
 /** A lease for locks, as other clients get it from the JSON gateway. */
 export async function grantLease(port: number): Promise<bigint> {
   const body = JSON.stringify({ TTL: 600 });
-  const response = await fetch(`http://127.0.0.1:${port}/v3/lease/grant`, { method: "POST", body });
+  const response = await fetch(`http://${HOST}:${port}/v3/lease/grant`, { method: "POST", body });
   const { ID } = (await response.json()) as { readonly ID: string };
   return BigInt(ID);
 }

@@ -7,10 +7,13 @@
  *     npm run bench -w bench -- engine-failover
  */
 
-import { ENGINE_NAMES } from "./engine-costs.ts";
+import { type Cluster, type NodeName } from "@quorate/testkit/cluster";
+import { until } from "@quorate/testkit/wait";
+
+import { launchNodes } from "../clusters.ts";
 import { firstWrite } from "../etcd/first-write.ts";
 import { percentile, report } from "../report.ts";
-import { Served } from "../served.ts";
+import { ENGINE_NAMES } from "./engine-costs.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 20);
 /** Time before the signal, random relative to the leader's heartbeat. */
@@ -20,36 +23,53 @@ const HEARTBEAT_MS = 100;
 const BEFORE_MS = 200;
 const AFTER_MS = 800;
 
-async function steady(served: Served): Promise<number> {
-  await served.whole();
-  await pause(STEADY_MS + Math.random() * HEARTBEAT_MS);
-  return served.whole();
+/** Waits until all nodes serve, are connected and follow one leader. Returns the leader. */
+function whole(cluster: Cluster): Promise<NodeName> {
+  return until("the cluster is complete", async () => {
+    const all = await Promise.all(cluster.names.map((name) => cluster.status(name)));
+    const leader = all[0]!.group.leader ?? undefined;
+    const isWhole = all.every(({ healthy, peers, group }) => {
+      return healthy && Object.values(peers).every(Boolean) && group.leader === leader;
+    });
+    return isWhole && leader;
+  });
 }
 
-async function killed(served: Served): Promise<number> {
-  const leader = await steady(served);
+/** The etcd ports of all nodes but one. */
+function portsBeside(cluster: Cluster, name: NodeName): readonly number[] {
+  return cluster.others(name).map((other) => cluster.base(other) + 2);
+}
+
+async function steady(cluster: Cluster): Promise<NodeName> {
+  await whole(cluster);
+  await pause(STEADY_MS + Math.random() * HEARTBEAT_MS);
+  return whole(cluster);
+}
+
+async function killed(cluster: Cluster): Promise<number> {
+  const leader = await steady(cluster);
   const began = performance.now();
-  const gone = served.end(leader, "SIGKILL");
-  const stoodStill = (await firstWrite(served.portsBeside(leader))) - began;
+  const gone = cluster.kill(leader);
+  const stoodStill = (await firstWrite(portsBeside(cluster, leader))) - began;
   await gone;
-  served.launch(leader);
+  cluster.launch(leader);
   return stoodStill;
 }
 
-async function handedOver(served: Served): Promise<number> {
-  const leader = await steady(served);
-  const survivor = served.portsBeside(leader).slice(0, 1);
-  const ended = pause(BEFORE_MS).then(() => served.end(leader, "SIGTERM"));
+async function handedOver(cluster: Cluster): Promise<number> {
+  const leader = await steady(cluster);
+  const survivor = portsBeside(cluster, leader).slice(0, 1);
+  const ended = pause(BEFORE_MS).then(() => cluster.process(leader).terminate());
   let longest = 0;
-  const until = performance.now() + BEFORE_MS + AFTER_MS;
+  const end = performance.now() + BEFORE_MS + AFTER_MS;
   // The last write is always completed, however long it takes.
-  for (let at = performance.now(); at < until; ) {
+  for (let at = performance.now(); at < end; ) {
     const next = await firstWrite(survivor);
     longest = Math.max(longest, next - at);
     at = next;
   }
   await ended;
-  served.launch(leader);
+  cluster.launch(leader);
   return longest;
 }
 
@@ -62,25 +82,25 @@ type Loss = keyof typeof LOSSES;
 
 interface Under {
   readonly engine: string;
-  readonly served: Served;
+  readonly cluster: Cluster;
   readonly times: Readonly<Record<Loss, number[]>>;
 }
 
 const all: Under[] = [];
 try {
   for (const engine of ENGINE_NAMES) {
-    const served = await Served.start(["--services", "etcd", "--consensus", `etcd=${engine}`]);
-    all.push({ engine, served, times: { SIGKILL: [], SIGTERM: [] } });
-    await served.whole();
+    const cluster = launchNodes({ services: "etcd", engine });
+    all.push({ engine, cluster, times: { SIGKILL: [], SIGTERM: [] } });
+    await whole(cluster);
   }
   for (let round = 0; round < ROUNDS; round++) {
-    for (const { served, times } of all) {
-      times.SIGKILL.push(await killed(served));
-      times.SIGTERM.push(await handedOver(served));
+    for (const { cluster, times } of all) {
+      times.SIGKILL.push(await killed(cluster));
+      times.SIGTERM.push(await handedOver(cluster));
     }
   }
 } finally {
-  await Promise.all(all.map(({ served }) => served.stop()));
+  await Promise.all(all.map(({ cluster }) => cluster.stop()));
 }
 report(
   `Milliseconds without writes when a leader goes, three processes, ${ROUNDS} of each`,

@@ -7,9 +7,9 @@
  */
 
 import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
-import { ENGINE_NAMES } from "./engine-costs.ts";
 import { measure, type Measured, typical } from "../etcd/etcd-load.ts";
 import { report, type Row } from "../report.ts";
+import { ENGINE_NAMES } from "./engine-costs.ts";
 
 const ROUNDS = 3;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 3000);
@@ -45,11 +45,11 @@ async function compare(clusters: readonly Cluster[], clients: number): Promise<r
 const clusters: Cluster[] = [];
 try {
   for (const engine of ENGINE_NAMES) {
-    const cluster = await startQuorate(engine);
+    const cluster = startQuorate({ engine });
     clusters.push(cluster);
     await cluster.ready;
   }
-  if (hasEtcd()) clusters.push(await startEtcd());
+  if (hasEtcd()) clusters.push(startEtcd());
   else console.error("etcd is not installed, so there is no comparison with it");
   for (const cluster of clusters) await measure(cluster, "put", 64, WARM_UP_MS);
   const rows: Row[] = [];

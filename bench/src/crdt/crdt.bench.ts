@@ -4,6 +4,9 @@
  *
  *     npm run bench -w bench -- crdt [--traces DIR] [--trace NAME] [--formatting] [--quick] [--json]
  *
+ * Without `--traces`, one trace is generated. DIR has automerge-paper.json.gz, rustcode.json.gz, sveltecomponent.json.gz
+ * and friendsforever.json.gz from https://github.com/josephg/editing-traces (commit 762fa6c, CC BY 4.0).
+ *
  * Each measurement runs in its own process, and is repeated for Quorate and Yjs, with the best result counting.
  * `--quick` measures once and omits Loro and Automerge; `--formatting` measures formatted text only.
  */
@@ -21,7 +24,11 @@ import { GENERATED, hasTraces, readTrace, RECORDED } from "./crdt-traces.ts";
 const here = path.dirname(fileURLToPath(import.meta.url));
 const isQuick = process.argv.includes("--quick");
 const rounds = isQuick ? 1 : Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 2);
-const directory = tracesDirectory();
+const directory = path.resolve(process.env["INIT_CWD"] ?? ".", option("--traces") ?? ".");
+if (option("--traces") !== undefined && !hasTraces(directory)) {
+  console.error(`--traces: ${directory} lacks some traces; --help says where they are`);
+  process.exit(2);
+}
 const scratch = mkdtempSync(path.join(os.tmpdir(), "quorate-crdt-bench-"));
 /** Time limit for Loro and Automerge, in CPU milliseconds. */
 const PEER_CAP_MS = 8000;
@@ -30,10 +37,6 @@ const CAP_MS = 60_000;
 function option(name: string): string | undefined {
   const at = process.argv.indexOf(name);
   return at < 0 ? undefined : process.argv[at + 1];
-}
-
-function tracesDirectory(): string {
-  return option("--traces") ?? path.resolve(here, "../../../shared/traces");
 }
 
 function work(library: string, measure: Measure, trace: string): Result {

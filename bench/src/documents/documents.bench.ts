@@ -10,17 +10,18 @@
  * length of one (8,000).
  */
 
-import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
+import { NAMES } from "@quorate/testkit/cluster";
+import { Program } from "@quorate/testkit/programs";
 import * as Y from "yjs";
 
-import { cpuSeconds, freePort, startQuorate } from "../clusters.ts";
+import { cpuSeconds, nextPortBase, startQuorate, HOST } from "../clusters.ts";
 import { GENERATED, readTrace } from "../crdt/crdt-traces.ts";
-import { type Content, DocumentLoad, type LoadSettings, type Place } from "./documents-load.ts";
 import { percentile, report, type Row } from "../report.ts";
+import { type Content, DocumentLoad, type LoadSettings, type Place } from "./documents-load.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 3);
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 8000);
@@ -51,33 +52,24 @@ interface Measured {
 }
 
 async function startNodes(nodes: number): Promise<Server> {
-  const cluster = await startQuorate(undefined, ["--services", "documents", "--nodes", `${nodes}`]);
+  const cluster = startQuorate({ services: "documents", names: NAMES.slice(0, nodes) });
   await cluster.ready;
-  const urls = cluster.ports.slice(0, nodes).map((port) => `ws://127.0.0.1:${port - 2}/documents`);
+  const urls = cluster.ports.map((port) => `ws://${HOST}:${port - 2}/documents`);
   const name = nodes === 1 ? "one node" : `${nodes} nodes`;
   return { name, urls, pids: cluster.pids(), stop: cluster.stop };
 }
 
 async function startPeer(directory: string): Promise<Server> {
   const data = mkdtempSync(path.join(tmpdir(), "y-websocket-"));
-  const port = await freePort();
+  const port = nextPortBase();
   const program = path.resolve(directory, "node_modules/@y/websocket-server/src/server.js");
-  const env = { ...process.env, HOST: "127.0.0.1", PORT: `${port}`, YPERSISTENCE: data };
-  const child = spawn(process.execPath, [program], { env, stdio: ["ignore", "pipe", "inherit"] });
-  process.once("exit", () => child.kill());
-  await new Promise<void>((resolve, reject) => {
-    child.stdout.on("data", (text: Buffer) => {
-      if (text.toString().includes("running")) resolve();
-    });
-    child.once("exit", () => reject(new Error(`${program} has ended`)));
-  });
+  const child = new Program(process.execPath, [program], { HOST, PORT: `${port}`, YPERSISTENCE: data });
+  await child.prints(/running/);
   const stop = async (): Promise<void> => {
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    child.kill();
-    await ended;
+    await child.terminate();
     rmSync(data, { recursive: true, force: true });
   };
-  return { name: "@y/websocket-server", urls: [`ws://127.0.0.1:${port}`], pids: [child.pid!], stop };
+  return { name: "@y/websocket-server", urls: [`ws://${HOST}:${port}`], pids: [child.pid], stop };
 }
 
 /** A text as one person writes it, with corrections, and a place in it for each of the others. */

@@ -15,13 +15,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 
 import { METHODS } from "@quorate/etcd/wire";
+import { COMMAND } from "@quorate/testkit/node-process";
 
 import { OTHER_CHECKOUT } from "../beside.ts";
-import { type Cluster, hasEtcd, quorateIn, startEtcd, startQuorate } from "../clusters.ts";
+import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
+import { percentile, report, type Row } from "../report.ts";
 import { connect, fill } from "./etcd-fill.ts";
 import { putRequest } from "./etcd-requests.ts";
 import { type LoadResult, runLoad } from "./h2-load.ts";
-import { percentile, report, type Row } from "../report.ts";
 
 const KEYS = 500_000;
 const KEY_VALUE_BYTES = 256;
@@ -35,10 +36,10 @@ const CALL = { timeoutMs: 120_000 };
 /** Commands that save a backup from the member with this etcd port. */
 const COMMANDS = {
   "etcdctl snapshot save": (port: number, file: string) => {
-    return ["etcdctl", `--endpoints=127.0.0.1:${port}`, "snapshot", "save", file];
+    return ["etcdctl", `--endpoints=${HOST}:${port}`, "snapshot", "save", file];
   },
   "quorate backup": (port: number, file: string) => {
-    return [process.execPath, quorateIn(), "backup", file, `--endpoints=127.0.0.1:${port - 2}`];
+    return [process.execPath, COMMAND, "backup", file, `--endpoints=${HOST}:${port - 2}`];
   },
 };
 type Command = keyof typeof COMMANDS;
@@ -49,7 +50,7 @@ async function loadDuring(port: number, work: Promise<unknown>): Promise<readonl
   const results: LoadResult[] = [];
   const load = async (): Promise<void> => {
     while (state.isRunning) {
-      const result = await runLoad({ ...LOAD, host: "127.0.0.1", port, durationMs: INTERVAL_MS });
+      const result = await runLoad({ ...LOAD, host: HOST, port, durationMs: INTERVAL_MS });
       if (result.errors > 0) throw new Error(`${result.errors} puts have failed`);
       // The copy releases the large buffer of the load.
       results.push({ ...result, latencies: result.latencies.slice() });
@@ -115,10 +116,10 @@ async function measureAll(cluster: Cluster, commands: readonly Command[]): Promi
 
 if (hasEtcd()) {
   const both = Object.keys(COMMANDS) as Command[];
-  const rows = [...(await measureAll(await startQuorate(), both))];
+  const rows = [...(await measureAll(startQuorate(), both))];
   if (OTHER_CHECKOUT !== undefined) {
-    rows.push(...(await measureAll(await startQuorate(undefined, [], OTHER_CHECKOUT), both)));
+    rows.push(...(await measureAll(startQuorate({}, OTHER_CHECKOUT), both)));
   }
-  rows.push(...(await measureAll(await startEtcd(), ["etcdctl snapshot save"])));
+  rows.push(...(await measureAll(startEtcd(), ["etcdctl snapshot save"])));
   report("Puts during a backup from the leader", rows);
 } else console.error("etcd is not installed");

@@ -4,6 +4,7 @@ import { METHODS } from "@quorate/etcd/wire";
 import { GrpcConnection } from "@quorate/grpc/client";
 
 import type { Cluster } from "../clusters.ts";
+import { HOST } from "../clusters.ts";
 
 /** Keys in one transaction: the most that etcd allows. */
 const PART = 128;
@@ -11,7 +12,7 @@ const CALLS_AT_ONCE = 8;
 const CALL_MS = 30_000;
 
 export function connect(cluster: Cluster, node: number): Promise<GrpcConnection> {
-  return GrpcConnection.open(`127.0.0.1:${cluster.ports[node]!}`, { timeoutMs: CALL_MS });
+  return GrpcConnection.open(`${HOST}:${cluster.ports[node]!}`, { timeoutMs: CALL_MS });
 }
 
 export function keyOf(number: number): Buffer {

@@ -1,9 +1,9 @@
 /** Measures puts and linearizable gets of the etcd API at a cluster's leader. */
 
-import { type Cluster, cpuSeconds } from "../clusters.ts";
+import { type Cluster, cpuSeconds, HOST } from "../clusters.ts";
+import { percentile } from "../report.ts";
 import { putRequest, rangeRequest } from "./etcd-requests.ts";
 import { type LoadResult, runLoad } from "./h2-load.ts";
-import { percentile } from "../report.ts";
 
 const VALUE_BYTES = 256;
 
@@ -36,7 +36,7 @@ export async function measure(
   const before = cpuSeconds(cluster.pids());
   const syncsBefore = await cluster.syncs();
   const { path, request } = OPERATIONS[operation];
-  const load = { host: "127.0.0.1", port: port!, path, request, clients, durationMs };
+  const load = { host: HOST, port: port!, path, request, clients, durationMs };
   const result: LoadResult = await runLoad(load);
   const syncs = (await cluster.syncs()) - syncsBefore;
   const cpu = cpuSeconds(cluster.pids()) - before;

@@ -12,8 +12,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { METHODS } from "@quorate/etcd/wire";
 
 import { type Cluster, hasEtcd, residentMegabytes, startEtcd, startQuorate } from "../clusters.ts";
-import { connect, fill, keyOf } from "./etcd-fill.ts";
 import { report, type Row } from "../report.ts";
+import { connect, fill, keyOf } from "./etcd-fill.ts";
 
 const KEYS = Number(process.env["QUORATE_BENCH_KEYS"] ?? 1_000_000);
 const VALUE_BYTES = 100;
@@ -43,9 +43,9 @@ async function answers(cluster: Cluster, node: number): Promise<void> {
 }
 
 const rows: Row[] = [];
-for (const start of [() => startQuorate(undefined, ["--services", "etcd"]), startEtcd]) {
+for (const start of [() => startQuorate({ services: "etcd" }), startEtcd]) {
   if (start === startEtcd && !hasEtcd()) continue;
-  const cluster = await start();
+  const cluster = start();
   try {
     await cluster.ready;
     const began = performance.now();
@@ -55,7 +55,7 @@ for (const start of [() => startQuorate(undefined, ["--services", "etcd"]), star
     rows.push({
       server: cluster.name,
       "written in s": seconds.toFixed(1),
-      "MB of each member": residentMegabytes(cluster).join(" "),
+      "MB of each member": residentMegabytes(cluster.pids()).join(" "),
       "restart in s": ((await restart(cluster)) / 1000).toFixed(1),
     });
   } finally {

@@ -12,9 +12,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import { type Cluster, hasEtcd, residentMegabytes, startEtcd, startQuorate } from "../clusters.ts";
+import { report, type Row } from "../report.ts";
 import { connect } from "./etcd-fill.ts";
 import { SoakLoad } from "./etcd-soak-load.ts";
-import { report, type Row } from "../report.ts";
 
 const MINUTES = Number(process.env["QUORATE_BENCH_MINUTES"] ?? 20);
 const PER_SECOND = Number(process.env["QUORATE_BENCH_RATE"] ?? 1500);
@@ -22,11 +22,11 @@ const PER_SECOND = Number(process.env["QUORATE_BENCH_RATE"] ?? 1500);
 /** The highest resident memory of each member in the next minute, sampled every second. */
 async function peaksOfMinute(cluster: Cluster): Promise<readonly number[]> {
   const endMs = performance.now() + 60_000;
-  let peaks = residentMegabytes(cluster);
+  let peaks = residentMegabytes(cluster.pids());
   while (performance.now() < endMs) {
     await pause(1000);
     const before = peaks;
-    peaks = residentMegabytes(cluster).map((megabytes, i) => Math.max(megabytes, before[i]!));
+    peaks = residentMegabytes(cluster.pids()).map((megabytes, i) => Math.max(megabytes, before[i]!));
   }
   return peaks;
 }
@@ -59,9 +59,9 @@ async function soak(cluster: Cluster): Promise<readonly Row[]> {
 }
 
 const rows: Row[] = [];
-for (const start of [() => startQuorate(undefined, ["--services", "etcd"]), startEtcd]) {
+for (const start of [() => startQuorate({ services: "etcd" }), startEtcd]) {
   if (start === startEtcd && !hasEtcd()) continue;
-  const cluster = await start();
+  const cluster = start();
   try {
     await cluster.ready;
     await cluster.leader();

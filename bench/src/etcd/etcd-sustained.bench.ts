@@ -10,8 +10,8 @@
 
 import { OTHER_CHECKOUT } from "../beside.ts";
 import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
-import { measure, type Measured } from "./etcd-load.ts";
 import { percentile, report, type Row } from "../report.ts";
+import { measure, type Measured } from "./etcd-load.ts";
 
 const DURATION_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 40_000);
 const WARM_UP_MS = 10_000;
@@ -39,11 +39,11 @@ async function sustain(cluster: Cluster): Promise<Row> {
 }
 
 const starts = [() => startQuorate()];
-if (OTHER_CHECKOUT !== undefined) starts.push(() => startQuorate(undefined, [], OTHER_CHECKOUT));
+if (OTHER_CHECKOUT !== undefined) starts.push(() => startQuorate({}, OTHER_CHECKOUT));
 if (hasEtcd()) starts.push(startEtcd);
 const rows: Row[] = [];
 for (const start of starts) {
-  const cluster = await start();
+  const cluster = start();
   try {
     rows.push(await sustain(cluster));
   } finally {

@@ -8,7 +8,7 @@
 import { METHODS, watchCreateRequest } from "@quorate/etcd/wire";
 import { GrpcConnection } from "@quorate/grpc/client";
 
-import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
+import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
 import { report, type Row } from "../report.ts";
 
 const CONNECTIONS = 100;
@@ -52,7 +52,7 @@ async function watch(connection: GrpcConnection, events: Events): Promise<void> 
 
 async function measure(cluster: Cluster): Promise<Row> {
   await cluster.ready;
-  const endpoint = `127.0.0.1:${cluster.ports[await cluster.leader()]!}`;
+  const endpoint = `${HOST}:${cluster.ports[await cluster.leader()]!}`;
   const open = () => GrpcConnection.open(endpoint, { timeoutMs: CALL_MS });
   const events = new Events();
   const connections: GrpcConnection[] = [];
@@ -85,7 +85,7 @@ async function measure(cluster: Cluster): Promise<Row> {
 const rows: Row[] = [];
 for (const start of [startQuorate, startEtcd]) {
   if (start === startEtcd && !hasEtcd()) continue;
-  const cluster = await start();
+  const cluster = start();
   try {
     rows.push(await measure(cluster));
   } finally {

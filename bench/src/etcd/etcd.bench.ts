@@ -11,8 +11,8 @@
 
 import { OTHER_CHECKOUT } from "../beside.ts";
 import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
-import { measure, type Measured, type Operation, typical } from "./etcd-load.ts";
 import { report, type Row } from "../report.ts";
+import { measure, type Measured, type Operation, typical } from "./etcd-load.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
@@ -66,11 +66,11 @@ function row(
   };
 }
 
-const clusters = [await startQuorate()];
+const clusters = [startQuorate()];
 try {
   await clusters[0]!.ready;
-  if (OTHER_CHECKOUT !== undefined) clusters.push(await startQuorate(undefined, [], OTHER_CHECKOUT));
-  else if (hasEtcd()) clusters.push(await startEtcd());
+  if (OTHER_CHECKOUT !== undefined) clusters.push(startQuorate({}, OTHER_CHECKOUT));
+  else if (hasEtcd()) clusters.push(startEtcd());
   else console.error("etcd is not installed, so there is no comparison with it");
   await clusters.at(-1)!.ready;
   report("etcd API: three processes, synced writes, 256-byte values, asked on the leader", await compare(clusters));

@@ -7,8 +7,8 @@
  */
 
 import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
-import { firstWrite } from "./first-write.ts";
 import { report } from "../report.ts";
+import { firstWrite } from "./first-write.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
 
@@ -17,9 +17,9 @@ interface Times {
   readonly failover: number[];
 }
 
-async function round(start: () => Promise<Cluster>, times: Times): Promise<void> {
+async function round(start: () => Cluster, times: Times): Promise<void> {
   const spawned = performance.now();
-  const cluster = await start();
+  const cluster = start();
   try {
     times.coldStart.push((await firstWrite(cluster.ports)) - spawned);
     await cluster.ready;

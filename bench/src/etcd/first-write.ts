@@ -1,5 +1,6 @@
 /** Measures when a cluster serves writes (again), for a client with the addresses of all nodes. */
 
+import { HOST } from "../clusters.ts";
 import { putRequest } from "./etcd-requests.ts";
 import { type Call, runLoad } from "./h2-load.ts";
 
@@ -12,7 +13,7 @@ export async function firstWrite(ports: readonly number[], call: Call = PUT): Pr
   const tried = ports.map(async (port) => {
     while (!controller.signal.aborted) {
       try {
-        const load = { host: "127.0.0.1", port, ...call, clients: 1, until: "success" } as const;
+        const load = { host: HOST, port, ...call, clients: 1, until: "success" } as const;
         const { calls, errors } = await runLoad({ ...load, durationMs: 1000 });
         if (calls > errors) return performance.now();
       } catch {

@@ -9,19 +9,18 @@
 
 import { readFileSync } from "node:fs";
 
-import { cpuSeconds } from "../clusters.ts";
+import { cpuSeconds, launchNodes, HOST } from "../clusters.ts";
+import { percentile, report, type Row } from "../report.ts";
 import { EthereumNode } from "./ethereum-nodes.ts";
 import { type Signed, signTransfers } from "./ethereum-transactions.ts";
-import { percentile, report, type Row } from "../report.ts";
-import { Served } from "../served.ts";
 
 const SECONDS = Number(process.env["QUORATE_BENCH_SECONDS"] ?? 600);
 const RATE = 150;
-const VALIDATORS = 4;
+const VALIDATORS = ["n1", "n2", "n3", "n4"] as const;
 /** Batches of transfers in a second. */
 const BATCHES = 10;
 const POLL_MS = 50;
-const FLAGS = ["--services", "ethereum", "--chain", "proof-of-stake"];
+const FLAGS = ["--chain", "proof-of-stake"];
 
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
@@ -89,29 +88,29 @@ function slowestSeconds(times: Float64Array): string {
 
 /** How often a height needed another round, since the nodes started: each time, no block was decided before a timeout. */
 async function furtherRounds(port: number): Promise<number> {
-  const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  const text = await (await fetch(`http://${HOST}:${port}/metrics`)).text();
   return Number(/_events_total\{group="ethereum",type="round"\} (\d+)/.exec(text)?.[1] ?? 0);
 }
 
-const served = await Served.start(FLAGS, VALIDATORS);
+const cluster = launchNodes({ names: VALIDATORS, services: "ethereum", flags: FLAGS });
 try {
-  const nodes = served.pids.map((pid, node) => {
-    return new EthereumNode(`n${node + 1}`, served.port(node) + 7, pid, () => Promise.resolve());
+  const nodes = VALIDATORS.map((name) => {
+    return new EthereumNode(name, `http://${HOST}:${cluster.base(name) + 7}`, cluster.process(name).pid, () => Promise.resolve());
   });
   await Promise.all(nodes.map((node) => serves(node, 2)));
   const memory: number[] = [];
-  const before = cpuSeconds(served.pids);
+  const before = cpuSeconds(cluster.pids);
   const times = await load(nodes, (second) => {
-    if (second % Math.ceil(SECONDS / 4) === 0) memory.push(ownMegabytes(served.pids));
+    if (second % Math.ceil(SECONDS / 4) === 0) memory.push(ownMegabytes(cluster.pids));
   });
-  memory.push(ownMegabytes(served.pids));
-  const cores = (cpuSeconds(served.pids) - before) / SECONDS;
+  memory.push(ownMegabytes(cluster.pids));
+  const cores = (cpuSeconds(cluster.pids) - before) / SECONDS;
   const height = Number(await nodes[0]!.call("eth_blockNumber"));
-  const rounds = await furtherRounds(served.port(0));
-  await served.end(VALIDATORS - 1, "SIGKILL");
+  const rounds = await furtherRounds(cluster.base("n1"));
+  await cluster.kill("n4");
   const killed = performance.now();
-  served.launch(VALIDATORS - 1);
-  await serves(nodes[VALIDATORS - 1]!, height);
+  cluster.launch("n4");
+  await serves(nodes.at(-1)!, height);
   const rows: readonly Row[] = [
     { what: "transfers per s", value: RATE },
     { what: "seconds, blocks", value: `${SECONDS}, ${height}` },
@@ -123,7 +122,7 @@ try {
     { what: "MiB of a validator, each quarter", value: memory.join(" ") },
     { what: "restart after kill -9 until it serves, ms", value: Math.round(performance.now() - killed) },
   ];
-  report(`${VALIDATORS} validators, proof of stake, a block each second`, rows);
+  report(`${VALIDATORS.length} validators, proof of stake, a block each second`, rows);
 } finally {
-  await served.stop();
+  await cluster.stop();
 }

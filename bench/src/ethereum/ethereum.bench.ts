@@ -1,18 +1,18 @@
 /**
  * Transactions per second of the server's processor time on a chain for development with a block each second: transfers of
- * ether, and of a token. Beside it Hardhat's node, which is written in Rust, and ganache, if they are installed. The
+ * ether, and of a token. Beside it Hardhat's node, which is written in Rust, if it is installed. The
  * transactions are signed before. Rounds alternate; the better one counts.
  *
- *     npm install --prefix tests/hardhat --no-package-lock
+ *     npm run peers -- hardhat
  *     npm run bench -w bench -- ethereum
  *
  * `QUORATE_BENCH_TRANSACTIONS` is the number of transactions of a round (1,000): more than 1,024 of one account are refused.
  */
 
 import { cpuSeconds } from "../clusters.ts";
+import { report, type Row } from "../report.ts";
 import { type EthereumNode, startNodes } from "./ethereum-nodes.ts";
 import { CHAIN_ID, signTransfers, type Signed, tokenCall, tokenDeployment } from "./ethereum-transactions.ts";
-import { report, type Row } from "../report.ts";
 
 const COUNT = Number(process.env["QUORATE_BENCH_TRANSACTIONS"] ?? 1000);
 const ROUNDS = 2;

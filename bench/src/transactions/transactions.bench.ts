@@ -15,23 +15,23 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 
 import { operatorHeaders } from "@quorate/http";
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { openParticipant } from "@quorate/transactions";
 import { type Transaction, Transactions } from "@quorate/transactions/client";
-import { MariaDbServer, PostgresServer } from "@quorate/transactions/testing";
 
-import { type Cluster, hasEtcd, startEtcd, startQuorate } from "../clusters.ts";
+import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
 import { putRequest } from "../etcd/etcd-requests.ts";
 import { runLoad } from "../etcd/h2-load.ts";
-import { loadHttp } from "./http-load.ts";
-import { startRelay } from "../zookeeper/relay.ts";
-import { RelayedDecisions } from "./relayed-decisions.ts";
 import { report, type Row } from "../report.ts";
+import { startRelay } from "../zookeeper/relay.ts";
+import { loadHttp } from "./http-load.ts";
+import { RelayedDecisions } from "./relayed-decisions.ts";
 
 const ROUNDS = 3;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
 const WARM_UP_MS = 1500;
 const LIMITS = { lockMs: 5000, idleMs: 10_000 };
-const FLAGS = ["--services", "etcd,transactions", "--keyspaces", "left,right"];
 
 /** Runs the loads in turns and returns the best rate of each. */
 async function compare(loads: Readonly<Record<string, (ms: number) => Promise<number>>>) {
@@ -76,7 +76,7 @@ async function post(endpoint: string, path: string, body: object): Promise<unkno
 
 /** The HTTP ports of the nodes. */
 function endpointsOf({ ports }: Cluster): readonly string[] {
-  return ports.map((port) => `127.0.0.1:${port - 2}`);
+  return ports.map((port) => `${HOST}:${port - 2}`);
 }
 
 async function databases(cluster: Cluster, clients: number): Promise<readonly Row[]> {
@@ -135,7 +135,7 @@ async function leaderOf(
 ): Promise<{ readonly port: number; readonly ledger: string }> {
   for (;;) {
     for (const port of cluster.ports.map((each) => each - 2)) {
-      const response = await fetch(`http://127.0.0.1:${port}/transactions`);
+      const response = await fetch(`http://${HOST}:${port}/transactions`);
       const view = (await response.json()) as { readonly ledger: string; readonly isLeader: boolean };
       if (response.ok && view.isLeader) return { port, ledger: view.ledger };
     }
@@ -170,14 +170,14 @@ async function keyspaces(
       };
       const path = "/transactions/commit";
       const success = '"committed"';
-      return loadHttp({ host: "127.0.0.1", port, path, clients, durationMs, body, success });
+      return loadHttp({ host: HOST, port, path, clients, durationMs, body, success });
     },
   };
   if (peers.length > 0) {
     loads["separate writes to two etcd clusters"] = async (durationMs) => {
       const load = { path: "/etcdserverpb.KV/Put", request: putRequest("bench-key-000001", 256) };
       const rates = peers.map(async (peer) => {
-        const host = "127.0.0.1";
+        const host = HOST;
         const at = peer.ports[await peer.leader()]!;
         const { calls, seconds } = await runLoad({ ...load, host, port: at, clients, durationMs });
         return calls / seconds;
@@ -190,8 +190,8 @@ async function keyspaces(
   return rows(clients, best);
 }
 
-const cluster = await startQuorate(undefined, FLAGS);
-const peers = hasEtcd() ? [await startEtcd(), await startEtcd()] : [];
+const cluster = startQuorate({ services: "etcd,transactions", flags: ["--keyspaces", "left,right"] });
+const peers = hasEtcd() ? [startEtcd(), startEtcd()] : [];
 try {
   await Promise.all([cluster, ...peers].map(({ ready }) => ready));
   report("two key spaces, three nodes, synced writes", await keyspaces(cluster, peers, 64));

@@ -8,6 +8,7 @@
 import { spawnSync } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { residentMegabytes } from "../clusters.ts";
 import { report, type Row } from "../report.ts";
 import { serverKinds, ZooKeeperServers } from "./zookeeper-servers.ts";
 import { create, createAll, ZooKeeperSession } from "./zookeeper-session.ts";
@@ -23,7 +24,7 @@ const rows: Row[] = [];
 for (const kind of serverKinds()) {
   const servers = await ZooKeeperServers.start(kind);
   try {
-    const empty = servers.residentMegabytes;
+    const empty = residentMegabytes(servers.pids);
     const began = performance.now();
     const session = await ZooKeeperSession.open(servers.host, servers.ports[0]!);
     for (let parent = 0; parent < PARENTS; parent++) {
@@ -36,7 +37,7 @@ for (const kind of serverKinds()) {
     }
     const seconds = (performance.now() - began) / 1000;
     await pause(SETTLE_MS);
-    const full = servers.residentMegabytes;
+    const full = residentMegabytes(servers.pids);
     if (kind.name === "zookeeper") {
       for (const pid of servers.pids) spawnSync("jcmd", [`${pid}`, "GC.run"]);
       await pause(SETTLE_MS);
@@ -46,7 +47,7 @@ for (const kind of serverKinds()) {
       "created in s": seconds.toFixed(1),
       "MB empty": empty.join(" "),
       "MB full": full.join(" "),
-      "MB after a collection": servers.residentMegabytes.join(" "),
+      "MB after a collection": residentMegabytes(servers.pids).join(" "),
     });
     session.close();
   } finally {

@@ -1,32 +1,20 @@
 /** Three ZooKeeper servers, ours or Apache's, from the same zoo.cfg files. */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
+import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { quorateIn } from "../clusters.ts";
+import { Ensemble, type EnsembleOptions } from "@quorate/testkit/zookeeper-ensemble";
+
 import { create, ZooKeeperSession } from "./zookeeper-session.ts";
 
-/** Where Debian's package puts the classes. */
-const JARS = "/usr/share/java/*";
-const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-const IDS = [1, 2, 3];
+const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
 const RETRY_MS = 5;
 
-export interface ServerKind {
+export interface ServerKind extends EnsembleOptions {
   readonly name: string;
-  readonly host: string;
-  /** What starts a server, before the path of its zoo.cfg. */
-  readonly command: readonly [string, ...string[]];
 }
 
-/** Loopback addresses that no other process uses, so that ports can be fixed. */
-const KINDS: readonly ServerKind[] = [
-  { name: "quorate", host: "127.77.0.1", command: [process.execPath, quorateIn(), "zookeeper"] },
-  { name: "zookeeper", host: "127.77.0.2", command: ["java", "-cp", JARS, MAIN] },
-];
+const KINDS: readonly ServerKind[] = [{ name: "quorate" }, { name: "zookeeper", apache: "3.8" }];
 
 /** Both kinds, or ours alone where Debian's package is missing. */
 export function serverKinds(): readonly ServerKind[] {
@@ -35,14 +23,11 @@ export function serverKinds(): readonly ServerKind[] {
   return KINDS.slice(0, 1);
 }
 
-export class ZooKeeperServers {
+export class ZooKeeperServers extends Ensemble {
   readonly name: string;
-  readonly host: string;
-  readonly ports: readonly number[] = IDS.map((id) => 2180 + id);
+  readonly ports: readonly number[] = this.ids.map((id) => this.port(id));
   /** Milliseconds from the start of the processes to the first node that a client has created. */
   firstWriteMs = 0;
-  private readonly directory: string = mkdtempSync(path.join(tmpdir(), "zookeeper-bench-"));
-  private readonly processes: readonly ChildProcess[];
 
   /** Resolves when all servers accept clients. */
   static async start(kind: ServerKind): Promise<ZooKeeperServers> {
@@ -54,41 +39,13 @@ export class ZooKeeperServers {
     return servers;
   }
 
-  private constructor({ name, host, command }: ServerKind) {
-    this.name = name;
-    this.host = host;
-    const members = IDS.map((id) => `server.${id}=${host}:${2880 + id}:${3880 + id}`);
-    this.processes = IDS.map((id) => {
-      const dataDir = path.join(this.directory, `${id}`);
-      mkdirSync(dataDir);
-      writeFileSync(path.join(dataDir, "myid"), `${id}`);
-      const settings = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
-      const own = [`dataDir=${dataDir}`, `clientPort=${2180 + id}`, `clientPortAddress=${host}`];
-      const file = path.join(this.directory, `${id}.cfg`);
-      const lines = [...settings, ...own, "admin.enableServer=false", ...members, ""];
-      writeFileSync(file, lines.join("\n"));
-      const [program, ...args] = command;
-      return spawn(program, [...args, file], { stdio: "ignore" });
-    });
-  }
-
-  get pids(): readonly number[] {
-    return this.processes.map(({ pid }) => pid!);
-  }
-
-  /** Resident memory of each process in MB. */
-  get residentMegabytes(): readonly number[] {
-    return this.pids.map((pid) => {
-      const status = readFileSync(`/proc/${pid}/status`, "utf8");
-      return Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)![1]) / 1024);
-    });
-  }
-
-  async stop(): Promise<void> {
-    const ended = this.processes.map((child) => new Promise((resolve) => child.once("exit", resolve)));
-    for (const child of this.processes) child.kill("SIGKILL");
-    await Promise.all(ended);
-    rmSync(this.directory, { recursive: true, force: true });
+  private constructor(kind: ServerKind) {
+    super(kind);
+    this.name = kind.name;
+    for (const id of this.ids) {
+      this.configure(id, this.ids, SETTINGS);
+      this.launch(id);
+    }
   }
 
   /** Tries until a server has created a node. */

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import { ownAddress } from "@quorate/transactions/testing";
+import { ownAddress } from "@quorate/testkit/addresses";
 
 const NAMES = ["n1", "n2", "n3"] as const;
 const SOME = 20;

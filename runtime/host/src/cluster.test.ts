@@ -7,12 +7,16 @@ import { test } from "node:test";
 import type { EngineName } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
 import { type Address } from "@quorate/net";
+import { Authority } from "@quorate/testkit/authority";
 
 import { HostError } from "./errors.ts";
 import { type Group } from "./group.ts";
 import { Node } from "./node.ts";
-import { MEMBERS, OUTSIDER } from "./certificates.fixture.ts";
 import { type PeerTls } from "./transport/certificates.ts";
+
+const authority = new Authority("authority");
+const MEMBERS = authority.credentials("n1", "n2", "n3");
+const OUTSIDER = authority.credentials("n4");
 
 interface Member {
   readonly node: Node;

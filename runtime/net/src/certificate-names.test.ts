@@ -2,20 +2,12 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { test } from "node:test";
 
-import { cert } from "./certificate.fixture.ts";
+import { Authority, localCredentials } from "@quorate/testkit/authority";
+
 import { checkServerIdentity, isIssuedTo } from "./certificate-names.ts";
 
-/** CN=n2, and no subjectAltName. */
-const COMMON_NAME_ONLY = `-----BEGIN CERTIFICATE-----
-MIIBbjCCARSgAwIBAgIUHYQDJH3Z/UEVkvAEhZBddZjqV9owCgYIKoZIzj0EAwIw
-DTELMAkGA1UEAwwCbjIwIBcNMjYxMjE5MjIxMDU1WhgPMjEyNjExMjUyMjEwNTZa
-MA0xCzAJBgNVBAMMAm4yMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEqgcxWdg9
-2y4hxDP4WE5C304qkE7QPMsRHKofP6oaleg7ZaV2FAU54WcxE18QuY+uDEicDGe7
-Z4+pF2qJBbnTTaNQME4wHQYDVR0OBBYEFP9BgbeUzoSPuDmmaZgD3mpZXfklMB8G
-A1UdIwQYMBaAFP9BgbeUzoSPuDmmaZgD3mpZXfklMAwGA1UdEwEB/wQCMAAwCgYI
-KoZIzj0EAwIDSAAwRQIgDKANH7hqp73pI2X9tmWGuel10fdUDIymn5tNWVLnCZAC
-IQDzQ8kgnMSxQ8d89f5bN3WbU0gjI6IfjG8Rd1FZ6Nr2PA==
------END CERTIFICATE-----`;
+const { cert } = localCredentials();
+const COMMON_NAME_ONLY = new Authority("authority").issue({ names: [], commonName: "n2" }).cert;
 
 test("a certificate names its owner in subjectAltName, not in its common name", () => {
   assert.ok(isIssuedTo(new X509Certificate(cert), "localhost"));

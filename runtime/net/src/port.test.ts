@@ -5,10 +5,13 @@ import net, { type Socket } from "node:net";
 import { test } from "node:test";
 import tls from "node:tls";
 
+import { localCredentials } from "@quorate/testkit/authority";
+
 import type { Address } from "./address.ts";
-import { cert, key } from "./certificate.fixture.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
 import { type Incoming, ListenError, originOf, Port, type PortOptions } from "./port.ts";
+
+const { ca, cert, key } = localCredentials();
 
 const LOOPBACK: Address = { host: "127.0.0.1", port: 0 };
 
@@ -87,7 +90,7 @@ test("a TLS handshake that does not complete is ended at the deadline", async ()
 
 test("TLS clients are served, and the warning explains plain text on a TLS port", async () => {
   const { port, address, connect, warned } = await echo({ tls: { cert, key } });
-  const secure = tls.connect({ ...address, ca: cert, servername: "localhost" });
+  const secure = tls.connect({ ...address, ca, servername: "localhost" });
   await once(secure, "secureConnect");
   assert.equal(await ask(secure), "hello");
   const plain = await connect();

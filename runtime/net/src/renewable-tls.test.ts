@@ -5,30 +5,33 @@ import { test, type TestContext } from "node:test";
 import tls, { type TLSSocket } from "node:tls";
 
 import { MalformedInput } from "@quorate/kernel";
+import { Authority, localCredentials } from "@quorate/testkit/authority";
 
 import type { Address } from "./address.ts";
-import { cert, key } from "./certificate.fixture.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
 import { Port } from "./port.ts";
 import { RenewableTls } from "./renewable-tls.ts";
-import * as fixture from "./revocation.fixture.ts";
 import { RevocationLists } from "./revocation-lists.ts";
 
-const { AUTHORITY, FIRST, FIRST_KEY, SECOND, SECOND_KEY } = fixture;
-const FIRST_CLIENT = { cert: FIRST, key: FIRST_KEY };
-const SECOND_CLIENT = { cert: SECOND, key: SECOND_KEY };
+const { ca: SERVER_AUTHORITY, cert, key } = localCredentials();
+const authority = new Authority("authority of clients");
+const FIRST_CLIENT = authority.issue({ names: ["first"] });
+const SECOND_CLIENT = authority.issue({ names: ["second"] });
+const [AUTHORITY, FIRST, SECOND] = [authority.pem, FIRST_CLIENT.cert, SECOND_CLIENT.cert];
+const NOTHING_REVOKED = authority.revocationList();
+const FIRST_REVOKED = authority.revocationList(FIRST);
 
 test("a list names the certificates that were revoked", () => {
   const [first, second] = [new X509Certificate(FIRST), new X509Certificate(SECOND)];
-  const lists = new RevocationLists(fixture.NOTHING_REVOKED + fixture.FIRST_REVOKED);
+  const lists = new RevocationLists(NOTHING_REVOKED + FIRST_REVOKED);
   assert.deepEqual([lists.includes(first), lists.includes(second)], [true, false]);
-  assert.equal(new RevocationLists(fixture.NOTHING_REVOKED).includes(first), false);
+  assert.equal(new RevocationLists(NOTHING_REVOKED).includes(first), false);
   assert.equal(lists.includes(undefined), false);
 });
 
 test("input that is not a revocation list is rejected", () => {
   assert.throws(() => new RevocationLists(FIRST), MalformedInput);
-  const [head, ...lines] = fixture.FIRST_REVOKED.split("\n");
+  const [head, ...lines] = FIRST_REVOKED.split("\n");
   const cut = [head, ...lines.slice(2)].join("\n");
   assert.throws(() => new RevocationLists(cut), MalformedInput);
 });
@@ -54,7 +57,7 @@ async function greeter(t: TestContext) {
 async function greeted(
   address: Address,
   client: { readonly cert: string; readonly key: string },
-  ca: string = cert,
+  ca: string = SERVER_AUTHORITY,
 ): Promise<TLSSocket | undefined> {
   const socket = tls.connect({ ...address, ...client, ca, servername: "localhost" });
   socket.on("error", () => {});
@@ -70,7 +73,7 @@ test("a client with a revoked certificate is disconnected and refused, others st
   ];
   assert.ok(first !== undefined && second !== undefined);
   const ended = once(first, "close");
-  renewable.renew({ ...options, revoked: new RevocationLists(fixture.FIRST_REVOKED) });
+  renewable.renew({ ...options, revoked: new RevocationLists(FIRST_REVOKED) });
   await ended;
   assert.equal(await greeted(address, FIRST_CLIENT), undefined);
   assert.deepEqual(warned, ["its certificate was revoked"]);

@@ -1,58 +1,127 @@
-/** A real etcd with one member, for comparisons. */
+/** Members of a real etcd. */
 
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
+import assert from "node:assert/strict";
 
-import { ownAddress } from "../addresses.ts";
-import { Conversation, run } from "../programs.ts";
+import { argumentsOf, run } from "../programs.ts";
+import { Servers, withServers } from "../servers.ts";
 import { until } from "../wait.ts";
+import { peerFile } from "./installed.ts";
 
-/**
- * Runs `body` with the endpoint of a new etcd.
- * @param more - Further flags with their values.
- * @param snapshot - A file with the data with which it begins.
- */
+export interface EtcdOptions {
+  /** Default: one. They are named `n1`, `n2` and so on. */
+  readonly members?: number;
+  /** Default: the `etcd` on the PATH, which is 3.4 on Debian 12. */
+  readonly version?: "3.5";
+  /** Further flags of every member. */
+  readonly flags?: readonly string[];
+  /** A file with the data with which the members begin. */
+  readonly snapshot?: string;
+  /** Default: a new loopback address. */
+  readonly host?: string;
+  /** The client port of the first member. Default: 2379. */
+  readonly portBase?: number;
+}
+
+interface Status {
+  readonly leader?: string;
+  readonly header: { readonly member_id: string };
+}
+
+/** A paused member does not answer. */
+const STATUS_MS = 1000;
+
+export class EtcdCluster extends Servers<string> {
+  readonly names: readonly string[];
+  private readonly options: EtcdOptions;
+
+  /** Resolves when all members serve. */
+  static async start(options: EtcdOptions = {}): Promise<EtcdCluster> {
+    const cluster = new EtcdCluster(options);
+    for (const name of cluster.names) await cluster.restore(name);
+    for (const name of cluster.names) cluster.launch(name);
+    for (const name of cluster.names) await cluster.started(name, () => cluster.isHealthy(name));
+    return cluster;
+  }
+
+  /** Starts no member. */
+  constructor(options: EtcdOptions) {
+    super(options.host);
+    this.options = options;
+    this.names = Array.from({ length: options.members ?? 1 }, (_, index) => `n${index + 1}`);
+  }
+
+  /** `host:port` for the clients of a member. */
+  endpoint(name = "n1"): string {
+    return `${this.host}:${this.port(name)}`;
+  }
+
+  port(name: string): number {
+    return (this.options.portBase ?? 2379) + 2 * this.names.indexOf(name);
+  }
+
+  /** Starts a member with the data that it has. Does not wait until it serves. */
+  launch(name: string): void {
+    const client = `http://${this.endpoint(name)}`;
+    const urls = argumentsOf({
+      "--listen-client-urls": client,
+      "--advertise-client-urls": client,
+      "--listen-peer-urls": this.peerUrl(name),
+    });
+    const flags = [...this.memberFlags(name), ...urls, ...(this.options.flags ?? [])];
+    this.add(name, this.spawn(name, [this.program("etcd"), ...flags]));
+  }
+
+  async serving(name: string): Promise<void> {
+    await this.process(name).until(`${name} serves`, () => this.isHealthy(name));
+  }
+
+  /** Waits for a member that reports itself as the leader. */
+  leader(): Promise<string> {
+    const ifLeader = async (name: string): Promise<string> => {
+      const request = { method: "POST", body: "{}", signal: AbortSignal.timeout(STATUS_MS) };
+      const response = await fetch(`http://${this.endpoint(name)}/v3/maintenance/status`, request);
+      const { leader, header } = (await response.json()) as Status;
+      assert.equal(leader, header.member_id);
+      return name;
+    };
+    return until("a member leads", () => Promise.any(this.names.map(ifLeader)));
+  }
+
+  private async restore(name: string): Promise<void> {
+    const { snapshot } = this.options;
+    if (snapshot === undefined) return;
+    const args = ["snapshot", "restore", snapshot, ...this.memberFlags(name)];
+    const { status, stderr } = await run(this.program("etcdctl"), args);
+    assert.equal(status, 0, stderr);
+  }
+
+  /** Unlike that of etcdctl, this check needs no user. */
+  private async isHealthy(name: string): Promise<boolean> {
+    return (await fetch(`http://${this.endpoint(name)}/health`)).ok;
+  }
+
+  private memberFlags(name: string): readonly string[] {
+    return argumentsOf({
+      "--name": name,
+      "--data-dir": this.dataDir(name),
+      "--initial-advertise-peer-urls": this.peerUrl(name),
+      "--initial-cluster": this.names.map((each) => `${each}=${this.peerUrl(each)}`).join(","),
+    });
+  }
+
+  private peerUrl(name: string): string {
+    return `http://${this.host}:${this.port(name) + 1}`;
+  }
+
+  private program(name: string): string {
+    return this.options.version === undefined ? name : peerFile("etcd", `usr/bin/${name}`);
+  }
+}
+
+/** Runs `body` with the endpoint of a new etcd. */
 export async function withRealEtcd(
   body: (endpoint: string) => Promise<void>,
-  more: readonly string[] = [],
-  snapshot?: string,
+  options: EtcdOptions = {},
 ): Promise<void> {
-  const host = ownAddress();
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-etcd-"));
-  const endpoint = `${host}:2379`;
-  const [client, peer] = [`http://${endpoint}`, `http://${host}:2380`];
-  const flags = {
-    "--name": "n1",
-    "--data-dir": directory,
-    "--listen-client-urls": client,
-    "--advertise-client-urls": client,
-    "--listen-peer-urls": peer,
-    "--initial-advertise-peer-urls": peer,
-    "--initial-cluster": `n1=${peer}`,
-  };
-  if (snapshot !== undefined) {
-    fs.rmdirSync(directory);
-    const own = [
-      "--name",
-      "--data-dir",
-      "--initial-advertise-peer-urls",
-      "--initial-cluster",
-    ] as const;
-    const settings = own.flatMap((flag) => [flag, flags[flag]]);
-    const { status, stderr } = await run("etcdctl", ["snapshot", "restore", snapshot, ...settings]);
-    if (status !== 0) throw new Error(`etcdctl snapshot restore: ${stderr}`);
-  }
-  const etcd = new Conversation("etcd", [...Object.entries(flags).flat(), ...more]);
-  try {
-    await until("etcd serves", async () => {
-      // Unlike that of etcdctl, this check needs no user.
-      return (await fetch(`http://${endpoint}/health`)).ok;
-    });
-    await body(endpoint);
-  } finally {
-    etcd.kill();
-    await etcd.ended();
-    fs.rmSync(directory, { recursive: true, force: true });
-  }
+  await withServers(await EtcdCluster.start(options), (etcd) => body(etcd.endpoint()));
 }

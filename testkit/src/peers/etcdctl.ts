@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { Conversation, type Ran, run } from "../programs.ts";
+import { Program, type Ran, run } from "../programs.ts";
 
 export class Etcdctl {
   private readonly endpoints: string;
@@ -37,8 +37,8 @@ export class Etcdctl {
   }
 
   /** Starts a command that keeps running. */
-  talk(...args: readonly string[]): Conversation {
-    return new Conversation("etcdctl", this.arguments(args));
+  talk(...args: readonly string[]): Program {
+    return new Program("etcdctl", this.arguments(args));
   }
 
   private arguments(args: readonly string[]): readonly string[] {

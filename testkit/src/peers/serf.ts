@@ -2,23 +2,13 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { createRequire } from "node:module";
 import os from "node:os";
 import path from "node:path";
 
 import { ownAddress } from "../addresses.ts";
-import { Conversation, type Ran, run } from "../programs.ts";
+import { COMMAND } from "../node-process.ts";
+import { Program, type Ran, run } from "../programs.ts";
 import { until, DEADLINE_MS } from "../wait.ts";
-
-const QUORATE = path.join(
-  path.dirname(createRequire(import.meta.url).resolve("@quorate/cli/package.json")),
-  "bin/quorate.mjs",
-);
-
-/** Runs a `quorate` command to its end. */
-export function quorate(...args: readonly string[]): Promise<Ran> {
-  return run(process.execPath, [QUORATE, ...args]);
-}
 
 /** The program of an agent: HashiCorp's `serf` (r) or `quorate` (q). */
 export type Kind = "r" | "q";
@@ -45,7 +35,7 @@ interface Agent {
   readonly kind: Kind;
   readonly name: string;
   readonly host: string;
-  process: Conversation;
+  process: Program;
 }
 
 export class SerfCluster {
@@ -102,7 +92,7 @@ export class SerfCluster {
     }
   }
 
-  private launch(kind: Kind, name: string, { join = [], flags = [] }: StartOptions): Conversation {
+  private launch(kind: Kind, name: string, { join = [], flags = [] }: StartOptions): Program {
     const before = this.agents.get(name);
     const host = before?.host ?? ownAddress();
     const given = [
@@ -115,8 +105,8 @@ export class SerfCluster {
     ];
     const process =
       kind === "r"
-        ? new Conversation("serf", ["agent", ...given])
-        : new Conversation(globalThis.process.execPath, [QUORATE, "agent", ...given]);
+        ? new Program("serf", ["agent", ...given])
+        : new Program(globalThis.process.execPath, [COMMAND, "agent", ...given]);
     this.agents.set(name, { kind, name, host, process });
     return process;
   }
@@ -180,8 +170,8 @@ export class SerfCluster {
   }
 
   /** Starts a `serf` command that does not end, such as `monitor`. */
-  follow(name: string, command: string, ...args: readonly string[]): Conversation {
-    return new Conversation("serf", [command, `-rpc-addr=${this.rpcAddress(name)}`, ...args]);
+  follow(name: string, command: string, ...args: readonly string[]): Program {
+    return new Program("serf", [command, `-rpc-addr=${this.rpcAddress(name)}`, ...args]);
   }
 
   /** The member list of an agent, sorted by name. */

@@ -1,17 +1,15 @@
 /** People type into one document in real browsers, with three different clients, while nodes are killed. */
 
 import assert from "node:assert/strict";
-import fs from "node:fs";
 import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { type Cluster, NAMES, withCluster } from "@quorate/testkit/cluster";
+import { CHROMIUM } from "@quorate/testkit/peers/installed";
+import { DEADLINE_MS, until } from "@quorate/testkit/wait";
 import { chromium, type Page } from "playwright-core";
 
-import { type Cluster, NAMES, withCluster } from "@quorate/testkit/cluster";
-import { CHROMIUM, servePage } from "../web/served-page.ts";
-import { DEADLINE_MS, until } from "@quorate/testkit/wait";
-
-const missing = fs.existsSync(CHROMIUM) ? false : `${CHROMIUM} is not installed here`;
+import { servePage } from "../web/served-page.ts";
 
 const PAGE = `<!doctype html><style>.ProseMirror { white-space: pre-wrap; }</style>
 <div id="code"></div><div id="prose"></div><script src="/page.js"></script>`;
@@ -63,7 +61,7 @@ function lettersIn(text: string, letters: string): string {
 
 test(
   "three people in three browsers type while nodes are killed: all see the same, and nothing is lost",
-  { skip: missing, timeout: 10 * DEADLINE_MS },
+  { timeout: 10 * DEADLINE_MS },
   async (t) => {
     await withCluster({ services: "etcd,documents" }, async (cluster) => {
       const pages = await openPages(t, cluster);

@@ -5,15 +5,12 @@ import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { test } from "node:test";
 
-import { Etcd3 } from "etcd3";
-
 import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { COMMAND, quorate } from "@quorate/testkit/node-process";
-import { installed, type Ran } from "@quorate/testkit/programs";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { type Ran } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-
-const missing = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
+import { Etcd3 } from "etcd3";
 
 type Save = (cluster: Cluster, name: NodeName, file: string) => Promise<Ran>;
 
@@ -66,13 +63,12 @@ function keysIn(file: string): Promise<ReadonlySet<string>> {
 }
 
 for (const [command, save] of Object.entries(WAYS)) {
-  test(`${command} contains every write that was acknowledged before`, { skip: missing }, () =>
+  test(`${command} contains every write that was acknowledged before`, () =>
     withCluster({ services: "etcd" }, async (cluster) => {
       const file = path.join(cluster.directory, "saved");
       const acknowledged = await saveDuringWrites(cluster, save, file);
       const keys = await keysIn(file);
       const lost = acknowledged.filter((key) => !keys.has(key));
       assert.deepEqual(lost, []);
-    }),
-  );
+    }));
 }

@@ -6,16 +6,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { Etcd3 } from "etcd3";
-
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { quorate } from "@quorate/testkit/node-process";
-import { type Conversation, installed } from "@quorate/testkit/programs";
 import { withRealEtcd } from "@quorate/testkit/peers/etcd";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { type Program } from "@quorate/testkit/programs";
 import { until, within } from "@quorate/testkit/wait";
-
-const skip = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
+import { Etcd3 } from "etcd3";
 
 /** More than 32 bits. */
 const AMOUNT = 5_000_000_000;
@@ -42,7 +39,7 @@ function restore(cluster: Cluster, name: NodeName, file: string, more: readonly 
  * Starts a watch of `key`, waits until it has received a write that the next cluster lacks, and pauses it. etcdctl requires
  * a leader, so it would exit if it reconnected before the election.
  */
-async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Conversation> {
+async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Program> {
   const watch = etcdctl.talk("watch", "key", "--rev=1");
   t.after(() => watch.kill());
   await etcdctl.do(["put", "key", "lost"]);
@@ -51,7 +48,7 @@ async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Convers
   return watch;
 }
 
-async function assertCompacted(watch: Conversation): Promise<void> {
+async function assertCompacted(watch: Program): Promise<void> {
   watch.resume();
   await watch.ended();
   assert.match(watch.stderr, COMPACTED);
@@ -63,7 +60,7 @@ async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
   assert.deepEqual([header.revision, found], [revision, [["kept", 2]]]);
 }
 
-test("after a restore with --bump-revision, resumed watches get an error", { skip }, (t) =>
+test("after a restore with --bump-revision, resumed watches get an error", (t) =>
   withCluster(
     { services: "etcd,transactions", flags: ["--keyspaces", "stock"] },
     async (cluster) => {
@@ -80,7 +77,7 @@ test("after a restore with --bump-revision, resumed watches get an error", { ski
         const failed = once(await client.watch().key("key").create(), "error");
         const watches = await Promise.all(spaces.map((space) => watchLostWrite(t, space)));
 
-        await cluster.stop();
+        await cluster.killAll();
         for (const name of NAMES) {
           const printed = await restore(cluster, name, file, BUMP);
           assert.match(printed, /revision of etcd, keyspace-stock is raised by 5000000000/);
@@ -105,10 +102,9 @@ test("after a restore with --bump-revision, resumed watches get an error", { ski
       }
       assert.equal(hashes.size, 1);
     },
-  ),
-);
+  ));
 
-test("after a recovery with --bump-revision, a resumed watch gets an error", { skip }, (t) =>
+test("after a recovery with --bump-revision, a resumed watch gets an error", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const etcdctl = new Etcdctl(...cluster.endpoints());
     await etcdctl.do(["put", "key", "kept"]);
@@ -116,7 +112,7 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", { s
     await cluster.process("n1").terminate();
     await cluster.leader();
     const watch = await watchLostWrite(t, etcdctl);
-    await cluster.stop();
+    await cluster.killAll();
 
     const recover = ["recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1"];
     assert.match(await operate(...recover, "--dry-run"), /miss changes .* --bump-revision/);
@@ -129,37 +125,34 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", { s
     // No key has the new revision, and etcd still continues from it.
     const file = path.join(cluster.directory, "to-etcd");
     await survivor.do(["snapshot", "save", file]);
-    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), [], file);
-  }),
-);
+    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), {
+      snapshot: file,
+    });
+  }));
 
-test(
-  "a member that was restored without the --bump-revision of the others is refused",
-  { skip },
-  () =>
-    withCluster({ services: "etcd" }, async (cluster) => {
-      const file = path.join(cluster.directory, "backup");
-      await operate("backup", file, ...cluster.endpointsFor("backup"));
-      await cluster.stop();
-      const token = ["--cluster-token", "second"];
-      for (const name of ["n1", "n2"] as const)
-        await restore(cluster, name, file, [...token, ...BUMP]);
-      assert.match(await restore(cluster, "n3", file, token), /miss changes .* --bump-revision/);
-      await cluster.start("n1", "n2");
-      cluster.launch("n3");
-      await until("n3 reports the refusal", () => {
-        return /n3 does not belong to the cluster of/.test(
-          fs.readFileSync(path.join(cluster.directory, "n3.log"), "utf8"),
-        );
-      });
-    }),
-);
+test("a member that was restored without the --bump-revision of the others is refused", () =>
+  withCluster({ services: "etcd" }, async (cluster) => {
+    const file = path.join(cluster.directory, "backup");
+    await operate("backup", file, ...cluster.endpointsFor("backup"));
+    await cluster.killAll();
+    const token = ["--cluster-token", "second"];
+    for (const name of ["n1", "n2"] as const)
+      await restore(cluster, name, file, [...token, ...BUMP]);
+    assert.match(await restore(cluster, "n3", file, token), /miss changes .* --bump-revision/);
+    await cluster.start("n1", "n2");
+    cluster.launch("n3");
+    await until("n3 reports the refusal", () => {
+      return /n3 does not belong to the cluster of/.test(
+        fs.readFileSync(path.join(cluster.directory, "n3.log"), "utf8"),
+      );
+    });
+  }));
 
 test("--bump-revision is rejected with a bad value, and for data without etcd", () =>
   withCluster({ names: ["n1"], services: "chubby" }, async (cluster) => {
     const file = path.join(cluster.directory, "backup");
     await operate("backup", file, ...cluster.endpointsFor("backup"));
-    await cluster.stop();
+    await cluster.killAll();
     const fresh = path.join(cluster.directory, "fresh");
     for (const command of [
       ["restore", file, "--data-dir", fresh],

@@ -7,10 +7,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 
-import { Etcd3, type Watcher } from "etcd3";
-
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
+import { Etcd3, type Watcher } from "etcd3";
 
 function usual(cluster: Cluster): Etcd3 {
   return new Etcd3({ hosts: cluster.endpoints().map((endpoint) => `http://${endpoint}`) });
@@ -68,7 +67,7 @@ test("npm etcd3 reads, writes, compares and leases on any node", () =>
 /** A fault of a node while a client works, and its repair. */
 interface Fault {
   readonly name: string;
-  readonly wires: boolean;
+  readonly proxied: boolean;
   do(cluster: Cluster, name: NodeName): Promise<void> | void;
   repair(cluster: Cluster, name: NodeName): Promise<void> | void;
 }
@@ -76,21 +75,21 @@ interface Fault {
 const faults: readonly Fault[] = [
   {
     name: "death",
-    wires: false,
+    proxied: false,
     do: (cluster, name) => cluster.process(name).killed(),
     repair: (cluster, name) => cluster.start(name),
   },
   {
     name: "isolation",
-    wires: true,
-    do: (cluster, name) => cluster.wires.isolate(name),
-    repair: (cluster) => cluster.wires.repair("lost"),
+    proxied: true,
+    do: (cluster, name) => cluster.network.isolate(name),
+    repair: (cluster) => cluster.network.repair("lost"),
   },
 ];
 
 for (const fault of faults) {
   test(`a watcher, a lease, a lock and an election of npm etcd3 survive the ${fault.name} of each node`, () =>
-    withCluster({ wires: fault.wires }, async (cluster) => {
+    withCluster({ proxied: fault.proxied }, async (cluster) => {
       const client = usual(cluster);
       const seen: string[] = [];
       let watcher: Watcher | undefined;

@@ -4,21 +4,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { works } from "./checks.ts";
 import { withCluster } from "@quorate/testkit/cluster";
-import { Conversation, installed } from "@quorate/testkit/programs";
+import { Program } from "@quorate/testkit/programs";
+
+import { works } from "./checks.ts";
 
 const PYTHON = "/usr/bin/python3";
 const SESSION = fileURLToPath(new URL("../../python/etcd3gw_session.py", import.meta.url));
-const missing = installed(PYTHON, "-c", "import etcd3gw")
-  ? false
-  : "python3-etcd3gw is not installed here";
 
-test("leases, locks and watches of etcd3gw survive a killed leader", { skip: missing }, () =>
+test("leases, locks and watches of etcd3gw survive a killed leader", () =>
   withCluster({}, async (cluster) => {
     const leader = await cluster.leader();
     const [other] = cluster.others(leader);
-    const session = new Conversation(PYTHON, [SESSION, ...cluster.etcd(other!).split(":")]);
+    const session = new Program(PYTHON, [SESSION, ...cluster.etcd(other!).split(":")]);
     try {
       await session.prints(/^ready$/m);
       await cluster.process(leader).killed();
@@ -29,5 +27,4 @@ test("leases, locks and watches of etcd3gw survive a killed leader", { skip: mis
     } finally {
       session.kill();
     }
-  }),
-);
+  }));

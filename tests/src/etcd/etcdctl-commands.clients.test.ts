@@ -5,10 +5,7 @@ import { test } from "node:test";
 
 import { type Cluster, withCluster } from "@quorate/testkit/cluster";
 import { addUsers, Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { installed } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-
-const missing = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
 
 /** A client for each member. */
 type Clients = readonly [Etcdctl, Etcdctl, Etcdctl];
@@ -84,7 +81,7 @@ async function passwd([first, second]: Clients): Promise<void> {
   assert.match(stderr, /authentication failed/);
 }
 
-test("etcdctl with three members", { skip: missing }, (t) =>
+test("etcdctl with three members", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const at = (name: "n1" | "n2" | "n3"): Etcdctl => new Etcdctl(cluster.etcd(name));
     const clients: Clients = [at("n1"), at("n2"), at("n3")];
@@ -94,5 +91,4 @@ test("etcdctl with three members", { skip: missing }, (t) =>
     await t.test("alarm disarm admits writes again", () => disarm(clients, cluster));
     // The last one, since it enables authentication.
     await t.test("user passwd replaces the password", () => passwd(clients));
-  }),
-);
+  }));

@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { withCluster } from "@quorate/testkit/cluster";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { SCRIPT, type Step } from "./etcdctl-script.ts";
-import { installed, type Ran } from "@quorate/testkit/programs";
 import { withRealEtcd } from "@quorate/testkit/peers/etcd";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { type Ran } from "@quorate/testkit/programs";
+
+import { SCRIPT, type Step } from "./etcdctl-script.ts";
 
 /** Runs the script. Returns the output of each command without values that differ between clusters. */
 async function play(endpoint: string): Promise<readonly string[]> {
@@ -45,9 +46,7 @@ function neutral({ status, stdout, stderr }: Ran, lease: string): string {
     .replaceAll(id, "LEASE");
 }
 
-const reason = installed("etcd", "--version") ? false : "etcd itself is not installed here";
-
-test("etcdctl prints the same for Quorate as for etcd", { skip: reason }, async (t) => {
+test("etcdctl prints the same for Quorate as for etcd", async (t) => {
   let expected: readonly string[] = [];
   await withRealEtcd(async (endpoint) => {
     expected = await play(endpoint);

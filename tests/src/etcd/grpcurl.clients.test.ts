@@ -4,17 +4,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { withCluster } from "@quorate/testkit/cluster";
-import { installed, run } from "@quorate/testkit/programs";
-
-const missing = installed("grpcurl", "-version") ? false : "grpcurl is not installed here";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { run } from "@quorate/testkit/programs";
 
 async function grpcurl(...args: readonly string[]): Promise<string> {
-  const { status, stdout, stderr } = await run("grpcurl", ["-plaintext", ...args]);
+  const { status, stdout, stderr } = await run(peerFile("grpcurl", "env/bin/grpcurl"), [
+    "-plaintext",
+    ...args,
+  ]);
   assert.equal(status, 0, stderr);
   return stdout;
 }
 
-test("grpcurl describes every service, and calls methods", { skip: missing }, () =>
+test("grpcurl describes every service, and calls methods", () =>
   withCluster({}, async (cluster) => {
     const endpoint = cluster.etcd(await cluster.leader());
     const services = (await grpcurl(endpoint, "list")).trim().split("\n");
@@ -31,5 +33,4 @@ test("grpcurl describes every service, and calls methods", { skip: missing }, ()
     const { kvs } = (await call("etcdserverpb.KV/Range", { key })) as { kvs: [{ value: string }] };
     assert.equal(atob(kvs[0].value), "value");
     assert.deepEqual(await call("grpc.health.v1.Health/Check", {}), { status: "SERVING" });
-  }),
-);
+  }));

@@ -8,12 +8,10 @@ import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { Authority } from "@quorate/testkit/authority";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { COMMAND } from "@quorate/testkit/node-process";
-import { Conversation, installed } from "@quorate/testkit/programs";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-
-const skip = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
 
 /** A member with TLS and one certificate for its name and host. */
 class Machine {
@@ -21,7 +19,7 @@ class Machine {
   readonly host: string = ownAddress();
   readonly etcdctl: Etcdctl;
   peerPort = 2380;
-  process: Conversation | undefined;
+  process: Program | undefined;
   private readonly directory: string;
 
   constructor(t: TestContext, name: string, authority: Authority) {
@@ -55,7 +53,7 @@ class Machine {
       `--listen-client-urls=https://${this.host}:2379`,
       `--listen-peer-urls=${this.peerUrl}`,
     ];
-    this.process = new Conversation(process.execPath, [COMMAND, "etcd", ...own, ...tls, ...flags]);
+    this.process = new Program(process.execPath, [COMMAND, "etcd", ...own, ...tls, ...flags]);
   }
 
   async hasData(): Promise<void> {
@@ -127,7 +125,7 @@ async function foundThree(t: TestContext): Promise<readonly [Machine, Machine, M
   return all;
 }
 
-test("a removed member is added again with its name and certificate", { skip }, async (t) => {
+test("a removed member is added again with its name and certificate", async (t) => {
   const [a, b] = await found(t);
   for (const [leaves, stays] of [
     [b, a],
@@ -149,7 +147,7 @@ test("a removed member is added again with its name and certificate", { skip }, 
   for (const machine of [a, b]) await machine.hasData();
 });
 
-test("a founder keeps its id with a new URL and any --initial-cluster", { skip }, async (t) => {
+test("a founder keeps its id with a new URL and any --initial-cluster", async (t) => {
   const [a, b] = await found(t);
   const [id, obsolete] = [await b.id(), listOf(a, b)];
   b.peerPort = 2480;
@@ -162,7 +160,7 @@ test("a founder keeps its id with a new URL and any --initial-cluster", { skip }
   }
 });
 
-test("a member that removes itself responds, and exits with status 0", { skip }, async (t) => {
+test("a member that removes itself responds, and exits with status 0", async (t) => {
   const [a, b] = await found(t);
   await b.etcdctl.do(["member", "remove", await b.id()]);
   assert.equal(await b.process!.ended(), 0);
@@ -170,7 +168,7 @@ test("a member that removes itself responds, and exits with status 0", { skip },
   await a.hasData();
 });
 
-test("a member keeps data that is not below `member`, and warns", { skip }, async (t) => {
+test("a member keeps data that is not below `member`, and warns", async (t) => {
   const [a, b] = await found(t);
   await b.kill();
   b.moveDataUp();
@@ -181,7 +179,7 @@ test("a member keeps data that is not below `member`, and warns", { skip }, asyn
 
 const FORCE = "--force-new-cluster";
 
-test("the last of three members forces a new cluster, which grows again", { skip }, async (t) => {
+test("the last of three members forces a new cluster, which grows again", async (t) => {
   const [a, b, c] = await foundThree(t);
   for (const machine of [b, c, a]) await machine.kill();
   a.start(listOf(a, b, c), FORCE);
@@ -220,7 +218,7 @@ test("the last of three members forces a new cluster, which grows again", { skip
   assert.deepEqual(await a.names(), ["a"], "after a start without the flag, it has its effect");
 });
 
-test("a forced cluster does not run beside the old one", { skip }, async (t) => {
+test("a forced cluster does not run beside the old one", async (t) => {
   const [a, b, c] = await foundThree(t);
   await a.kill();
   await b.hasData();
@@ -242,32 +240,28 @@ test("a forced cluster does not run beside the old one", { skip }, async (t) => 
   await b.hasData();
 });
 
-test(
-  "a forced member without entries or addresses does not stop the others",
-  { skip },
-  async (t) => {
-    const [a, b, c] = await foundThree(t);
-    await a.kill();
-    await b.hasData();
-    a.deleteAddresses();
-    a.start(listOf(a, b, c), FORCE);
-    assert.equal(await a.process!.ended(), 75);
-    assert.match(a.process!.stderr, /is refused, since a cluster with a leader runs on b/);
+test("a forced member without entries or addresses does not stop the others", async (t) => {
+  const [a, b, c] = await foundThree(t);
+  await a.kill();
+  await b.hasData();
+  a.deleteAddresses();
+  a.start(listOf(a, b, c), FORCE);
+  assert.equal(await a.process!.ended(), 75);
+  assert.match(a.process!.stderr, /is refused, since a cluster with a leader runs on b/);
 
-    // The others reject the wiped founder, which leaves a directory without entries.
-    a.wipe();
-    a.start(listOf(a, b, c));
-    assert.equal(await a.process!.ended(), 1);
-    for (const machine of [b, c]) await machine.kill();
-    a.start(listOf(a, b, c), FORCE);
-    await a.process!.prints(/ serves /);
-    assert.match(a.process!.stderr, /has no effect, since \S+ has no data/);
-    for (const machine of [b, c]) machine.start(listOf(a, b, c));
-    for (const machine of [b, c]) await machine.hasData();
-  },
-);
+  // The others reject the wiped founder, which leaves a directory without entries.
+  a.wipe();
+  a.start(listOf(a, b, c));
+  assert.equal(await a.process!.ended(), 1);
+  for (const machine of [b, c]) await machine.kill();
+  a.start(listOf(a, b, c), FORCE);
+  await a.process!.prints(/ serves /);
+  assert.match(a.process!.stderr, /has no effect, since \S+ has no data/);
+  for (const machine of [b, c]) machine.start(listOf(a, b, c));
+  for (const machine of [b, c]) await machine.hasData();
+});
 
-test("members of the first cluster exit after a second loss, too", { skip }, async (t) => {
+test("members of the first cluster exit after a second loss, too", async (t) => {
   const [a, b, c] = await foundThree(t);
   for (const machine of [b, c, a]) await machine.kill();
   a.start(listOf(a, b, c), FORCE);

@@ -4,13 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { withCluster } from "@quorate/testkit/cluster";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { withAddedNodes } from "@quorate/testkit/added-nodes";
-import { installed } from "@quorate/testkit/programs";
 import { withRealEtcd } from "@quorate/testkit/peers/etcd";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { until } from "@quorate/testkit/wait";
-
-const missing = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
 
 /** `id, status, name, peer URLs, client URLs, learner` of each member. */
 async function list(etcdctl: Etcdctl): Promise<readonly (readonly string[])[]> {
@@ -65,62 +61,52 @@ async function script(endpoint: string): Promise<readonly string[]> {
   return output;
 }
 
-test(
-  "member commands of etcdctl get the same responses as from a real etcd",
-  { skip: missing || (installed("etcd", "--version") ? false : "etcd is not installed here") },
-  () =>
-    withCluster({ flags: ["--etcd-clients-are-operators"] }, async (cluster) => {
-      const ours = await script(cluster.etcd("n1"));
-      await withRealEtcd(async (endpoint) => {
-        const theirs = await script(endpoint);
-        // etcd runs with one member and Quorate with three, so the lines of the member list differ.
-        const lines = (output: readonly string[]): readonly string[] =>
-          output.map((text) =>
-            text
-              .replace(/ETCD_INITIAL_CLUSTER=.*\n/, "")
-              // etcd's message if a URL is added twice within one second.
-              .replace("member ID already exist", "Peer URLs already exists"),
-          );
-        assert.deepEqual(lines(ours), lines(theirs));
-      });
-    }),
-);
+test("member commands of etcdctl get the same responses as from a real etcd", () =>
+  withCluster({ flags: ["--etcd-clients-are-operators"] }, async (cluster) => {
+    const ours = await script(cluster.etcd("n1"));
+    await withRealEtcd(async (endpoint) => {
+      const theirs = await script(endpoint);
+      // etcd runs with one member and Quorate with three, so the lines of the member list differ.
+      const lines = (output: readonly string[]): readonly string[] =>
+        output.map((text) =>
+          text
+            .replace(/ETCD_INITIAL_CLUSTER=.*\n/, "")
+            // etcd's message if a URL is added twice within one second.
+            .replace("member ID already exist", "Peer URLs already exists"),
+        );
+      assert.deepEqual(lines(ours), lines(theirs));
+    });
+  }));
 
-test(
-  "a member that etcdctl adds joins, is promoted, and replaces a removed one",
-  { skip: missing },
-  () =>
-    withCluster({ flags: ["--etcd-clients-are-operators"] }, (cluster) =>
-      withAddedNodes(cluster, async (addedNodes) => {
-        const leader = await cluster.leader();
-        const [other] = cluster.others(leader);
-        const etcdctl = new Etcdctl(cluster.etcd(other!));
-        await etcdctl.do(["put", "before", "1"]);
-        const place = `http://${addedNodes.peer("n4")}`;
-        await etcdctl.do(["member", "add", "n4", `--peer-urls=${place}`, "--learner"]);
-        const [id = ""] = (await list(etcdctl)).find((member) => member[3] === place) ?? [];
-        addedNodes.launch("n4", cluster.peer(other!));
-        await addedNodes.takesPart("n4", "learners");
-        const client = `http://${addedNodes.etcd("n4")}`;
-        const started = (await list(etcdctl)).find(([each]) => each === id);
-        assert.deepEqual(started, [id, "started", "n4", place, client, "true"]);
-        // etcd refuses this with "rpc not supported for learner".
-        assert.equal(await new Etcdctl(addedNodes.etcd("n4")).do(["get", "before"]), "before\n1\n");
-        await until("n4 is promoted", async () => {
-          const { status, stderr } = await etcdctl.try(["member", "promote", id]);
-          if (status !== 0) throw new Error(stderr);
-          return true;
-        });
-        await addedNodes.takesPart("n4", "voters");
+test("a member that etcdctl adds joins, is promoted, and replaces a removed one", () =>
+  withCluster({ flags: ["--etcd-clients-are-operators"] }, async (cluster) => {
+    const leader = await cluster.leader();
+    const [other] = cluster.others(leader);
+    const etcdctl = new Etcdctl(cluster.etcd(other!));
+    await etcdctl.do(["put", "before", "1"]);
+    const place = `http://${cluster.peer("n4")}`;
+    await etcdctl.do(["member", "add", "n4", `--peer-urls=${place}`, "--learner"]);
+    const [id = ""] = (await list(etcdctl)).find((member) => member[3] === place) ?? [];
+    cluster.launchAdded("n4", cluster.peer(other!));
+    await cluster.takesPart("n4", "learners");
+    const client = `http://${cluster.etcd("n4")}`;
+    const started = (await list(etcdctl)).find(([each]) => each === id);
+    assert.deepEqual(started, [id, "started", "n4", place, client, "true"]);
+    // etcd refuses this with "rpc not supported for learner".
+    assert.equal(await new Etcdctl(cluster.etcd("n4")).do(["get", "before"]), "before\n1\n");
+    await until("n4 is promoted", async () => {
+      const { status, stderr } = await etcdctl.try(["member", "promote", id]);
+      if (status !== 0) throw new Error(stderr);
+      return true;
+    });
+    await cluster.takesPart("n4", "voters");
 
-        const [gone = ""] = (await list(etcdctl)).find((member) => member[2] === leader) ?? [];
-        await etcdctl.do(["member", "remove", gone]);
-        assert.equal((await cluster.process(leader).end()).status, 1);
-        const there = new Etcdctl(addedNodes.etcd("n4"));
-        await there.do(["put", "after", "2"]);
-        assert.equal(await there.do(["get", "before"]), "before\n1\n");
-        const names = (await list(there)).map(([, , name]) => name);
-        assert.deepEqual(new Set(names), new Set([...cluster.others(leader), "n4"]));
-      }),
-    ),
-);
+    const [gone = ""] = (await list(etcdctl)).find((member) => member[2] === leader) ?? [];
+    await etcdctl.do(["member", "remove", gone]);
+    assert.equal(await cluster.process(leader).ended(), 1);
+    const there = new Etcdctl(cluster.etcd("n4"));
+    await there.do(["put", "after", "2"]);
+    assert.equal(await there.do(["get", "before"]), "before\n1\n");
+    const names = (await list(there)).map(([, , name]) => name);
+    assert.deepEqual(new Set(names), new Set([...cluster.others(leader), "n4"]));
+  }));

@@ -9,13 +9,10 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { quorate } from "@quorate/testkit/node-process";
-import { installed } from "@quorate/testkit/programs";
 import { withRealEtcd } from "@quorate/testkit/peers/etcd";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { until } from "@quorate/testkit/wait";
-
-const missing = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
 
 /** Keys with history, deletions, a compaction, a large value, and one key under a lease. */
 async function fill(etcdctl: Etcdctl): Promise<void> {
@@ -52,74 +49,67 @@ async function restore(cluster: Cluster, file: string): Promise<void> {
 
 const KEPT = ["get", "", "--prefix"];
 
-test(
-  "data moves from etcd to Quorate and back, through the loss of two of three nodes",
-  {
-    skip: missing,
-  },
-  async () => {
-    await withCluster({ services: "etcd" }, async (cluster) => {
-      const [first, ...lost] = NAMES as readonly [NodeName, NodeName, NodeName];
-      const file = path.join(cluster.directory, "from-etcd");
-      let content = "";
-      let hash = 0;
-      let revision = 0;
-      await withRealEtcd(async (endpoint) => {
-        const etcdctl = new Etcdctl(endpoint);
-        await fill(etcdctl);
-        content = await etcdctl.do(KEPT);
-        revision = (await etcdctl.json("get", "session")).header.revision ?? 0;
-        hash = await hashAt(etcdctl, revision);
-        await etcdctl.do(["snapshot", "save", file]);
-      });
-
-      await cluster.stop();
-      await restore(cluster, file);
-      await cluster.start(...NAMES);
-      const etcdctl = new Etcdctl(cluster.etcd(first));
-      assert.equal(await etcdctl.do(KEPT), content);
-      assert.equal(await hashAt(etcdctl, revision), hash);
-      assert.match(await etcdctl.do(["lease", "list"]), /found 1 leases/);
-      await etcdctl.do(["put", "written", "here"]);
-
-      // Two machines are lost for good.
-      for (const name of lost) {
-        await cluster.process(name).killed();
-        fs.rmSync(cluster.dataDir(name), { recursive: true });
-      }
-      const remove = ["members", "remove", lost[0], "--endpoints", cluster.http(first)];
-      await until("the majority is missed", async () => {
-        return /quorate recover --data-dir DIR --as NAME/.test((await quorate(...remove)).stderr);
-      });
-      await cluster.process(first).terminate();
-      const dataDir = ["--data-dir", cluster.dataDir(first)];
-      const recovered = await quorate("recover", ...dataDir, "--as", first);
-      assert.equal(recovered.status, 0, recovered.stderr);
-      await cluster.start(first);
-      assert.equal(await etcdctl.do(["get", "written", "--print-value-only"]), "here\n");
-
+test("data moves from etcd to Quorate and back, through the loss of two of three nodes", async () => {
+  await withCluster({ services: "etcd" }, async (cluster) => {
+    const [first, ...lost] = NAMES as readonly [NodeName, NodeName, NodeName];
+    const file = path.join(cluster.directory, "from-etcd");
+    let content = "";
+    let hash = 0;
+    let revision = 0;
+    await withRealEtcd(async (endpoint) => {
+      const etcdctl = new Etcdctl(endpoint);
+      await fill(etcdctl);
       content = await etcdctl.do(KEPT);
-      revision++;
+      revision = (await etcdctl.json("get", "session")).header.revision ?? 0;
       hash = await hashAt(etcdctl, revision);
-      await etcdctl.do(["user", "add", "root", "--new-user-password=pw"]);
-      await etcdctl.do(["user", "grant-role", "root", "root"]);
-      await etcdctl.do(["auth", "enable"]);
-      const asRoot = ["--user", "root:pw"];
-      const back = path.join(cluster.directory, "to-etcd");
-      await etcdctl.with(asRoot).do(["snapshot", "save", back]);
-      assert.match(await etcdctl.do(["snapshot", "status", back]), new RegExp(`, ${revision}, `));
-      await withRealEtcd(
-        async (endpoint) => {
-          assert.match((await new Etcdctl(endpoint).try(KEPT)).stderr, /user name is empty/);
-          const real = new Etcdctl(endpoint).with(asRoot);
-          assert.equal(await real.do(KEPT), content);
-          assert.equal(await hashAt(real, revision), hash);
-          assert.match(await real.do(["lease", "list"]), /found 1 leases/);
-          await real.do(["put", "config/1", "etcd again"]);
-        },
-        [],
-        back,
-      );
+      await etcdctl.do(["snapshot", "save", file]);
     });
-  },
-);
+
+    await cluster.killAll();
+    await restore(cluster, file);
+    await cluster.start(...NAMES);
+    const etcdctl = new Etcdctl(cluster.etcd(first));
+    assert.equal(await etcdctl.do(KEPT), content);
+    assert.equal(await hashAt(etcdctl, revision), hash);
+    assert.match(await etcdctl.do(["lease", "list"]), /found 1 leases/);
+    await etcdctl.do(["put", "written", "here"]);
+
+    // Two machines are lost for good.
+    for (const name of lost) {
+      await cluster.process(name).killed();
+      fs.rmSync(cluster.dataDir(name), { recursive: true });
+    }
+    const remove = ["members", "remove", lost[0], "--endpoints", cluster.http(first)];
+    await until("the majority is missed", async () => {
+      return /quorate recover --data-dir DIR --as NAME/.test((await quorate(...remove)).stderr);
+    });
+    await cluster.process(first).terminate();
+    const dataDir = ["--data-dir", cluster.dataDir(first)];
+    const recovered = await quorate("recover", ...dataDir, "--as", first);
+    assert.equal(recovered.status, 0, recovered.stderr);
+    await cluster.start(first);
+    assert.equal(await etcdctl.do(["get", "written", "--print-value-only"]), "here\n");
+
+    content = await etcdctl.do(KEPT);
+    revision++;
+    hash = await hashAt(etcdctl, revision);
+    await etcdctl.do(["user", "add", "root", "--new-user-password=pw"]);
+    await etcdctl.do(["user", "grant-role", "root", "root"]);
+    await etcdctl.do(["auth", "enable"]);
+    const asRoot = ["--user", "root:pw"];
+    const back = path.join(cluster.directory, "to-etcd");
+    await etcdctl.with(asRoot).do(["snapshot", "save", back]);
+    assert.match(await etcdctl.do(["snapshot", "status", back]), new RegExp(`, ${revision}, `));
+    await withRealEtcd(
+      async (endpoint) => {
+        assert.match((await new Etcdctl(endpoint).try(KEPT)).stderr, /user name is empty/);
+        const real = new Etcdctl(endpoint).with(asRoot);
+        assert.equal(await real.do(KEPT), content);
+        assert.equal(await hashAt(real, revision), hash);
+        assert.match(await real.do(["lease", "list"]), /found 1 leases/);
+        await real.do(["put", "config/1", "etcd again"]);
+      },
+      { snapshot: back },
+    );
+  });
+});

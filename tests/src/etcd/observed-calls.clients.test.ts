@@ -4,20 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { KeyvEtcd } from "@keyv/etcd";
+import { withCluster } from "@quorate/testkit/cluster";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { run } from "@quorate/testkit/programs";
+import { until, within } from "@quorate/testkit/wait";
 import { Etcd3, type IWatchResponse } from "etcd3";
 import { Keyv } from "keyv";
 
-import { withCluster } from "@quorate/testkit/cluster";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { installed, run } from "@quorate/testkit/programs";
-import { until, within } from "@quorate/testkit/wait";
-
 /** Debian's python has the package; another python in the PATH may not. */
 const PYTHON = "/usr/bin/python3";
-const missing =
-  installed("etcdctl", "version") && installed(PYTHON, "-c", "import etcd3")
-    ? false
-    : "etcdctl or python3-etcd3 is not installed here";
 
 /** Returns the id of a new lease, in hexadecimal. */
 async function grant(etcdctl: Etcdctl, seconds: number): Promise<string> {
@@ -136,7 +131,7 @@ async function storesForKeyv(endpoint: string): Promise<void> {
   }
 }
 
-test("clients of three members", { skip: missing, concurrency: true }, (t) =>
+test("clients of three members", { concurrency: true }, (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const endpoint = cluster.etcd(cluster.others(await cluster.leader())[0]!);
     const check = (title: string, body: (endpoint: string) => Promise<void>): Promise<void> => {

@@ -5,14 +5,10 @@ import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
 
-import { Etcd3, type Watcher } from "etcd3";
-
 import { NAMES, withCluster } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { installed } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-
-const missing = installed("etcdctl", "version") ? false : "etcdctl is not installed here";
+import { Etcd3, type Watcher } from "etcd3";
 
 interface Breaking {
   readonly url: string;
@@ -108,60 +104,52 @@ test("npm etcd3 gets missed changes, though its connection breaks again after th
     }
   }));
 
-test(
-  "etcdctl continues to watch on the stream on which another watch was refused",
-  { skip: missing },
-  () =>
-    withCluster({}, async (cluster) => {
-      const etcdctl = new Etcdctl(cluster.etcd("n1"));
-      for (const value of ["1", "2", "3"]) await etcdctl.do(["put", "old", value]);
-      await etcdctl.do(["compact", "3"]);
-      const watcher = etcdctl.talk("watch", "-i");
-      // etcdctl closes a stream without watchers, and would open another one.
-      watcher.write("watch old --rev=4\n");
-      await watcher.prints(/^PUT\nold\n3$/m);
-      watcher.write("watch old --rev=1\n");
-      await until("the watch is refused", () => /has been compacted/.test(watcher.stderr));
-      watcher.write("watch z a\n");
-      await until("the empty range is refused", () => /range is empty/.test(watcher.stderr));
-      watcher.write("watch new --rev=3\n");
-      await etcdctl.do(["put", "new", "seen"]);
-      await watcher.prints(/^PUT\nnew\nseen$/m);
-      watcher.kill();
-    }),
-);
+test("etcdctl continues to watch on the stream on which another watch was refused", () =>
+  withCluster({}, async (cluster) => {
+    const etcdctl = new Etcdctl(cluster.etcd("n1"));
+    for (const value of ["1", "2", "3"]) await etcdctl.do(["put", "old", value]);
+    await etcdctl.do(["compact", "3"]);
+    const watcher = etcdctl.talk("watch", "-i");
+    // etcdctl closes a stream without watchers, and would open another one.
+    watcher.write("watch old --rev=4\n");
+    await watcher.prints(/^PUT\nold\n3$/m);
+    watcher.write("watch old --rev=1\n");
+    await until("the watch is refused", () => /has been compacted/.test(watcher.stderr));
+    watcher.write("watch z a\n");
+    await until("the empty range is refused", () => /range is empty/.test(watcher.stderr));
+    watcher.write("watch new --rev=3\n");
+    await etcdctl.do(["put", "new", "seen"]);
+    await watcher.prints(/^PUT\nnew\nseen$/m);
+    watcher.kill();
+  }));
 
-test(
-  "a full store takes deletions and no transaction that could write, until it is compacted",
-  { skip: missing },
-  () =>
-    withCluster({ flags: ["--quota-bytes", "8388608"] }, async (cluster) => {
-      const etcdctl = new Etcdctl(cluster.etcd("n1"));
-      const value = "x".repeat(1_000_000);
-      await until("the store is full", async () => {
-        return /database space exceeded/.test((await etcdctl.try(["put", "large"], value)).stderr);
-      });
-      const { kvs } = await etcdctl.json("get", "large", "--keys-only");
-      assert.equal(kvs?.[0]?.version, 9, "only the last accepted put exceeds the quota");
-      const health = async (): Promise<number> => {
-        return (await fetch(`http://${cluster.etcd("n1")}/health`)).status;
-      };
-      assert.equal(await health(), 503);
-      // From 3.5 on, etcdctl reads the alarms, too.
-      const { status, stderr } = await etcdctl.try(["endpoint", "health"]);
-      if ((await etcdctl.do(["version"])).includes("version: 3.4.")) assert.equal(status, 0);
-      else assert.match(stderr, /Active Alarm\(s\): NOSPACE/);
-      const transaction = "\n\nput small 1\n\ndel large\n\n";
-      assert.match((await etcdctl.try(["txn"], transaction)).stderr, /database space exceeded/);
-      assert.equal(await etcdctl.do(["del", "large"]), "1\n");
-      const { header } = await etcdctl.json("get", "large");
-      await etcdctl.do(["compact", String(header.revision)]);
-      await until("there is space again", async () => (await health()) === 200);
-      await etcdctl.do(["txn"], transaction);
-    }),
-);
+test("a full store takes deletions and no transaction that could write, until it is compacted", () =>
+  withCluster({ flags: ["--quota-bytes", "8388608"] }, async (cluster) => {
+    const etcdctl = new Etcdctl(cluster.etcd("n1"));
+    const value = "x".repeat(1_000_000);
+    await until("the store is full", async () => {
+      return /database space exceeded/.test((await etcdctl.try(["put", "large"], value)).stderr);
+    });
+    const { kvs } = await etcdctl.json("get", "large", "--keys-only");
+    assert.equal(kvs?.[0]?.version, 9, "only the last accepted put exceeds the quota");
+    const health = async (): Promise<number> => {
+      return (await fetch(`http://${cluster.etcd("n1")}/health`)).status;
+    };
+    assert.equal(await health(), 503);
+    // From 3.5 on, etcdctl reads the alarms, too.
+    const { status, stderr } = await etcdctl.try(["endpoint", "health"]);
+    if ((await etcdctl.do(["version"])).includes("version: 3.4.")) assert.equal(status, 0);
+    else assert.match(stderr, /Active Alarm\(s\): NOSPACE/);
+    const transaction = "\n\nput small 1\n\ndel large\n\n";
+    assert.match((await etcdctl.try(["txn"], transaction)).stderr, /database space exceeded/);
+    assert.equal(await etcdctl.do(["del", "large"]), "1\n");
+    const { header } = await etcdctl.json("get", "large");
+    await etcdctl.do(["compact", String(header.revision)]);
+    await until("there is space again", async () => (await health()) === 200);
+    await etcdctl.do(["txn"], transaction);
+  }));
 
-test("leases have their full time again after a restart of all nodes", { skip: missing }, () =>
+test("leases have their full time again after a restart of all nodes", () =>
   withCluster({}, async (cluster) => {
     const etcdctl = new Etcdctl(...cluster.endpoints());
     const granted = await etcdctl.do(["lease", "grant", "4000"]);
@@ -176,5 +164,4 @@ test("leases have their full time again after a restart of all nodes", { skip: m
     await cluster.start(...NAMES);
     const left = await remaining();
     assert.ok(left + (performance.now() - restartedMs) / 1000 > 3998, String(left));
-  }),
-);
+  }));

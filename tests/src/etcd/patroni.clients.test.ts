@@ -5,16 +5,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
-import { DatabaseProcess } from "@quorate/transactions/testing";
-
 import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { DatabaseProcess } from "@quorate/testkit/peers/database-process";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { installed, run } from "@quorate/testkit/programs";
+import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 const SERVERS = "/usr/lib/postgresql";
-const missing =
-  installed("patronictl", "version") && fs.existsSync(SERVERS) ? false : "Patroni is not installed";
 /** For the first start and for a fail-over, which waits until the lease of the old primary expires. */
 const LONG_MS = 90_000;
 
@@ -153,38 +150,34 @@ async function survivesFaults(cluster: Cluster, primary: Replica): Promise<void>
   cluster.process(paused).resume();
 
   const isolated = await leadingNodeOf(cluster, primary);
-  cluster.wires.isolate(isolated);
+  cluster.network.isolate(isolated);
   await renewsWithout(cluster, primary, isolated);
-  cluster.wires.repair("late");
+  cluster.network.repair("late");
 
   assert.equal(primaryOf(await members(primary, "both still run", bothRun)), primary.name);
   assert.equal(await electedAt(cluster), elected);
 }
 
-test(
-  "the primary stays while its node is killed, paused and cut off, and a replica takes over while its own node is cut off",
-  { skip: missing },
-  () =>
-    withCluster({ wires: true }, async (cluster) => {
-      const replicas = [new Replica(cluster, 1), new Replica(cluster, 2)];
-      try {
-        const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
-        const primary = replicas.find(({ name }) => name === first)!;
-        const other = replicas.find(({ name }) => name !== first)!;
-        await survivesFaults(cluster, primary);
+test("the primary stays while its node is killed, paused and cut off, and a replica takes over while its own node is cut off", () =>
+  withCluster({ proxied: true }, async (cluster) => {
+    const replicas = [new Replica(cluster, 1), new Replica(cluster, 2)];
+    try {
+      const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
+      const primary = replicas.find(({ name }) => name === first)!;
+      const other = replicas.find(({ name }) => name !== first)!;
+      await survivesFaults(cluster, primary);
 
-        await primary.remove();
-        // The watch of the replica stays open, but this node never reports that the leader key has expired.
-        cluster.wires.isolate(await leadingNodeOf(cluster, other));
-        const hasFailedOver = (list: readonly Member[]): boolean => primaryOf(list) === other.name;
-        await members(other, `${other.name} is the primary`, hasFailedOver);
-      } catch (error) {
-        for (const { name, log } of replicas) {
-          fs.writeFileSync(path.join(cluster.directory, `${name}.log`), log);
-        }
-        throw error;
-      } finally {
-        await Promise.all(replicas.map((replica) => replica.remove()));
+      await primary.remove();
+      // The watch of the replica stays open, but this node never reports that the leader key has expired.
+      cluster.network.isolate(await leadingNodeOf(cluster, other));
+      const hasFailedOver = (list: readonly Member[]): boolean => primaryOf(list) === other.name;
+      await members(other, `${other.name} is the primary`, hasFailedOver);
+    } catch (error) {
+      for (const { name, log } of replicas) {
+        fs.writeFileSync(path.join(cluster.directory, `${name}.log`), log);
       }
-    }),
-);
+      throw error;
+    } finally {
+      await Promise.all(replicas.map((replica) => replica.remove()));
+    }
+  }));

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 
 import { NAMES, withCluster } from "@quorate/testkit/cluster";
 import { addUsers, Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { Conversation, installed } from "@quorate/testkit/programs";
+import { Program } from "@quorate/testkit/programs";
 
 /** Debian's python has the package; another python in the PATH may not. */
 const PYTHON = "/usr/bin/python3";
@@ -15,12 +15,12 @@ const STEP_MS = 60_000;
 
 /** A Python program with a client of one node. */
 class Session {
-  private readonly program: Conversation;
+  private readonly program: Program;
   private steps = 0;
 
   /** @param credentials - Arguments of `etcd3.client`. */
   constructor(endpoint: string, credentials: object = {}) {
-    this.program = new Conversation(PYTHON, [SESSION, endpoint, JSON.stringify(credentials)]);
+    this.program = new Program(PYTHON, [SESSION, endpoint, JSON.stringify(credentials)]);
   }
 
   /** Sends a step to the program and waits until it is done. */
@@ -55,43 +55,33 @@ class Session {
   }
 }
 
-const missing = installed(PYTHON, "-c", "import etcd3")
-  ? false
-  : "python3-etcd3 is not installed here";
-
-test(
-  "python-etcd3 writes and watches while the leader is partitioned, and through that node afterwards",
-  { skip: missing },
-  () =>
-    withCluster({ wires: true }, async (cluster) => {
-      const leader = await cluster.leader();
-      const sessions = new Map(
-        cluster.names.map((name) => [name, new Session(cluster.etcd(name))]),
-      );
-      try {
-        const [writing, watching] = cluster.others(leader).map((name) => sessions.get(name)!);
-        await watching!.does("watch apart 200");
-        await sessions.get(leader)!.does("watch apart 200");
-        writing!.begin("write apart 200");
-        await watching!.prints(/^event apart\/50 50$/m);
-        cluster.wires.isolate(leader);
-        await writing!.done();
-        await watching!.prints(/^watched apart$/m);
-        cluster.wires.repair("lost");
-        await sessions.get(leader)!.prints(/^watched apart$/m);
-        const expected = Array.from({ length: 200 }, (_, number) => `apart/${number}`);
-        for (const session of [watching!, sessions.get(leader)!]) {
-          const keys = session.events.map((event) => event.split(" ")[1]);
-          assert.deepEqual([...new Set(keys)], expected, "every write once and in order");
-        }
-        await sessions.get(leader)!.does("write back 20");
-      } finally {
-        for (const session of sessions.values()) session.end();
+test("python-etcd3 writes and watches while the leader is partitioned, and through that node afterwards", () =>
+  withCluster({ proxied: true }, async (cluster) => {
+    const leader = await cluster.leader();
+    const sessions = new Map(cluster.names.map((name) => [name, new Session(cluster.etcd(name))]));
+    try {
+      const [writing, watching] = cluster.others(leader).map((name) => sessions.get(name)!);
+      await watching!.does("watch apart 200");
+      await sessions.get(leader)!.does("watch apart 200");
+      writing!.begin("write apart 200");
+      await watching!.prints(/^event apart\/50 50$/m);
+      cluster.network.isolate(leader);
+      await writing!.done();
+      await watching!.prints(/^watched apart$/m);
+      cluster.network.repair("lost");
+      await sessions.get(leader)!.prints(/^watched apart$/m);
+      const expected = Array.from({ length: 200 }, (_, number) => `apart/${number}`);
+      for (const session of [watching!, sessions.get(leader)!]) {
+        const keys = session.events.map((event) => event.split(" ")[1]);
+        assert.deepEqual([...new Set(keys)], expected, "every write once and in order");
       }
-    }),
-);
+      await sessions.get(leader)!.does("write back 20");
+    } finally {
+      for (const session of sessions.values()) session.end();
+    }
+  }));
 
-test("python-etcd3 works with each node, and while the leader is killed", { skip: missing }, () =>
+test("python-etcd3 works with each node, and while the leader is killed", () =>
   withCluster({}, async (cluster) => {
     const sessions = new Map(cluster.names.map((name) => [name, new Session(cluster.etcd(name))]));
     try {
@@ -120,36 +110,31 @@ test("python-etcd3 works with each node, and while the leader is killed", { skip
     } finally {
       for (const session of sessions.values()) session.end();
     }
-  }),
-);
+  }));
 
-test(
-  "python-etcd3 writes while the leader is paused, and its clients continue afterwards",
-  { skip: missing },
-  () =>
-    withCluster({}, async (cluster) => {
-      const leader = await cluster.leader();
-      const paused = new Session(cluster.etcd(leader));
-      const writing = new Session(cluster.etcd(cluster.others(leader)[0]!));
-      try {
-        await paused.does("watch during 100");
-        cluster.process(leader).pause();
-        paused.begin("write waiting 5");
-        await writing.does("write during 50");
-        cluster.process(leader).resume();
-        await paused.done();
-        await paused.prints(/^event during\/49 49$/m);
-        const keys = paused.events.map((event) => event.split(" ")[1]);
-        const expected = Array.from({ length: 50 }, (_, number) => `during/${number}`);
-        assert.deepEqual([...new Set(keys)], expected, "every write in order");
-      } finally {
-        paused.end();
-        writing.end();
-      }
-    }),
-);
+test("python-etcd3 writes while the leader is paused, and its clients continue afterwards", () =>
+  withCluster({}, async (cluster) => {
+    const leader = await cluster.leader();
+    const paused = new Session(cluster.etcd(leader));
+    const writing = new Session(cluster.etcd(cluster.others(leader)[0]!));
+    try {
+      await paused.does("watch during 100");
+      cluster.process(leader).pause();
+      paused.begin("write waiting 5");
+      await writing.does("write during 50");
+      cluster.process(leader).resume();
+      await paused.done();
+      await paused.prints(/^event during\/49 49$/m);
+      const keys = paused.events.map((event) => event.split(" ")[1]);
+      const expected = Array.from({ length: 50 }, (_, number) => `during/${number}`);
+      assert.deepEqual([...new Set(keys)], expected, "every write in order");
+    } finally {
+      paused.end();
+      writing.end();
+    }
+  }));
 
-test("python-etcd3 writes while it lists 80 MB on the same connection", { skip: missing }, () =>
+test("python-etcd3 writes while it lists 80 MB on the same connection", () =>
   withCluster({}, async (cluster) => {
     const session = new Session(cluster.etcd(await cluster.leader()));
     try {
@@ -157,27 +142,22 @@ test("python-etcd3 writes while it lists 80 MB on the same connection", { skip: 
     } finally {
       session.end();
     }
-  }),
-);
+  }));
 
-test(
-  "python-etcd3 has the permissions of its user, with a password over TLS",
-  { skip: missing },
-  () =>
-    withCluster({ tls: true }, async (cluster) => {
-      const { flags } = cluster.security!;
-      await addUsers(new Etcdctl(`https://${cluster.etcd("n1")}`).with(flags));
-      const [, ca, , cert, , key] = flags;
-      const certificates = { ca_cert: ca, cert_cert: cert, cert_key: key };
-      for (const name of NAMES) {
-        const login = { user: "ann", password: "pw" };
-        const session = new Session(cluster.etcd(name), { ...certificates, ...login });
-        try {
-          await session.does(`write ann/${name} 20`);
-          await session.does("refused other");
-        } finally {
-          session.end();
-        }
+test("python-etcd3 has the permissions of its user, with a password over TLS", () =>
+  withCluster({ tls: true }, async (cluster) => {
+    const { flags } = cluster.security!;
+    await addUsers(new Etcdctl(`https://${cluster.etcd("n1")}`).with(flags));
+    const [, ca, , cert, , key] = flags;
+    const certificates = { ca_cert: ca, cert_cert: cert, cert_key: key };
+    for (const name of NAMES) {
+      const login = { user: "ann", password: "pw" };
+      const session = new Session(cluster.etcd(name), { ...certificates, ...login });
+      try {
+        await session.does(`write ann/${name} 20`);
+        await session.does("refused other");
+      } finally {
+        session.end();
       }
-    }),
-);
+    }
+  }));

@@ -8,12 +8,10 @@ import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { Authority } from "@quorate/testkit/authority";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { COMMAND } from "@quorate/testkit/node-process";
-import { Conversation, installed, type Variables } from "@quorate/testkit/programs";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { Program, type Variables } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
-
-const missing = installed("etcd", "--version") ? false : "etcd itself is not installed here";
 
 const PROGRAMS = { etcd: ["etcd"], "quorate etcd": [process.execPath, COMMAND, "etcd"] } as const;
 
@@ -70,7 +68,7 @@ async function checkAdmission(t: TestContext, command: readonly string[], way: W
   };
   const tls = { "cert-file": cert, "key-file": key, "trusted-ca-file": ca };
   const { args = [], variables } = way(settings, tls, write);
-  const member = new Conversation(command[0]!, [...command.slice(1), ...args], variables);
+  const member = new Program(command[0]!, [...command.slice(1), ...args], variables);
   t.after(async () => {
     member.kill();
     await member.ended();
@@ -88,8 +86,7 @@ async function checkAdmission(t: TestContext, command: readonly string[], way: W
 
 for (const [description, way] of Object.entries(WAYS)) {
   for (const [program, command] of Object.entries(PROGRAMS)) {
-    test(`${program} requires certificates of clients: ${description}`, { skip: missing }, (t) =>
-      checkAdmission(t, command, way),
-    );
+    test(`${program} requires certificates of clients: ${description}`, (t) =>
+      checkAdmission(t, command, way));
   }
 }

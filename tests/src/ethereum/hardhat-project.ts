@@ -1,19 +1,18 @@
 /** The ordinary Hardhat project in `tests/hardhat`, which is installed apart from the workspaces. */
 
 import assert from "node:assert/strict";
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import type { Abi, Hex } from "viem";
-
+import { peerFile } from "@quorate/testkit/peers/installed";
 import { run } from "@quorate/testkit/programs";
+import type { Abi, Hex } from "viem";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const PROJECT = path.join(ROOT, "tests/hardhat");
-const INSTALL = "npm install --prefix tests/hardhat --no-package-lock";
 const DEADLINE_MS = 280_000;
 
 /** A compiled contract. */
@@ -29,13 +28,12 @@ export class HardhatProject {
   constructor(t: TestContext) {
     const { directory } = this;
     t.after(() => rmSync(directory, { recursive: true }));
-    assert.ok(existsSync(path.join(PROJECT, "node_modules")), `Hardhat is missing: ${INSTALL}`);
     for (const part of ["package.json", "hardhat.config.js", "test"]) {
       cpSync(path.join(PROJECT, part), path.join(directory, part), { recursive: true });
     }
     const token = path.join(ROOT, "services/ethereum/src/clients/Token.sol");
     cpSync(token, path.join(directory, "contracts/Token.sol"));
-    symlinkSync(path.join(PROJECT, "node_modules"), path.join(directory, "node_modules"));
+    symlinkSync(peerFile("hardhat", "node_modules"), path.join(directory, "node_modules"));
   }
 
   async compileToken(): Promise<Compiled> {

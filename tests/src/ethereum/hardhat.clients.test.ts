@@ -1,4 +1,4 @@
-/** An ordinary Hardhat project with all its helpers, on a chain for development. `chains` has those with validators. */
+/** An ordinary Hardhat project with all its helpers, on a chain for development. */
 
 import { test } from "node:test";
 

@@ -9,19 +9,18 @@ import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { DEVELOPMENT_KEYS } from "@quorate/ethereum";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { withCluster } from "@quorate/testkit/cluster";
+import { CHROMIUM, peerFile } from "@quorate/testkit/peers/installed";
+import { DEADLINE_MS, until } from "@quorate/testkit/wait";
 import { chromium, type Page } from "playwright-core";
 import { parseEther, toHex } from "viem";
 
+import { servePage } from "../web/served-page.ts";
 import { RECIPIENT } from "./client-sessions.ts";
 import { ObservedChain } from "./observed-chain.ts";
-import { withCluster } from "@quorate/testkit/cluster";
-import { CHROMIUM, servePage } from "../web/served-page.ts";
-import { DEADLINE_MS, until } from "@quorate/testkit/wait";
 
-const missing = fs.existsSync(CHROMIUM) ? false : `${CHROMIUM} is not installed here`;
-/** Installed apart from the workspaces. */
 const PROJECT = fileURLToPath(new URL("../../metamask", import.meta.url));
-const INSTALL = "npm install --prefix tests/metamask --no-package-lock";
 /** Modules of Node for which a dependency has a use only in Node. */
 const EXTERNAL = ["http", "https", "url", "zlib"];
 
@@ -31,11 +30,16 @@ const CONFIRMED = { status: "confirmed", type: "0x2", gas: "0x5208" };
 const PATIENCE_MS = 4 * DEADLINE_MS;
 
 async function openWallet(t: TestContext): Promise<Page> {
-  const packages = path.join(PROJECT, "node_modules");
-  assert.ok(fs.existsSync(packages), `MetaMask's packages are missing: ${INSTALL}`);
+  // The wallet is bundled beside its own packages: those of the workspaces have other versions.
+  const directory = temporaryDirectory(t);
+  fs.cpSync(PROJECT, directory, {
+    recursive: true,
+    filter: (file) => !file.endsWith("node_modules"),
+  });
+  fs.symlinkSync(peerFile("metamask", "node_modules"), path.join(directory, "node_modules"));
   const html = '<!doctype html><script src="/page.js"></script>';
   const options = { globalName: "wallet", external: EXTERNAL };
-  const url = await servePage(t, path.join(PROJECT, "wallet.js"), html, options);
+  const url = await servePage(t, path.join(directory, "wallet.js"), html, options);
   // The controllers also ask servers of their maker, and go on without an answer.
   const args = ["--no-sandbox", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"];
   const browser = await chromium.launch({ executablePath: CHROMIUM, args });
@@ -47,7 +51,7 @@ async function openWallet(t: TestContext): Promise<Page> {
 
 test(
   "MetaMask's controllers add the network, and send transfers while a validator is down",
-  { skip: missing, timeout: 10 * DEADLINE_MS },
+  { timeout: 10 * DEADLINE_MS },
   async (t) => {
     const page = await openWallet(t);
     const call = (name: string, ...args: readonly string[]): Promise<unknown> =>

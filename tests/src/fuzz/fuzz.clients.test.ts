@@ -10,10 +10,11 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+
 import { Random } from "../../../kernel/dist/index.js";
 import { Keyring } from "../../../services/serf/dist/wire/keyring.js";
 import { connect, connectSecurely } from "../etcd/client.ts";
-import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { Fuzzer, oneOf, type Target } from "./fuzzer.ts";
 import { HostileMember } from "./hostile-member.ts";
 import { Probe } from "./probe.ts";
@@ -95,7 +96,7 @@ async function fuzz(t: TestContext, cluster: Cluster): Promise<void> {
   const attacked = probe.take();
   await fuzzer.stop();
   const writes = await probe.stop();
-  for (const name of NAMES) assert.ok(cluster.process(name).alive, `${name} runs`);
+  for (const name of NAMES) assert.ok(!cluster.process(name).isEnded, `${name} runs`);
   const counts = [...fuzzer.sent].map(([name, count]) => `${name} ${count}`).join(", ");
   t.diagnostic(`connections and datagrams: ${counts}`);
   t.diagnostic(
@@ -113,7 +114,7 @@ async function watch(cluster: Cluster, durationMs: number, killEveryMs: number):
   for (let turn = 0; performance.now() < end;) {
     for (const name of NAMES) {
       const process = cluster.process(name);
-      assert.ok(process.alive, `${name} has ended: ${process.errorLines.join("; ")}`);
+      assert.ok(!process.isEnded, `${name} has ended: ${process.errorLines.join("; ")}`);
       const megabytes = residentMegabytes(process.pid);
       assert.ok(megabytes < MEMORY_MB, `${name} takes ${megabytes} MB`);
       most = Math.max(most, megabytes);

@@ -8,15 +8,14 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { operatorHeaders } from "@quorate/http";
-import type { Etcd3 } from "etcd3";
-
 import type { Identity } from "@quorate/testkit/authority";
-import { connectSecurely } from "../etcd/client.ts";
 import { type Cluster, withCluster } from "@quorate/testkit/cluster";
-import { withAddedNodes } from "@quorate/testkit/added-nodes";
 import { NodeProcess, quorate } from "@quorate/testkit/node-process";
 import type { Security } from "@quorate/testkit/security";
 import { until } from "@quorate/testkit/wait";
+import type { Etcd3 } from "etcd3";
+
+import { connectSecurely } from "../etcd/client.ts";
 
 function securityOf({ security }: Cluster): Security {
   assert.ok(security, "the cluster has certificates");
@@ -83,22 +82,20 @@ test("a client on the node's machine, such as a proxy, is an operator only with 
   }));
 
 test("a node takes the place of a member that was added for its address, with its own certificate", () =>
-  withCluster({ tls: true }, (cluster) =>
-    withAddedNodes(cluster, async (addedNodes) => {
-      const operator = connectSecurely(cluster.etcd("n1"), securityOf(cluster).credentials);
-      const peerURLs = [`https://${addedNodes.peer("n4")}`];
-      await until("an operator adds a member", async () => {
-        // An earlier attempt may have succeeded without a response.
-        const { members } = await operator.cluster.memberList({});
-        if (members.length > 3) return true;
-        await operator.cluster.memberAdd({ peerURLs });
-        return true;
-      });
-      operator.close();
-      addedNodes.launch("n4", cluster.peer("n2"));
-      await addedNodes.takesPart("n4", "voters");
-    }),
-  ));
+  withCluster({ tls: true }, async (cluster) => {
+    const operator = connectSecurely(cluster.etcd("n1"), securityOf(cluster).credentials);
+    const peerURLs = [`https://${cluster.peer("n4")}`];
+    await until("an operator adds a member", async () => {
+      // An earlier attempt may have succeeded without a response.
+      const { members } = await operator.cluster.memberList({});
+      if (members.length > 3) return true;
+      await operator.cluster.memberAdd({ peerURLs });
+      return true;
+    });
+    operator.close();
+    cluster.launchAdded("n4", cluster.peer("n2"));
+    await cluster.takesPart("n4", "voters");
+  }));
 
 test("SIGHUP renews certificates and ends the connections of revoked ones, without a restart", () =>
   withCluster({ tls: true }, async (cluster) => {
@@ -122,14 +119,14 @@ test("SIGHUP renews certificates and ends the connections of revoked ones, witho
       await read(client);
       // A damaged file has no effect.
       fs.writeFileSync(files["--client-crl-file"], "nothing");
-      node.hangUp();
+      node.signal("SIGHUP");
       await until("the node complains", () => /were not renewed/.test(node.errorLines.join()));
       await read(client);
 
       fs.writeFileSync(files["--client-crl-file"], authority.revocationList(app.cert));
       fs.writeFileSync(files["--cert-file"], second!.cert);
       fs.writeFileSync(files["--key-file"], second!.key);
-      node.hangUp();
+      node.signal("SIGHUP");
       await until("the revoked client is refused", () =>
         read(client).then(
           () => false,
@@ -140,7 +137,7 @@ test("SIGHUP renews certificates and ends the connections of revoked ones, witho
         await read(operator);
         return true;
       });
-      assert.ok(node.alive);
+      assert.ok(!node.isEnded);
       const log = fs.readFileSync(path.join(cluster.directory, "n1.log"), "utf8");
       assert.match(log, /its certificate was revoked/);
     } finally {

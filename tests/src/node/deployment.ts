@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { COMMAND } from "@quorate/testkit/node-process";
-import { Conversation, type Ran, run, type Variables } from "@quorate/testkit/programs";
+import { Program, type Ran, run, type Variables } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 export function readDeployment(file: string): string {
@@ -37,7 +37,7 @@ export class Deployment {
   private readonly directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-deployment-"));
   private readonly places = new Map<string, { readonly host: string; readonly volume: string }>();
   private readonly contained: ReadonlyMap<string, Contained>;
-  private readonly processes = new Map<string, Conversation>();
+  private readonly processes = new Map<string, Program>();
   /** For `quorate` in commands. */
   private readonly programs = path.join(this.directory, "bin");
 
@@ -54,7 +54,7 @@ export class Deployment {
     return this.places.get(name)!.host;
   }
 
-  process(name: string): Conversation {
+  process(name: string): Program {
     return this.processes.get(name)!;
   }
 
@@ -64,7 +64,7 @@ export class Deployment {
       fs.writeFileSync(this.translated(name, file.path), this.translated(name, file.text));
     }
     const [program = "", ...args] = command.map((text) => this.translated(name, text));
-    this.processes.set(name, new Conversation(program, args, this.variables(name)));
+    this.processes.set(name, new Program(program, args, this.variables(name)));
   }
 
   /** Runs another command in the same place, such as a health check. */

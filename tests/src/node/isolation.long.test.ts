@@ -1,8 +1,9 @@
 /** Isolates nodes completely, on every engine, under load. */
 
 import { testOnEngines, NAMES } from "@quorate/testkit/cluster";
-import { replaced, underLoad } from "./partitions.ts";
 import { until } from "@quorate/testkit/wait";
+
+import { replaced, underLoad } from "./partitions.ts";
 
 for (const bytes of ["late", "lost"] as const) {
   testOnEngines(
@@ -12,10 +13,10 @@ for (const bytes of ["late", "lost"] as const) {
         await underLoad(engine, async (cluster, load) => {
           for (let round = 0; round < 2; round++) {
             const leader = await cluster.leader();
-            cluster.wires.isolate(leader);
+            cluster.network.isolate(leader);
             await replaced(cluster, leader);
             await load.moves(50);
-            cluster.wires.repair(bytes);
+            cluster.network.repair(bytes);
             await load.moves(50);
           }
         }),
@@ -27,12 +28,12 @@ for (const bytes of ["late", "lost"] as const) {
 testOnEngines("nodes that were all isolated serve again after the repair", async (engine, t) => {
   t.diagnostic(
     await underLoad(engine, async (cluster, load) => {
-      for (const name of NAMES) cluster.wires.isolate(name);
+      for (const name of NAMES) cluster.network.isolate(name);
       await until("there is no leader", async () => {
         const statuses = await Promise.all(NAMES.map((name) => cluster.status(name)));
         return statuses.every(({ group }) => group.role !== "leader");
       });
-      cluster.wires.repair("lost");
+      cluster.network.repair("lost");
       await load.moves(50);
     }),
   );

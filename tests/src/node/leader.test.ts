@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { connect } from "../etcd/client.ts";
 import { testOnEngines, withCluster } from "@quorate/testkit/cluster";
-import { Load } from "../etcd/load.ts";
 import { until } from "@quorate/testkit/wait";
+
+import { connect } from "../etcd/client.ts";
+import { Load } from "../etcd/load.ts";
 
 testOnEngines("a leader that was paused and resumed serves no stale reads", (engine, t) =>
   withCluster({ engine }, async (cluster) => {
@@ -52,7 +53,7 @@ testOnEngines(
         }
       })();
       const ended = await cluster.process(leader).terminate();
-      assert.deepEqual(ended, { status: 0, signal: null });
+      assert.equal(ended, 0);
       const successor = await cluster.leader();
       assert.notEqual(successor, leader);
       const { group } = await cluster.status(successor);

@@ -3,69 +3,61 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { installsSnapshot, outgrowLog } from "../etcd/checks.ts";
 import { testOnEngines, withCluster } from "@quorate/testkit/cluster";
+
+import { installsSnapshot, outgrowLog } from "../etcd/checks.ts";
 import { Load } from "../etcd/load.ts";
-import { change, members, withAddedNodes } from "@quorate/testkit/added-nodes";
+import { change, members } from "./member-commands.ts";
 
 testOnEngines(
   "a learner is promoted, a crashed founding member is replaced, and no acknowledged write is lost",
   (engine, t) =>
-    withCluster({ engine, flags: ["--checkpoint-bytes", "65536"] }, (cluster) =>
-      withAddedNodes(cluster, async (addedNodes) => {
-        const load = new Load(cluster);
-        load.start();
-        await load.moves(100);
-        const leader = await cluster.leader();
-        const [other] = cluster.others(leader);
-        const http = cluster.http(other!);
+    withCluster({ engine, flags: ["--checkpoint-bytes", "65536"] }, async (cluster) => {
+      const load = new Load(cluster);
+      load.start();
+      await load.moves(100);
+      const leader = await cluster.leader();
+      const [other] = cluster.others(leader);
+      const http = cluster.http(other!);
 
-        // The node waits until it is a member. The change is requested from a follower.
-        addedNodes.launch("n4", cluster.peer(other!));
-        const added = await change(
-          http,
-          "add",
-          "n4",
-          "--address",
-          addedNodes.peer("n4"),
-          "--learner",
-        );
-        assert.match(added, /^n4 is a member at \S+; it will vote when it is promoted\n/);
-        await addedNodes.takesPart("n4", "learners");
-        await change(http, "promote", "n4");
-        await addedNodes.takesPart("n4", "voters");
-        await load.moves(50);
+      // The node waits until it is a member. The change is requested from a follower.
+      cluster.launchAdded("n4", cluster.peer(other!));
+      const added = await change(http, "add", "n4", "--address", cluster.peer("n4"), "--learner");
+      assert.match(added, /^n4 is a member at \S+; it will vote when it is promoted\n/);
+      await cluster.takesPart("n4", "learners");
+      await change(http, "promote", "n4");
+      await cluster.takesPart("n4", "voters");
+      await load.moves(50);
 
-        await cluster.process(leader).killed();
-        await load.moves(50);
-        // Requested from the new member: any member accepts changes.
-        await change(addedNodes.http("n4"), "remove", leader);
-        await change(addedNodes.http("n4"), "add", "n5", "--address", addedNodes.peer("n5"));
-        await outgrowLog(cluster, other!);
-        addedNodes.launch("n5", addedNodes.peer("n4"));
-        await addedNodes.takesPart("n5", "voters");
-        await installsSnapshot(addedNodes.http("n5"));
-        await load.moves(50);
+      await cluster.process(leader).killed();
+      await load.moves(50);
+      // Requested from the new member: any member accepts changes.
+      await change(cluster.http("n4"), "remove", leader);
+      await change(cluster.http("n4"), "add", "n5", "--address", cluster.peer("n5"));
+      await outgrowLog(cluster, other!);
+      cluster.launchAdded("n5", cluster.peer("n4"));
+      await cluster.takesPart("n5", "voters");
+      await installsSnapshot(cluster.http("n5"));
+      await load.moves(50);
 
-        // A new member starts again without --join.
-        await addedNodes.process("n4").killed();
-        addedNodes.launch("n4");
-        await addedNodes.takesPart("n4", "voters");
-        await load.moves(50);
-        await load.stop();
-        const founders = cluster.others(leader).map((name) => cluster.etcd(name));
-        t.diagnostic(await load.check([...founders, addedNodes.etcd("n4"), addedNodes.etcd("n5")]));
+      // A new member starts again without --join.
+      await cluster.process("n4").killed();
+      cluster.launchAdded("n4");
+      await cluster.takesPart("n4", "voters");
+      await load.moves(50);
+      await load.stop();
+      const founders = cluster.others(leader).map((name) => cluster.etcd(name));
+      t.diagnostic(await load.check([...founders, cluster.etcd("n4"), cluster.etcd("n5")]));
 
-        const back = cluster.launch(leader);
-        assert.equal((await back.end()).status, 1);
-        assert.match(
-          back.errorLines.join("\n"),
-          new RegExp(`^quorate: ${leader} was removed from the cluster; [^\n]+$`),
-        );
-        const again = await members(http, "add", leader, "--address", addedNodes.peer("n6"));
-        assert.match(again.stderr, /is the name of a removed member, and names cannot be reused/);
-      }),
-    ),
+      const back = cluster.launch(leader);
+      assert.equal(await back.ended(), 1);
+      assert.match(
+        back.errorLines.join("\n"),
+        new RegExp(`^quorate: ${leader} was removed from the cluster; [^\n]+$`),
+      );
+      const again = await members(http, "add", leader, "--address", cluster.peer("n6"));
+      assert.match(again.stderr, /is the name of a removed member, and names cannot be reused/);
+    }),
 );
 
 test("a change that would stop the cluster is rejected with the reason, and a leader transfers leadership before it is removed", () =>
@@ -88,8 +80,8 @@ test("a change that would stop the cluster is rejected with the reason, and a le
     await change(http, "remove", second!);
     const { term } = (await cluster.status(first!)).group;
     await change(http, "remove", leader);
-    const ended = await cluster.process(leader).end();
-    assert.equal(ended.status, 1);
+    const ended = await cluster.process(leader).ended();
+    assert.equal(ended, 1);
     assert.match(cluster.process(leader).errorLines.join(), /was removed from the cluster/);
     const { group } = await cluster.status(first!);
     assert.equal(group.role, "leader");

@@ -7,7 +7,6 @@ import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { connect } from "../etcd/client.ts";
 import {
   type Cluster,
   ENGINES,
@@ -16,10 +15,12 @@ import {
   type NodeName,
   withCluster,
 } from "@quorate/testkit/cluster";
-import { agree, installsSnapshot, outgrowLog, works } from "../etcd/checks.ts";
-import { Load } from "../etcd/load.ts";
-import { change, type AddedNode, withAddedNodes } from "@quorate/testkit/added-nodes";
 import { until } from "@quorate/testkit/wait";
+
+import { agree, installsSnapshot, outgrowLog, works } from "../etcd/checks.ts";
+import { connect } from "../etcd/client.ts";
+import { Load } from "../etcd/load.ts";
+import { change } from "./member-commands.ts";
 
 const COMMAND = path.join(
   path.dirname(createRequire(import.meta.url).resolve("@quorate/cli/package.json")),
@@ -134,52 +135,50 @@ test("a node killed during a move and one that was paused reach the same generat
   }));
 
 test("after a move a node joins and votes, and one that was down catches up", (t) =>
-  withCluster({ engine: "raft", flags: ["--checkpoint-bytes", "65536"] }, (cluster) =>
-    withAddedNodes(cluster, async (addedNodes) => {
-      const load = new Load(cluster);
-      load.start();
-      await load.moves(100);
-      /** Moves the group while `away` is down, adds `addedNode`, and restarts `away`. */
-      const round = async (
-        to: string,
-        generation: number,
-        away: NodeName,
-        addedNode: AddedNode,
-      ): Promise<void> => {
-        await cluster.process(away).killed();
-        const [contact] = cluster.others(away);
-        await until(`the rest is on ${to}`, async () => {
-          // The command fails because one node is behind, but the move succeeds.
-          await consensus(cluster, "move", "etcd", "--to", to, "--wait", "1").catch(() => {});
-          return (await cluster.status(contact!)).group.engine === to;
-        });
-        await load.moves(50);
-        await outgrowLog(cluster, contact!);
-        const http = cluster.http(contact!);
-        await change(http, "add", addedNode, "--address", addedNodes.peer(addedNode));
-        addedNodes.launch(addedNode, cluster.peer(contact!));
-        await addedNodes.takesPart(addedNode, "voters");
-        const { groups } = await addedNodes.status(addedNode);
-        assert.deepEqual(
-          groups.map((group) => `${group.engine} ${group.generation}`),
-          [`${to} ${generation}`],
-        );
-        await cluster.start(away);
-        await everyoneOn(cluster, to, generation);
-        await installsSnapshot(addedNodes.http(addedNode));
-        await installsSnapshot(cluster.http(away));
-        await load.moves(50);
-      };
-      await round("zab", 2, "n3", "n4");
-      // A quorum of four voters has three, so the new node's vote is needed from here on.
-      await round("paxos", 3, "n1", "n5");
-      await Promise.all([cluster.process("n1").killed(), cluster.process("n2").killed()]);
+  withCluster({ engine: "raft", flags: ["--checkpoint-bytes", "65536"] }, async (cluster) => {
+    const load = new Load(cluster);
+    load.start();
+    await load.moves(100);
+    /** Moves the group while `away` is down, adds `addedNode`, and restarts `away`. */
+    const round = async (
+      to: string,
+      generation: number,
+      away: NodeName,
+      addedNode: NodeName,
+    ): Promise<void> => {
+      await cluster.process(away).killed();
+      const [contact] = cluster.others(away);
+      await until(`the rest is on ${to}`, async () => {
+        // The command fails because one node is behind, but the move succeeds.
+        await consensus(cluster, "move", "etcd", "--to", to, "--wait", "1").catch(() => {});
+        return (await cluster.status(contact!)).group.engine === to;
+      });
       await load.moves(50);
-      await load.stop();
-      const there = [cluster.etcd("n3"), addedNodes.etcd("n4"), addedNodes.etcd("n5")];
-      t.diagnostic(await load.check(there));
-    }),
-  ));
+      await outgrowLog(cluster, contact!);
+      const http = cluster.http(contact!);
+      await change(http, "add", addedNode, "--address", cluster.peer(addedNode));
+      cluster.launchAdded(addedNode, cluster.peer(contact!));
+      await cluster.takesPart(addedNode, "voters");
+      const { groups } = await cluster.status(addedNode);
+      assert.deepEqual(
+        groups.map((group) => `${group.engine} ${group.generation}`),
+        [`${to} ${generation}`],
+      );
+      await cluster.start(away);
+      await everyoneOn(cluster, to, generation);
+      await installsSnapshot(cluster.http(addedNode));
+      await installsSnapshot(cluster.http(away));
+      await load.moves(50);
+    };
+    await round("zab", 2, "n3", "n4");
+    // A quorum of four voters has three, so the new node's vote is needed from here on.
+    await round("paxos", 3, "n1", "n5");
+    await Promise.all([cluster.process("n1").killed(), cluster.process("n2").killed()]);
+    await load.moves(50);
+    await load.stop();
+    const there = [cluster.etcd("n3"), cluster.etcd("n4"), cluster.etcd("n5")];
+    t.diagnostic(await load.check(there));
+  }));
 
 test("an invalid move is rejected with the reason", () =>
   withCluster({ engine: "raft" }, async (cluster) => {

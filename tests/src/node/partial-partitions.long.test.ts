@@ -1,13 +1,14 @@
 /** Cuts only some links between three nodes, or only one direction, on every engine, under load. */
 
 import { testOnEngines } from "@quorate/testkit/cluster";
+
 import { replaced, underLoad } from "./partitions.ts";
 
 testOnEngines("a leader that receives nothing is replaced", async (engine, t) => {
   t.diagnostic(
     await underLoad(engine, async (cluster, load) => {
       const leader = await cluster.leader();
-      for (const other of cluster.others(leader)) cluster.wires.cut(other, leader);
+      for (const other of cluster.others(leader)) cluster.network.cut(other, leader);
       await replaced(cluster, leader);
       await load.moves(50);
     }),
@@ -18,7 +19,7 @@ testOnEngines("a leader that cannot send is replaced", async (engine, t) => {
   t.diagnostic(
     await underLoad(engine, async (cluster, load) => {
       const leader = await cluster.leader();
-      for (const other of cluster.others(leader)) cluster.wires.cut(leader, other);
+      for (const other of cluster.others(leader)) cluster.network.cut(leader, other);
       await replaced(cluster, leader);
       await load.moves(50);
     }),
@@ -35,9 +36,9 @@ testOnEngines(
           ["n2", "n3"],
           ["n3", "n1"],
         ] as const) {
-          cluster.wires.part(one, other);
+          cluster.network.part(one, other);
           await load.moves(50);
-          cluster.wires.repair("lost");
+          cluster.network.repair("lost");
           await load.moves(20);
         }
       }),

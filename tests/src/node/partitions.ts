@@ -7,20 +7,21 @@ import {
   type NodeName,
   withCluster,
 } from "@quorate/testkit/cluster";
-import { Load } from "../etcd/load.ts";
 import { until } from "@quorate/testkit/wait";
+
+import { Load } from "../etcd/load.ts";
 
 /** Runs a load while `body` changes the network. The history must be linearizable. */
 export function underLoad(
   engine: EngineName,
   body: (cluster: Cluster, load: Load) => Promise<void>,
 ): Promise<string> {
-  return withCluster({ engine, wires: true }, async (cluster) => {
+  return withCluster({ engine, proxied: true }, async (cluster) => {
     const load = new Load(cluster);
     load.start();
     await load.moves(100);
     await body(cluster, load);
-    cluster.wires.repair("late");
+    cluster.network.repair("late");
     await load.moves(100);
     await cluster.caughtUp(...NAMES);
     await load.stop();

@@ -5,23 +5,24 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
+import { close, occupy, ownAddress } from "@quorate/testkit/addresses";
+import { type Cluster, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
+import type { NodeProcess } from "@quorate/testkit/node-process";
+import { until } from "@quorate/testkit/wait";
+
 import { agree, fill, lead, works } from "../etcd/checks.ts";
 import { connect, outcomeOf } from "../etcd/client.ts";
-import { type Cluster, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
 import { fingerprint, flipBit, mountSmall, moveToDisk, walFiles } from "./disk.ts";
-import type { NodeProcess } from "@quorate/testkit/node-process";
-import { close, occupy, ownAddress } from "@quorate/testkit/addresses";
-import { until } from "@quorate/testkit/wait";
 
 /** The exit status of a node that may succeed after a restart. */
 const PASSING = 75;
 
 /** Asserts that a process ends with this status and one line that matches. */
 async function refuses(node: NodeProcess, line: RegExp, status = 1): Promise<void> {
-  const ended = await node.end();
+  const ended = await node.ended();
   assert.equal(node.errorLines.length, 1, node.errorLines.join("\n"));
   assert.match(node.errorLines[0]!, line);
-  assert.deepEqual(ended, { status, signal: null });
+  assert.equal(ended, status);
 }
 
 /** Asserts that a node rejects its data directory and does not change it. */
@@ -166,7 +167,7 @@ test("a leader with a full disk stops, and acknowledged writes survive", async (
       await lead(cluster, victim!);
       const acknowledged: string[] = [];
       const value = "x".repeat(40_000);
-      for (let number = 0; cluster.process(victim!).alive; number++) {
+      for (let number = 0; !cluster.process(victim!).isEnded; number++) {
         try {
           await client.put(`full/${number}`).value(value);
           acknowledged.push(`full/${number}`);

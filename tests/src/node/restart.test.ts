@@ -6,10 +6,11 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
+import { COMMAND } from "@quorate/testkit/node-process";
+import { Program } from "@quorate/testkit/programs";
+
 import { connect, outcomeOf } from "../etcd/client.ts";
 import { mountSmall } from "./disk.ts";
-import { COMMAND } from "@quorate/testkit/node-process";
-import { Conversation } from "@quorate/testkit/programs";
 
 interface ReadyNode {
   readonly name: string;
@@ -21,7 +22,7 @@ test("a node that stopped because of a full disk serves again when there is free
   const disk = mountSmall(path.join(directory, "n2"), 12 << 20);
   if (disk === undefined) return t.skip("this user may not mount a small disk");
   const flags = ["--data-dir", directory, "--port-base", "0", "--services", "etcd"];
-  const up = new Conversation(process.execPath, [COMMAND, "up", "--json", ...flags]);
+  const up = new Program(process.execPath, [COMMAND, "up", "--json", ...flags]);
   try {
     const [ready] = await up.prints(/^.*"ready".*$/m);
     const { nodes } = JSON.parse(ready) as { readonly nodes: readonly ReadyNode[] };
@@ -55,8 +56,8 @@ test("a recovery that does not fit on the disk frees the space that it has used"
   // The first segment of a log has 4 MiB.
   const disk = mountSmall(directory, 6 << 20);
   if (disk === undefined) return t.skip("this user may not mount a small disk");
-  const start = (...args: readonly string[]): Conversation => {
-    return new Conversation(process.execPath, [COMMAND, ...args, "--data-dir", directory]);
+  const start = (...args: readonly string[]): Program => {
+    return new Program(process.execPath, [COMMAND, ...args, "--data-dir", directory]);
   };
   const node = start("serve", "--name=n1", "--port-base=0", "--services=etcd");
   try {

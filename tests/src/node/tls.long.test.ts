@@ -7,12 +7,12 @@ import { test } from "node:test";
 import tls from "node:tls";
 
 import { Authority } from "@quorate/testkit/authority";
-import { connectSecurely } from "../etcd/client.ts";
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { withAddedNodes } from "@quorate/testkit/added-nodes";
 import { quorate } from "@quorate/testkit/node-process";
 import type { Security } from "@quorate/testkit/security";
 import { until } from "@quorate/testkit/wait";
+
+import { connectSecurely } from "../etcd/client.ts";
 
 /** One command that reads over HTTP, one that uses the client port, and one that changes something. */
 const COMMANDS = [["status"], ["kv", "get", "key"], ["members", "remove", "n9"]] as const;
@@ -54,40 +54,36 @@ function serialAt(address: string, security: Security): Promise<string> {
 }
 
 test("under mutual TLS every command works with the same flags", () =>
-  withCluster({ tls: true }, (cluster) =>
-    withAddedNodes(cluster, async (addedNodes) => {
-      assert.match(await operate(cluster, "status"), /3 of 3 voters available, 1 more may fail/);
-      await operate(cluster, "kv", "put", "key", "before");
-      const moved = await operate(cluster, "consensus", "move", "etcd", "--to", "zab");
-      assert.match(moved, /all members use zab/);
-      assert.match(await operate(cluster, "consensus", "status"), /etcd +zab +2 .*n1, n2, n3/);
+  withCluster({ tls: true }, async (cluster) => {
+    assert.match(await operate(cluster, "status"), /3 of 3 voters available, 1 more may fail/);
+    await operate(cluster, "kv", "put", "key", "before");
+    const moved = await operate(cluster, "consensus", "move", "etcd", "--to", "zab");
+    assert.match(moved, /all members use zab/);
+    assert.match(await operate(cluster, "consensus", "status"), /etcd +zab +2 .*n1, n2, n3/);
 
-      // Clients must switch to another node when theirs is down.
-      const leader = await cluster.leader();
-      const [contact] = cluster.others(leader);
-      await cluster.process(leader).killed();
-      await operate(cluster, "kv", "put", "key", "after");
-      const place = addedNodes.peer("n4");
-      await operate(cluster, "members", "add", "n4", "--address", place, "--learner");
-      addedNodes.launch("n4", cluster.peer(contact!));
-      await addedNodes.takesPart("n4", "learners");
-      await operate(cluster, "members", "promote", "n4");
-      await addedNodes.takesPart("n4", "voters");
-      await cluster.start(leader);
+    // Clients must switch to another node when theirs is down.
+    const leader = await cluster.leader();
+    const [contact] = cluster.others(leader);
+    await cluster.process(leader).killed();
+    await operate(cluster, "kv", "put", "key", "after");
+    const place = cluster.peer("n4");
+    await operate(cluster, "members", "add", "n4", "--address", place, "--learner");
+    cluster.launchAdded("n4", cluster.peer(contact!));
+    await cluster.takesPart("n4", "learners");
+    await operate(cluster, "members", "promote", "n4");
+    await cluster.takesPart("n4", "voters");
+    await cluster.start(leader);
 
-      const there = ["--endpoints", addedNodes.http("n4")];
-      await operate(cluster, "members", "update", "n4", "--address", place, ...there);
-      await operate(cluster, "members", "remove", leader, ...there);
-      await cluster.process(leader).end();
-      const list = await operate(cluster, "members", "list", ...there);
-      const names = list
-        .split("\n")
-        .flatMap((line) => /^(n\d) +yes .* voter /.exec(line)?.[1] ?? []);
-      assert.deepEqual(names, [...cluster.others(leader), "n4"]);
-      const got = await operate(cluster, "kv", "get", "key", "--endpoints", addedNodes.etcd("n4"));
-      assert.equal(got, "after\n");
-    }),
-  ));
+    const there = ["--endpoints", cluster.http("n4")];
+    await operate(cluster, "members", "update", "n4", "--address", place, ...there);
+    await operate(cluster, "members", "remove", leader, ...there);
+    await cluster.process(leader).ended();
+    const list = await operate(cluster, "members", "list", ...there);
+    const names = list.split("\n").flatMap((line) => /^(n\d) +yes .* voter /.exec(line)?.[1] ?? []);
+    assert.deepEqual(names, [...cluster.others(leader), "n4"]);
+    const got = await operate(cluster, "kv", "get", "key", "--endpoints", cluster.etcd("n4"));
+    assert.equal(got, "after\n");
+  }));
 
 test("both ends log why a connection was rejected", () =>
   withCluster({ tls: true }, async (cluster) => {
@@ -155,7 +151,7 @@ test("a node with unusable certificates does not start or is rejected, with the 
     ] as const;
     for (const [flags, words] of unfit) {
       const node = cluster.launch("n3", flags);
-      assert.equal((await node.end()).status, 1);
+      assert.equal(await node.ended(), 1);
       assert.match(node.errorLines.join("\n"), words);
     }
 
@@ -193,7 +189,7 @@ test("certificates are renewed node by node while the cluster serves", () =>
           await client.put(`rotation/${written}`).value(name);
           return true;
         }).then(() => written++);
-      assert.equal((await cluster.process(name).terminate()).status, 0);
+      assert.equal(await cluster.process(name).terminate(), 0);
       for (let count = 0; count < 10; count++) await write();
       // New certificates are made for each start.
       await cluster.start(name);

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { Conversation, type Ran, run } from "@quorate/testkit/programs";
+import { Program, type Ran, run } from "@quorate/testkit/programs";
 
 export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
 /** Each command begins a program or several, on a machine that may be busy. */
@@ -42,9 +42,9 @@ export class InstalledPackage {
   }
 
   /** Starts a command of the README that runs until it is stopped: without `npx`, which does not pass signals on. */
-  start(command: string): Conversation {
+  start(command: string): Program {
     const program = `cd "$0" && PATH="$PWD/node_modules/.bin:$PATH" && exec ${command.replace(/^npx /, "")}`;
-    return new Conversation("sh", ["-c", program, this.directory]);
+    return new Program("sh", ["-c", program, this.directory]);
   }
 
   remove(): void {

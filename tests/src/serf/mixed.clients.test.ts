@@ -4,12 +4,9 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 
 import { detectionBounds, lan, plainWire } from "@quorate/gossip";
-
-import { installed } from "@quorate/testkit/programs";
 import { type Kind, SerfCluster, type StartOptions } from "@quorate/testkit/peers/serf";
 import { until, DEADLINE_MS } from "@quorate/testkit/wait";
 
-const missing = installed("serf", "version") ? false : "serf is not installed here";
 /** Short suspicions. Broadcasts are transmitted only twice and may miss a member: not for tests of events. */
 const LOCAL = { flags: ["-profile=local"] } as const;
 
@@ -70,7 +67,7 @@ async function ask(
 }
 
 // The tests mostly wait, so they run concurrently.
-describe("serf and quorate agents in one cluster", { concurrency: 3, skip: missing }, () => {
+describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
   for (const [kinds, chain] of [
     ["rqrq", true],
     ["qrrq", false],

@@ -6,14 +6,13 @@ import path from "node:path";
 import { describe, test } from "node:test";
 
 import { withCluster } from "@quorate/testkit/cluster";
-import { installed, run } from "@quorate/testkit/programs";
-import { type Kind, quorate, SerfCluster } from "@quorate/testkit/peers/serf";
+import { quorate } from "@quorate/testkit/node-process";
+import { type Kind, SerfCluster } from "@quorate/testkit/peers/serf";
+import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-const missing = installed("serf", "version") ? false : "serf is not installed here";
-
 // The tests mostly wait, so they run concurrently.
-describe("a quorate agent in place of a serf agent", { concurrency: 3, skip: missing }, () => {
+describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
   test("an agent rejoins through its snapshot, even if the other implementation has written it", () =>
     SerfCluster.with(async (cluster) => {
       const snapshot = (name: string): string[] => [

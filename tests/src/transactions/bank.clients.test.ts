@@ -3,9 +3,10 @@ import { randomInt } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { Bank } from "./bank.ts";
 import { type Cluster, NAMES, withCluster } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
+
+import { Bank } from "./bank.ts";
 
 /** Duration of the transfers, during which processes are killed. */
 const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 60);
@@ -51,7 +52,7 @@ test("the sum of all balances is constant while nodes, databases and clients are
         await pause(randomInt(1500));
         await faults[at % faults.length]!();
       }
-      for (const client of clients) client.hangUp();
+      for (const client of clients) client.closeInput();
       await Promise.all(clients.map((client) => client.ended()));
       const committed = bank.reported.filter(({ outcome }) => outcome === "committed").length;
       console.log(`${committed} transfers committed in ${SECONDS} s`);

@@ -5,16 +5,17 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { type Cluster, NAMES } from "@quorate/testkit/cluster";
+import { quorate } from "@quorate/testkit/node-process";
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
 import { Transactions } from "@quorate/transactions/client";
-import { MariaDbServer, PostgresServer } from "@quorate/transactions/testing";
 import mysql from "mysql2/promise";
 import pg from "pg";
 
 import { ACCOUNTS, type ReportedTransfer } from "./bank-client.ts";
-import { type Cluster, NAMES } from "@quorate/testkit/cluster";
-import { quorate } from "@quorate/testkit/node-process";
-import { Conversation } from "@quorate/testkit/programs";
-import { until } from "@quorate/testkit/wait";
 
 const BALANCE = 1000;
 const CLIENT = fileURLToPath(new URL("bank-client.js", import.meta.url));
@@ -25,7 +26,7 @@ export class Bank {
   readonly postgres: PostgresServer;
   readonly mariadb: MariaDbServer;
   private readonly cluster: Cluster;
-  private readonly clients: Conversation[] = [];
+  private readonly clients: Program[] = [];
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
@@ -50,9 +51,9 @@ export class Bank {
   }
 
   /** Starts a process that moves money. */
-  startClient(): Conversation {
+  startClient(): Program {
     const endpoints = NAMES.map((name) => this.cluster.http(name));
-    const client = new Conversation(process.execPath, [CLIENT, "run", ...endpoints]);
+    const client = new Program(process.execPath, [CLIENT, "run", ...endpoints]);
     this.clients.push(client);
     return client;
   }

@@ -8,10 +8,8 @@ import fs from "node:fs";
 import { test } from "node:test";
 
 import { evaluate } from "./browser.ts";
-import { installed } from "@quorate/testkit/programs";
 
 const BROWSER = "chromium-headless-shell";
-const missing = installed(BROWSER, "--version") ? false : `${BROWSER} is not installed here`;
 
 /** Each line has a digest and the settings of a run. */
 const GOLDEN = fs.readFileSync(
@@ -36,16 +34,12 @@ export function answer() {
 `;
 }
 
-test(
-  "the golden runs of Raft have the same digests in Chromium as in Node",
-  { skip: missing },
-  async () => {
-    assert.ok(GOLDEN.trimEnd().split("\n").length >= 4);
-    assert.equal(await evaluate(BROWSER, replaying(GOLDEN), ["@quorate/specs"]), GOLDEN);
-  },
-);
+test("the golden runs of Raft have the same digests in Chromium as in Node", async () => {
+  assert.ok(GOLDEN.trimEnd().split("\n").length >= 4);
+  assert.equal(await evaluate(BROWSER, replaying(GOLDEN), ["@quorate/specs"]), GOLDEN);
+});
 
-test("a script that fails in the browser fails the test", { skip: missing }, async () => {
+test("a script that fails in the browser fails the test", async () => {
   const script = `export function answer() { throw new Error("expected"); }`;
   await assert.rejects(evaluate(BROWSER, script, []), /Error: expected/);
 });

@@ -6,9 +6,6 @@ import type { TestContext } from "node:test";
 
 import { build, type BuildOptions } from "esbuild";
 
-/** Debian's package `chromium-headless-shell`. */
-export const CHROMIUM = "/usr/bin/chromium-headless-shell";
-
 /**
  * Serves a page until the test ends. Resolves to its address.
  *

@@ -4,14 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
-import zookeeper from "node-zookeeper-client";
-import { chromium } from "playwright-core";
-
 import { NAMES, withCluster } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-
-/** Debian's package `chromium-headless-shell`. */
-const CHROMIUM = "/usr/bin/chromium-headless-shell";
+import { CHROMIUM } from "@quorate/testkit/peers/installed";
+import zookeeper from "node-zookeeper-client";
+import { chromium } from "playwright-core";
 
 test("the status page transfers the leadership, refuses a dangerous removal, and remembers what happened", () =>
   withCluster({}, async (cluster) => {

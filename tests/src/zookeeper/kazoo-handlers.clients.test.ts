@@ -2,8 +2,8 @@
 
 import { test } from "node:test";
 
-import { KAZOO_HANDLERS, missingKazoo, runKazooTests } from "./kazoo-suite.ts";
+import { KAZOO_HANDLERS, runKazooTests } from "./kazoo-suite.ts";
 
-test("kazoo's own test suite passes with other handlers", { skip: missingKazoo }, async (t) => {
+test("kazoo's own test suite passes with other handlers", async (t) => {
   await runKazooTests(t, ...KAZOO_HANDLERS);
 });

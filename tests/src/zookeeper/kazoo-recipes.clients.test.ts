@@ -7,59 +7,55 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { Authority } from "@quorate/testkit/authority";
-import { missingKazoo, PYTHON } from "./kazoo-suite.ts";
 import { run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
+
+import { PYTHON } from "./kazoo-suite.ts";
 
 const RECIPES = fileURLToPath(new URL("../../python/kazoo_recipes.py", import.meta.url));
 const ORDER = fileURLToPath(new URL("../../python/kazoo_order.py", import.meta.url));
 const DEADLINE_MS = 280_000;
 
-test("kazoo's recipes work while servers fail", { skip: missingKazoo }, async (t) => {
+test("kazoo's recipes work while servers fail", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
-  await ensemble.startWired();
+  await ensemble.startProxied();
   const recipes = run(PYTHON, [RECIPES, ensemble.servers, "15"], "", DEADLINE_MS);
   const { status, stdout, stderr } = await ensemble.disturbDuring(recipes);
   assert.equal(status, 0, `${stdout}\n${stderr.slice(-2000)}`);
   assert.equal(stdout.match(/^ok /gm)?.length, 15);
 });
 
-test(
-  "kazoo's lock works with sslQuorum and weights while the leader is killed",
-  { skip: missingKazoo },
-  async (t) => {
-    const ensemble = new Ensemble();
-    t.after(() => ensemble.stop());
-    const authority = new Authority("authority");
-    const { key, cert } = authority.issue({ names: [ensemble.host] });
-    const stores = Object.entries({ keyStore: key + cert, trustStore: authority.pem }).map(
-      ([name, pem]) => {
-        const file = path.join(ensemble.directory, name);
-        writeFileSync(file, pem);
-        return `ssl.quorum.${name}.location=${file}`;
-      },
-    );
-    // Any two servers are a quorum.
-    const groups = ["quorate.engine=zab", "group.1=1:2:3", "weight.1=2", "weight.2=2"];
-    await ensemble.start("sslQuorum=true", ...stores, ...groups);
-    const leader = await ensemble.leader();
-    const lock = run(PYTHON, [RECIPES, ensemble.servers, "10", "lock"], "", DEADLINE_MS);
-    await until("the lock is held", async () => {
-      return /^zk_ephemerals_count\t[1-9]/m.test(await ensemble.word(leader, "mntr"));
-    });
-    await ensemble.kill(leader);
-    ensemble.launch(leader);
-    await ensemble.serves();
-    const { status, stdout, stderr } = await lock;
-    assert.deepEqual([status, stdout], [0, "ok lock\n"], stderr.slice(-2000));
-  },
-);
+test("kazoo's lock works with sslQuorum and weights while the leader is killed", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  const authority = new Authority("authority");
+  const { key, cert } = authority.issue({ names: [ensemble.host] });
+  const stores = Object.entries({ keyStore: key + cert, trustStore: authority.pem }).map(
+    ([name, pem]) => {
+      const file = path.join(ensemble.directory, name);
+      writeFileSync(file, pem);
+      return `ssl.quorum.${name}.location=${file}`;
+    },
+  );
+  // Any two servers are a quorum.
+  const groups = ["quorate.engine=zab", "group.1=1:2:3", "weight.1=2", "weight.2=2"];
+  await ensemble.start("sslQuorum=true", ...stores, ...groups);
+  const leader = await ensemble.leader();
+  const lock = run(PYTHON, [RECIPES, ensemble.servers, "10", "lock"], "", DEADLINE_MS);
+  await until("the lock is held", async () => {
+    return /^zk_ephemerals_count\t[1-9]/m.test(await ensemble.word(leader, "mntr"));
+  });
+  await ensemble.kill(leader);
+  ensemble.launch(leader);
+  await ensemble.serves();
+  const { status, stdout, stderr } = await lock;
+  assert.deepEqual([status, stdout], [0, "ok lock\n"], stderr.slice(-2000));
+});
 
 test(
   "kazoo's pipelined reads see no later write, at any server",
-  { skip: missingKazoo },
   async (t) => {
     const ensemble = new Ensemble();
     t.after(() => ensemble.stop());

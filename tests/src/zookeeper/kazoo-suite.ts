@@ -8,8 +8,8 @@ import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { Authority } from "@quorate/testkit/authority";
-import { installed, run } from "@quorate/testkit/programs";
-import { QUORATE } from "@quorate/testkit/zookeeper-ensemble";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { run } from "@quorate/testkit/programs";
 
 export const PYTHON = "/usr/bin/python3";
 export const KAZOO_TESTS = "/usr/lib/python3/dist-packages/kazoo/tests";
@@ -19,15 +19,6 @@ export const KAZOO_HANDLERS: readonly string[] = ["eventlet", "gevent"].map(
 );
 const PLUGINS = fileURLToPath(new URL("../../python", import.meta.url));
 const DEADLINE_MS = 290_000;
-
-/** The reason why the suite cannot run here, or false. That of kazoo 2.11 fails without python3-openssl and python3-pyjks. */
-export const missingKazoo: string | false = installed(
-  PYTHON,
-  "-c",
-  "import kazoo, pytest, mock, objgraph",
-)
-  ? false
-  : "python3-kazoo, python3-pytest, python3-mock or python3-objgraph is not installed here";
 
 /** @param selection - Arguments of pytest that name the tests. */
 export async function runKazooTests(
@@ -41,7 +32,7 @@ export async function runKazooTests(
   const script = `#!/bin/bash
 args=()
 for each in "\${@:3}"; do [[ $each == org.apache.* ]] || args+=("$each"); done
-exec "${process.execPath}" "${QUORATE}" zookeeper "\${args[@]}"
+exec "${process.execPath}" "${COMMAND}" zookeeper "\${args[@]}"
 `;
   writeFileSync(java, script);
   chmodSync(java, 0o755);

@@ -2,9 +2,9 @@
 
 import { test } from "node:test";
 
-import { KAZOO_HANDLERS, KAZOO_TESTS, missingKazoo, runKazooTests } from "./kazoo-suite.ts";
+import { KAZOO_HANDLERS, KAZOO_TESTS, runKazooTests } from "./kazoo-suite.ts";
 
-test("kazoo's own test suite passes", { skip: missingKazoo }, async (t) => {
+test("kazoo's own test suite passes", async (t) => {
   const others = KAZOO_HANDLERS.map((file) => `--ignore=${file}`);
   await runKazooTests(t, KAZOO_TESTS, ...others);
 });

@@ -8,17 +8,17 @@ import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import tls from "node:tls";
 
+import { Authority } from "@quorate/testkit/authority";
+import { run } from "@quorate/testkit/programs";
+
 import { mutualTls } from "../../../runtime/host/dist/index.js";
 import { Port } from "../../../runtime/net/dist/index.js";
 import {
   readZooConfig,
   type ZooConfig,
 } from "../../../services/zookeeper/dist/compat/zoo-config.js";
-import { Authority } from "@quorate/testkit/authority";
-import { installed, run } from "@quorate/testkit/programs";
 
 const HOST = "127.0.0.1";
-const skip = installed("openssl", "version") ? false : "openssl is not installed here";
 /** The authority in the key store, and the one in the trust store. */
 const [own, trusted] = [new Authority("own"), new Authority("trusted")];
 const stranger = { ...own.issue({ names: [HOST] }), ca: own.pem };
@@ -66,38 +66,30 @@ async function connects(port: number, options: tls.ConnectionOptions): Promise<b
   return (await text(tls.connect({ ...options, host: HOST, port })).catch(() => "")) === "accepted";
 }
 
-test("the port for clients does not trust the authority in its key store", { skip }, async (t) => {
+test("the port for clients does not trust the authority in its key store", async (t) => {
   const port = await listen(t, (await configure(t)).secure!.tls);
   assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
 });
 
-test("a port for servers does not trust the authority in its key store", { skip }, async (t) => {
+test("a port for servers does not trust the authority in its key store", async (t) => {
   const port = await listen(t, mutualTls((await configure(t)).quorumTls!));
   assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
 });
 
-test(
-  "a server that connects does not trust the authority in its key store",
-  { skip },
-  async (t) => {
-    const quorum = (await configure(t)).quorumTls!;
-    assert.equal(await connects(await listen(t, member), quorum), true);
-    assert.equal(await connects(await listen(t, stranger), quorum), false);
-  },
-);
+test("a server that connects does not trust the authority in its key store", async (t) => {
+  const quorum = (await configure(t)).quorumTls!;
+  assert.equal(await connects(await listen(t, member), quorum), true);
+  assert.equal(await connects(await listen(t, stranger), quorum), false);
+});
 
-test(
-  "the chain is read with each length of AES keys, and without encryption",
-  { skip },
-  async (t) => {
-    for (const cipher of ["AES-128-CBC", "AES-192-CBC", "AES-256-CBC", "NONE"]) {
-      const { cert } = (await configure(t, ["-certpbe", cipher, "-keypbe", cipher])).secure!.tls;
-      assert.ok(typeof cert === "string" && cert !== own.pem && cert.endsWith(own.pem), cipher);
-    }
-  },
-);
+test("the chain is read with each length of AES keys, and without encryption", async (t) => {
+  for (const cipher of ["AES-128-CBC", "AES-192-CBC", "AES-256-CBC", "NONE"]) {
+    const { cert } = (await configure(t, ["-certpbe", cipher, "-keypbe", cipher])).secure!.tls;
+    assert.ok(typeof cert === "string" && cert !== own.pem && cert.endsWith(own.pem), cipher);
+  }
+});
 
-test("a wrong password and an old cipher are rejected with the remedy", { skip }, async (t) => {
+test("a wrong password and an old cipher are rejected with the remedy", async (t) => {
   await assert.rejects(configure(t, [], "wrong"), {
     name: "ZooConfigError",
     message: /the right ssl\.quorum\.keyStore\.password/,

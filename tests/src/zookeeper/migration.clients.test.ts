@@ -1,12 +1,12 @@
 /** A tree that moves from Apache ZooKeeper to this service and back. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import net from "node:net";
-import { tmpdir } from "node:os";
-import path from "node:path";
-import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
+
+import { COMMAND } from "@quorate/testkit/node-process";
+import { run } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 import {
@@ -17,15 +17,8 @@ import {
   setAcl,
   setData,
 } from "../../../services/zookeeper/dist/state/requests.fixture.js";
-import { Conversation, installed, run } from "@quorate/testkit/programs";
-import { until } from "@quorate/testkit/wait";
-import { Ensemble, QUORATE } from "@quorate/testkit/zookeeper-ensemble";
 
-const JARS = "/usr/share/java/*";
-const MAIN = "org.apache.zookeeper.server.ZooKeeperServerMain";
 const Op = { getData: 4, getAcl: 6, auth: 100 } as const;
-/** Time for the answer to a four-letter word. */
-const ANSWER_MS = 1000;
 const NODE_EXISTS = -110;
 /** A Stat has 68 bytes. */
 const STAT_INTS = 17;
@@ -34,26 +27,10 @@ const SUPER = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b
 const ADMIN = ["admin.enableServer=true", "admin.serverPort=8080", SUPER];
 const READABLE = [{ permissions: 1, scheme: "digest", id: "bob:x" }];
 
-const missing =
-  installed("java", "-version") && existsSync("/usr/share/java/zookeeper.jar")
-    ? false
-    : "zookeeper is not installed here";
-
-/** Runs a server of Apache ZooKeeper until it is stopped. */
-async function startOriginal(host: string, directory: string): Promise<Conversation> {
-  const file = `${directory}.cfg`;
-  const lines = [`dataDir=${directory}`, "clientPort=2190", `clientPortAddress=${host}`, ""];
-  writeFileSync(file, ["tickTime=1000", ...lines].join("\n"));
-  const properties = ["admin.enableServer=false", SUPER].map((each) => `-Dzookeeper.${each}`);
-  const options = [...properties, "-cp", JARS, MAIN, file];
-  const server = new Conversation("java", options);
-  await until("Apache ZooKeeper serves", async () => {
-    const socket = net.connect(2190, host);
-    // While it starts, it leaves some connections open after its answer.
-    socket.setTimeout(ANSWER_MS, () => socket.destroy());
-    socket.write("srvr");
-    return (await text(socket)).includes("Mode: standalone");
-  });
+/** A standalone server of Apache ZooKeeper, not yet started. */
+function apache(t: TestContext): Ensemble {
+  const server = new Ensemble({ apache: "3.8", size: 1 });
+  t.after(() => server.stop());
   return server;
 }
 
@@ -98,62 +75,51 @@ async function describeOnce(
   return found;
 }
 
-test(
-  "a tree moves from Apache ZooKeeper to this service and back",
-  { skip: missing },
-  async (t) => {
-    const ensemble = new Ensemble();
-    t.after(() => ensemble.stop());
-    const { host } = ensemble;
-    const directory = mkdtempSync(path.join(tmpdir(), "quorate-migration-"));
-    t.after(() => rmSync(directory, { recursive: true, force: true }));
-    const [from, exported] = [path.join(directory, "from"), path.join(directory, "to")];
-    mkdirSync(from);
+test("a tree moves from Apache ZooKeeper to this service and back", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  const { host } = ensemble;
+  const [original, restored] = [apache(t), apache(t)];
+  await original.start(SUPER);
+  const writer = await connect(t, original.port(1), original.host);
+  for (const operation of [
+    create("/app", { data: "first" }),
+    create("/app/s-", { flags: 2 }),
+    create("/app/s-", { flags: 2 }),
+    remove("/app/s-0000000000"),
+    create("/app/acl"),
+    setAcl("/app/acl", READABLE),
+    setData("/app", "second"),
+    create("/ephemeral", { flags: 1 }),
+  ]) {
+    assert.equal(await ask(writer, operation), 0);
+  }
+  const before = await describe(t, original.port(1), original.host);
+  await original.process(1).terminate();
 
-    const original = await startOriginal(host, from);
-    t.after(() => original.kill());
-    const writer = await connect(t, 2190, host);
-    for (const operation of [
-      create("/app", { data: "first" }),
-      create("/app/s-", { flags: 2 }),
-      create("/app/s-", { flags: 2 }),
-      remove("/app/s-0000000000"),
-      create("/app/acl"),
-      setAcl("/app/acl", READABLE),
-      setData("/app", "second"),
-      create("/ephemeral", { flags: 1 }),
-    ]) {
-      assert.equal(await ask(writer, operation), 0);
-    }
-    const before = await describe(t, 2190, host);
-    original.signal("SIGTERM");
-    await original.ended();
+  await ensemble.start(...ADMIN);
+  const access = ["--admin", `http://${host}:8080`, "--auth", "super:test"];
+  const quorate = (command: string, files: string) =>
+    run(process.execPath, [COMMAND, "zookeeper", command, files, ...access]);
+  const imported = await quorate("import", original.dataDir(1));
+  assert.equal(imported.status, 0, imported.stderr);
+  assert.deepEqual(await describe(t, ensemble.port(1), host), before);
+  const both = multi(create("/ephemeral"), create("/app/s-", { data: "third", flags: 2 }));
+  // A server closes connections while it has no leader, as happens on a busy machine.
+  await until("the servers continue with the imported tree", async () => {
+    const client = await connect(t, ensemble.port(2), host);
+    const code = await ask(client, both);
+    return code === 0 || code === NODE_EXISTS;
+  });
+  const changed = await describe(t, ensemble.port(2), host);
+  const saved = await quorate("export", restored.dataDir(1));
+  assert.equal(saved.status, 0, saved.stderr);
 
-    await ensemble.start(...ADMIN);
-    const access = ["--admin", `http://${host}:8080`, "--auth", "super:test"];
-    const quorate = (command: string, files: string) =>
-      run(process.execPath, [QUORATE, "zookeeper", command, files, ...access]);
-    const imported = await quorate("import", from);
-    assert.equal(imported.status, 0, imported.stderr);
-    assert.deepEqual(await describe(t, ensemble.port(1), host), before);
-    const both = multi(create("/ephemeral"), create("/app/s-", { data: "third", flags: 2 }));
-    // A server closes connections while it has no leader, as happens on a busy machine.
-    await until("the servers continue with the imported tree", async () => {
-      const client = await connect(t, ensemble.port(2), host);
-      const code = await ask(client, both);
-      return code === 0 || code === NODE_EXISTS;
-    });
-    const changed = await describe(t, ensemble.port(2), host);
-    const saved = await quorate("export", exported);
-    assert.equal(saved.status, 0, saved.stderr);
-
-    const restored = await startOriginal(host, exported);
-    t.after(() => restored.kill());
-    assert.deepEqual(await describe(t, 2190, host), changed);
-    const reader = await connect(t, 2190, host);
-    const { op, record } = create("/app/s-", { flags: 2 });
-    const added = await reader.request(op, record);
-    // The fourth child that was ever created there.
-    assert.equal(added.body.text(), "/app/s-0000000004");
-  },
-);
+  await restored.start(SUPER);
+  assert.deepEqual(await describe(t, restored.port(1), restored.host), changed);
+  const reader = await connect(t, restored.port(1), restored.host);
+  const { op, record } = create("/app/s-", { flags: 2 });
+  const added = await reader.request(op, record);
+  // The fourth child that was ever created there.
+  assert.equal(added.body.text(), "/app/s-0000000004");
+});

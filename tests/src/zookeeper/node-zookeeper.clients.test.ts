@@ -5,10 +5,9 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { inspect } from "node:util";
 
-import zookeeper, { type Client, type Event } from "node-zookeeper-client";
-
 import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
+import zookeeper, { type Client, type Event } from "node-zookeeper-client";
 
 const { CreateMode } = zookeeper;
 const NODES = 40;
@@ -40,7 +39,7 @@ async function retry<T>(call: (callback: Callback<T>) => void): Promise<T> {
 test("node-zookeeper-client keeps its session, nodes and watches while servers fail", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
-  await ensemble.startWired();
+  await ensemble.startProxied();
   const [client, witness] = [await connect(ensemble), await connect(ensemble)];
   t.after(() => witness.close());
   const session = client.getSessionId().toString("hex");

@@ -4,15 +4,15 @@
  */
 
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import { Conversation, installed, run } from "@quorate/testkit/programs";
+import { Program, run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
+
 import { ZooKeeperHistory } from "./history.ts";
 
 /** Directory of Debian's Java packages. */
@@ -24,39 +24,25 @@ const HISTORY_MS = 25_000;
 /** Each takes a second or more. */
 const COMMANDS = 15;
 
-const missingJava =
-  installed("javac", "-version") && existsSync("/usr/share/java/curator-recipes.jar")
-    ? false
-    : "libcurator-recipes-java is not installed here";
-
-test(
-  "Curator's recipes work while servers are killed, paused and cut off",
-  { skip: missingJava },
-  async (t) => {
-    const ensemble = new Ensemble();
-    t.after(() => ensemble.stop());
-    await ensemble.startWired();
-    const classes = path.join(ensemble.directory, "classes");
-    const compiled = await run(
-      "javac",
-      ["-nowarn", "-cp", JARS, "-d", classes, RECIPES],
-      "",
-      60_000,
-    );
-    assert.equal(compiled.status, 0, compiled.stderr);
-    const recipes = ["-cp", `${JARS}:${classes}`, "CuratorRecipes", ensemble.servers, "15"];
-    const { status, stdout, stderr } = await ensemble.disturbDuring(
-      run("java", recipes, "", DEADLINE_MS),
-    );
-    assert.equal(status, 0, `${stdout}\n${stderr.slice(-2000)}`);
-    assert.equal(stdout.match(/^ok /gm)?.length, 10);
-  },
-);
+test("Curator's recipes work while servers are killed, paused and cut off", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.startProxied();
+  const classes = path.join(ensemble.directory, "classes");
+  const compiled = await run("javac", ["-nowarn", "-cp", JARS, "-d", classes, RECIPES], "", 60_000);
+  assert.equal(compiled.status, 0, compiled.stderr);
+  const recipes = ["-cp", `${JARS}:${classes}`, "CuratorRecipes", ensemble.servers, "15"];
+  const { status, stdout, stderr } = await ensemble.disturbDuring(
+    run("java", recipes, "", DEADLINE_MS),
+  );
+  assert.equal(status, 0, `${stdout}\n${stderr.slice(-2000)}`);
+  assert.equal(stdout.match(/^ok /gm)?.length, 10);
+});
 
 test("writes and synced reads are linearizable while servers are killed, paused and cut off", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
-  await ensemble.startWired();
+  await ensemble.startProxied();
   const history = new ZooKeeperHistory(t, ensemble);
   await history.start();
   await ensemble.disturbDuring(pause(HISTORY_MS));
@@ -68,63 +54,50 @@ test("writes and synced reads are linearizable while servers are killed, paused 
   t.diagnostic(`${operations} operations, ${history.acknowledged} acknowledged writes`);
 });
 
-test(
-  "a session of zkCli.sh prints the lines that scripts parse",
-  { skip: missingJava },
-  async (t) => {
-    const ensemble = new Ensemble();
-    t.after(() => ensemble.stop());
-    await ensemble.start();
-    const script = [
-      "create /t hello",
-      "get /t",
-      "create -s /t/s- 1",
-      "ls /t",
-      "getAllChildrenNumber /",
-      "quit",
-    ];
-    const cli = ["-cp", JARS, "org.apache.zookeeper.ZooKeeperMain", "-server", ensemble.servers];
-    const { stdout, stderr } = await run("java", cli, `${script.join("\n")}\n`, 60_000);
-    assert.match(stderr, /^Created \/t$/m);
-    assert.match(stdout, /^hello$/m);
-    assert.match(stdout, /^\[s-0000000000\]$/m);
-    assert.match(stdout, /^5$/m);
-  },
-);
+test("a session of zkCli.sh prints the lines that scripts parse", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start();
+  const script = [
+    "create /t hello",
+    "get /t",
+    "create -s /t/s- 1",
+    "ls /t",
+    "getAllChildrenNumber /",
+    "quit",
+  ];
+  const cli = ["-cp", JARS, "org.apache.zookeeper.ZooKeeperMain", "-server", ensemble.servers];
+  const { stdout, stderr } = await run("java", cli, `${script.join("\n")}\n`, 60_000);
+  assert.match(stderr, /^Created \/t$/m);
+  assert.match(stdout, /^hello$/m);
+  assert.match(stdout, /^\[s-0000000000\]$/m);
+  assert.match(stdout, /^5$/m);
+});
 
-test(
-  "a session of zkCli.sh and its ephemeral node outlive servers that are killed, paused and cut off",
-  { skip: missingJava },
-  async (t) => {
-    const ensemble = new Ensemble();
-    t.after(() => ensemble.stop());
-    await ensemble.startWired();
-    const server = ["-server", ensemble.servers];
-    const cli = new Conversation("java", [
-      "-cp",
-      JARS,
-      "org.apache.zookeeper.ZooKeeperMain",
-      ...server,
-    ]);
-    t.after(() => cli.kill());
-    // A command fails while the client connects to another server, so it is repeated.
-    const ask = (line: string, answer: RegExp): Promise<boolean> => {
-      return until(`zkCli.sh answers ${line}`, async () => {
-        cli.write(`${line}\n`);
-        await pause(1000);
-        return answer.test(`${cli.stdout}\n${cli.stderr}`);
-      });
-    };
-    await ask("create -e /alive yes", /^Created \/alive$/m);
-    const talk = async (): Promise<void> => {
-      for (let number = 0; number < COMMANDS; number++) {
-        const created = new RegExp(`(Created|already exists:) /after-${number}$`, "m");
-        await ask(`create /after-${number}`, created);
-      }
-    };
-    await ensemble.disturbDuring(talk());
-    await ask("get /alive", /^yes$/m);
-    cli.write("quit\n");
-    assert.equal(await cli.ended(), 0);
-  },
-);
+test("a session of zkCli.sh and its ephemeral node outlive servers that are killed, paused and cut off", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.startProxied();
+  const server = ["-server", ensemble.servers];
+  const cli = new Program("java", ["-cp", JARS, "org.apache.zookeeper.ZooKeeperMain", ...server]);
+  t.after(() => cli.kill());
+  // A command fails while the client connects to another server, so it is repeated.
+  const ask = (line: string, answer: RegExp): Promise<boolean> => {
+    return until(`zkCli.sh answers ${line}`, async () => {
+      cli.write(`${line}\n`);
+      await pause(1000);
+      return answer.test(`${cli.stdout}\n${cli.stderr}`);
+    });
+  };
+  await ask("create -e /alive yes", /^Created \/alive$/m);
+  const talk = async (): Promise<void> => {
+    for (let number = 0; number < COMMANDS; number++) {
+      const created = new RegExp(`(Created|already exists:) /after-${number}$`, "m");
+      await ask(`create /after-${number}`, created);
+    }
+  };
+  await ensemble.disturbDuring(talk());
+  await ask("get /alive", /^yes$/m);
+  cli.write("quit\n");
+  assert.equal(await cli.ended(), 0);
+});

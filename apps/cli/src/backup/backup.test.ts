@@ -4,14 +4,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import {
-  addressIn,
-  ask,
-  eventually,
-  run,
-  Running,
-  temporaryDirectory,
-} from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
 interface ReadyNode {
   readonly name: string;
@@ -46,7 +42,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   const { up, nodes } = await startUp(t, path.join(directory, "old"));
   const [first, second] = nodes as [ReadyNode, ReadyNode];
   const etcd = ["--endpoints", first.etcd];
-  await eventually(async () => (await ask("kv", "put", "before", "yes", ...etcd)).status === 0);
+  await until(async () => (await ask("kv", "put", "before", "yes", ...etcd)).status === 0);
 
   const saved = await ask("backup", file, "--endpoints", second.http, "--json");
   assert.equal(saved.status, 0, saved.stderr);
@@ -82,7 +78,7 @@ test("a damaged or incomplete backup is rejected before anything is written", as
   const node = new Running(t, ["serve", "--name", "n1", ...place]);
   const http = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");
   const file = path.join(directory, "backup");
-  await eventually(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
+  await until(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
   const good = fs.readFileSync(file);
   const changed = Buffer.from(good);
   changed[good.length >> 1]! ^= 1;
@@ -107,7 +103,7 @@ test("no node starts after a restore was killed while it read the file", async (
   // Opening a pipe without a writer never ends.
   execFileSync("mkfifo", [file]);
   const restoring = new Running(t, ["restore", file, "--data-dir", dataDir]);
-  await eventually(async () => fs.existsSync(path.join(dataDir, "recovering")));
+  await until(async () => fs.existsSync(path.join(dataDir, "recovering")));
   restoring.child.kill("SIGKILL");
   await restoring.exited;
   const place = ["--data-dir", dataDir, "--port-base", "0"];
@@ -138,9 +134,9 @@ test("the last member of a cluster founds a new one, and others join it", async 
   const directory = temporaryDirectory(t);
   const { up, nodes } = await startUp(t, directory);
   const etcd = ["--endpoints", nodes[0]!.etcd];
-  await eventually(async () => (await ask("kv", "put", "kept", "yes", ...etcd)).status === 0);
+  await until(async () => (await ask("kv", "put", "kept", "yes", ...etcd)).status === 0);
   const dataDir = path.join(directory, "n3");
-  await eventually(async () => {
+  await until(async () => {
     const found = await ask("kv", "get", "kept", "--endpoints", nodes[2]!.etcd);
     return found.stdout === "yes\n";
   });
@@ -162,7 +158,7 @@ test("the last member of a cluster founds a new one, and others join it", async 
   const alone = new Running(t, ["serve", ...flags, ...cluster]);
   const line = await alone.line((each) => each.startsWith("n3 serves"));
   const there = ["--endpoints", addressIn(line, "etcd")];
-  await eventually(async () => (await ask("kv", "get", "kept", ...there)).stdout === "yes\n");
+  await until(async () => (await ask("kv", "get", "kept", ...there)).stdout === "yes\n");
   assert.equal((await ask("kv", "put", "more", "yes", ...there)).status, 0);
 
   // A member with a lost disk comes back under its old name.

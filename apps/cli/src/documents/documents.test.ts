@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { addressIn, ask, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+
+import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
 test("a text is imported, restored and deleted, and a missing one is not exported as empty", async (t) => {
   const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];

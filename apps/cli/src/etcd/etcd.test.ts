@@ -9,8 +9,10 @@ import { readEtcdOptions, translate, type Translation } from "@quorate/etcd/comp
 import { clusterIdOf } from "@quorate/host";
 import { hasNodeData, saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
-import { ask, eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { ask, run, Running } from "../harness.fixture.ts";
 import { membershipOf } from "./membership.ts";
 
 async function translated(...args: readonly string[]): Promise<Translation> {
@@ -220,7 +222,7 @@ test("the port for metrics answers health checks, and gives no access to keys", 
   const line = await member.line((each) => each.startsWith("default serves"));
   const [, clients, metrics] = /etcd (\S+:\d+), etcd-metrics (\S+:\d+)/.exec(line) ?? [];
   for (const page of ["readyz", "livez", "health"]) {
-    await eventually(async () => (await fetch(`http://${metrics}/${page}`)).ok);
+    await until(async () => (await fetch(`http://${metrics}/${page}`)).ok);
   }
   assert.match(await (await fetch(`http://${metrics}/metrics`)).text(), /etcd_server_has_leader/);
   const range = { method: "POST", body: JSON.stringify({ key: "YQ==" }) };
@@ -254,7 +256,7 @@ test("each member lists the URLs for clients that the others advertise", async (
     b: ["http://b.example:80", "http://10.0.0.2:2379"],
   };
   for (const port of [2379, 2479]) {
-    await eventually(async () => {
+    await until(async () => {
       const response = await fetch(`http://${host}:${port}/v3/cluster/member/list`, {
         method: "POST",
         body: "{}",
@@ -276,7 +278,7 @@ test("a member runs in the foreground until it is stopped", async (t) => {
   const member = new Running(t, ["etcd", "--data-dir", dataDir, ...urls, ...cluster]);
   const line = await member.line((each) => each.startsWith("default serves"));
   const [, address] = /etcd (\S+:\d+)/.exec(line) ?? [];
-  await eventually(async () => (await fetch(`http://${address}/health`)).ok);
+  await until(async () => (await fetch(`http://${address}/health`)).ok);
   assert.match(member.stderr, /ready to serve client requests/);
   member.child.kill("SIGTERM");
   assert.equal(await member.exited, 0);

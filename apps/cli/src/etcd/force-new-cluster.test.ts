@@ -5,14 +5,10 @@ import net from "node:net";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import {
-  addressIn,
-  ask,
-  eventually,
-  run,
-  Running,
-  temporaryDirectory,
-} from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
 const ANY = "http://127.0.0.1:0";
 
@@ -27,7 +23,7 @@ async function survivor(t: TestContext, onConnection: (socket: net.Socket) => vo
   const place = ["--data-dir", temporaryDirectory(t), "--port-base=0", "--services=etcd"];
   const node = new Running(t, ["serve", "--name=a", ...place]);
   const http = addressIn(await node.line((line) => line.includes(" serves ")), "http");
-  await eventually(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
+  await until(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
   await ask("restore", file, "--name=a", "--data-dir", member, `--cluster=a=127.0.0.1:0,b=${b}`);
   const urls = [`--listen-client-urls=${ANY}`, `--listen-peer-urls=${ANY}`];
   const cluster = `--initial-cluster=a=${ANY},b=http://${b}`;
@@ -58,7 +54,7 @@ test("a member is not forced while another one runs with a closed port for statu
   isStopped = true;
   const forced = new Running(t, force);
   await forced.line((line) => line.includes(" serves "));
-  await eventually(async () => forced.stderr.includes("has made a the only member"));
+  await until(async () => forced.stderr.includes("has made a the only member"));
 });
 
 test("an interrupted forced start is not completed while another member runs", async (t) => {

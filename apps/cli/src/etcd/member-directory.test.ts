@@ -5,14 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import {
-  addressIn,
-  ask,
-  eventually,
-  run,
-  Running,
-  temporaryDirectory,
-} from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
 const ANY = "http://127.0.0.1:0";
 const URLS = [
@@ -26,7 +22,7 @@ async function stoppedMember(t: TestContext): Promise<{ dataDir: string; file: s
   const [dataDir, file] = [temporaryDirectory(t), path.join(temporaryDirectory(t), "backup")];
   const member = new Running(t, ["etcd", "--data-dir", dataDir, ...URLS]);
   const http = addressIn(await member.line((line) => line.includes(" serves ")), "http");
-  await eventually(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
+  await until(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
   member.child.kill("SIGTERM");
   await member.exited;
   return { dataDir, file };

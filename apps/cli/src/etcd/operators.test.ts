@@ -3,7 +3,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
-import { eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { run, Running } from "../harness.fixture.ts";
 
 test("the http port of an etcd member gives a backup and changes members only with the token", async (t) => {
   const directory = temporaryDirectory(t);
@@ -13,7 +16,7 @@ test("the http port of an etcd member gives a backup and changes members only wi
   const member = new Running(t, ["etcd", ...place, ...urls]);
   const line = await member.line((each) => each.startsWith("default serves"));
   const [, http = ""] = /http\D+(127\S+:\d+)/.exec(line) ?? assert.fail(line);
-  await eventually(async () => (await fetch(`http://${http}/health`)).ok);
+  await until(async () => (await fetch(`http://${http}/health`)).ok);
 
   const file = path.join(directory, "backup");
   const backup = ["backup", file, "--endpoints", http];

@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { ask, type Ran } from "../harness.fixture.ts";
+import { type Ran } from "@quorate/testkit/programs";
+
+import { ask } from "../harness.fixture.ts";
 
 const PAGE = readFileSync(
   new URL("../../../../docs/internals/protocols/commit.md", import.meta.url),

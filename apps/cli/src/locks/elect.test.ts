@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
-import { addressIn, ask, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { addressIn, ask, Running } from "../harness.fixture.ts";
 
 test("a leader that loses the lock while it writes its name becomes a candidate again", async (t) => {
   const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];

@@ -4,15 +4,10 @@ import { once } from "node:events";
 import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
-import {
-  addressIn,
-  ask,
-  eventually,
-  run,
-  Running,
-  temporaryDirectory,
-} from "../harness.fixture.ts";
+import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 import { untilSignal } from "./cell.ts";
 
 test("commands run under locks, and files are read, written and watched", async (t) => {
@@ -76,7 +71,7 @@ test("commands run under locks, and files are read, written and watched", async 
   assert.deepEqual([refused.status, refused.stderr.includes("another process holds")], [1, true]);
   const waiting = new Running(t, hold.concat(script("")));
   const queue = async (): Promise<string> => (await ask("lock", "info", "backup", ...at)).stdout;
-  await eventually(async () => (await queue()).endsWith(" 1\n"));
+  await until(async () => (await queue()).endsWith(" 1\n"));
   waiting.child.kill("SIGINT");
   assert.equal(await waiting.exited, 1);
   assert.match(await queue(), / 0\n$/);
@@ -98,7 +93,7 @@ test("commands run under locks, and files are read, written and watched", async 
   assert.equal((await ask("elect", "reports", ...at)).status, 1);
   const elect = ["elect", "reports", "--value", "me", ...at];
   const leader = new Running(t, elect.concat(script("setTimeout(() => {}, 1e6)")));
-  await eventually(async () => (await ask("elect", "reports", ...at)).stdout === "me\n");
+  await until(async () => (await ask("elect", "reports", ...at)).stdout === "me\n");
   assert.equal(leader.stderr, "");
   const down = await ask("file", "get", "/x", "--endpoints", "127.0.0.1:1");
   assert.match(down.stderr, /no master answers \(connect ECONNREFUSED 127.0.0.1:1\)/);

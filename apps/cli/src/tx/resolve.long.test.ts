@@ -4,8 +4,10 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { HttpPort } from "@quorate/http";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
-import { addressIn, ask, eventually, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { addressIn, ask, Running } from "../harness.fixture.ts";
 
 const NOTHING = { status: 0, stdout: "no transaction is in doubt\n", stderr: "" };
 
@@ -20,7 +22,7 @@ async function start(t: TestContext) {
     // The format is tested with the client.
     return ((await response.json()) as { readonly ledger: string }).ledger;
   };
-  await eventually(async () => (await ledger()) !== "");
+  await until(async () => (await ledger()) !== "");
 
   const billing = new HttpPort({ handler: (_, response) => void response.end('{"txs":[]}') });
   t.after(() => billing.close());
@@ -58,7 +60,7 @@ test("--abandon gives up a pending branch, so that its lost participant can be r
 test("--acknowledge removes a heuristic outcome from the list, and keeps the decision", async (t) => {
   const { tx, id, commit } = await start(t);
   await commit();
-  await eventually(async () => (await tx("list")).stdout.includes("billing contrary"));
+  await until(async () => (await tx("list")).stdout.includes("billing contrary"));
   const listed = await tx("list");
   assert.match(listed.stdout, /run quorate tx resolve with --acknowledge/);
   assert.equal(listed.status, 1);

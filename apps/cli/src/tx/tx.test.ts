@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { HttpPort } from "@quorate/http";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
-import { addressIn, ask, eventually, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { addressIn, ask, Running } from "../harness.fixture.ts";
 
 /** A participant that holds one prepared transaction. Resolves to its address. */
 async function serveParticipant(
@@ -26,7 +28,7 @@ test("participants are registered, transactions in doubt listed and resolved", a
   const cluster = async (): Promise<{ readonly ledger: string }> => {
     return (await (await fetch(`http://${endpoint}/transactions`)).json()) as { ledger: string };
   };
-  await eventually(async () => (await cluster()).ledger !== "");
+  await until(async () => (await cluster()).ledger !== "");
   assert.deepEqual(await tx(), { status: 0, stdout: "no transaction is in doubt\n", stderr: "" });
 
   const deadline = (Date.now() + 600_000).toString(36);

@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { clusterIdOf, RecordedDisks } from "@quorate/host";
 import { saveCluster } from "@quorate/server";
 import { DataDirectory } from "@quorate/storage";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
-import { temporaryDirectory } from "../harness.fixture.ts";
 import {
   checkFounders,
   continuedFounders,

@@ -4,7 +4,8 @@ import net, { type AddressInfo } from "node:net";
 import path from "node:path";
 import { test } from "node:test";
 
-import { temporaryDirectory } from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+
 import { Supervisor } from "./supervisor.ts";
 
 test("a node that cannot start is restarted after longer and longer pauses", async (t) => {

@@ -3,7 +3,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { alive, ask, eventually, run, Running, temporaryDirectory } from "../harness.fixture.ts";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { alive, ask, run, Running } from "../harness.fixture.ts";
 
 interface ReadyNode {
   readonly name: string;
@@ -45,7 +48,7 @@ test("a cluster of three", async (t) => {
       nodes.map(({ name }) => name),
       ["n1", "n2", "n3"],
     );
-    for (const node of nodes) await eventually(() => isHealthy(node));
+    for (const node of nodes) await until(() => isHealthy(node));
     const status = await ask("status", ...http);
     assert.equal(status.status, 0);
     assert.match(
@@ -57,7 +60,7 @@ test("a cluster of three", async (t) => {
   await t.test("starts without a warning in the logs", async () => {
     for (const { name } of nodes) {
       const read = (): string => fs.readFileSync(path.join(dataDir, `${name}.log`), "utf8");
-      await eventually(async () => read().includes('"member-join"'));
+      await until(async () => read().includes('"member-join"'));
       const warnings = read().match(/^\{"level":[456]0,.*$/gm) ?? [];
       // A busy machine causes these.
       const others = warnings.filter((line) => !/become slow|well again|was blocked/.test(line));
@@ -125,14 +128,14 @@ test("a cluster of three", async (t) => {
     assert.equal(restarted["name"], "n1");
     assert.notEqual(restarted["pid"], nodes[0]!.pid);
     // The restarted node has new ports, which must reach the other nodes.
-    await eventually(async () => (await ask("status", ...http)).stdout.includes("3 of 3 voters"));
+    await until(async () => (await ask("status", ...http)).stdout.includes("3 of 3 voters"));
   });
 
   const isRemovalOfN3 = ({ name, reason }: Readonly<Record<string, unknown>>): boolean =>
     name === "n3" && String(reason).startsWith("n3 was removed from the cluster; ");
 
   await t.test("a node that was removed is not restarted", async () => {
-    await eventually(async () => (await ask("members", "remove", "n3", ...http)).status === 0);
+    await until(async () => (await ask("members", "remove", "n3", ...http)).status === 0);
     assert.equal((await up.event("exited", isRemovalOfN3))["restartInMs"], undefined);
     const members = await ask("members", ...http);
     assert.equal(members.status, 0);
@@ -177,7 +180,7 @@ test("a cluster with --no-restart", async (t) => {
   await t.test("stops its nodes when the parent process is killed", async () => {
     up.child.kill("SIGKILL");
     await up.exited;
-    await eventually(async () => nodes.every(({ pid }) => !alive(pid)));
+    await until(async () => nodes.every(({ pid }) => !alive(pid)));
   });
 });
 

@@ -6,12 +6,14 @@ import { HostError } from "@quorate/host";
 import { HttpPort, OPERATOR_HEADER, operatorHeaders } from "@quorate/http";
 import { formatAddress, PeerWarnings } from "@quorate/net";
 import { done, type Operation, operation, refused } from "@quorate/service";
+import { Authority } from "@quorate/testkit/authority";
 import * as v from "valibot";
 
-import { CERTIFICATES } from "../certificates.fixture.ts";
 import { operatorRules } from "../operators.ts";
 import { callOperation, type RequestTls } from "./requests.ts";
 import { routes } from "./routes.ts";
+
+const CERTIFICATES = new Authority("authority").credentials("127.0.0.1", "n1", "n2", "n3", "n4");
 
 const table = [
   operation("/greet", v.strictObject({ name: v.string() }), async ({ name }) => {

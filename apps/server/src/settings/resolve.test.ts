@@ -5,15 +5,17 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { ServerError, type SettingTable } from "@quorate/service/settings";
+import { Authority } from "@quorate/testkit/authority";
 
 import { catalogue } from "../catalogue.ts";
-import { CERTIFICATES } from "../certificates.fixture.ts";
 import { saveCluster } from "../members/saved-cluster.ts";
 import { HTTP, PEER } from "../ports.ts";
 import { openDoors } from "./exposure.ts";
 import { nodeSettings } from "./node-settings.ts";
 import { resolveSettings, type Sources } from "./resolve.ts";
 import { kebab, type NodeSettings, nodeTable, variableOf } from "./table.ts";
+
+const CERTIFICATES = new Authority("authority").credentials("127.0.0.1", "n1", "n2", "n3", "n4");
 
 const nowhere = { flags: {} };
 const base = { name: "n1", dataDir: "d" };

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { missing, ServedPage } from "../page/browser.fixture.ts";
+import { ServedPage } from "../page/browser.fixture.ts";
 
-test("an item is handed over, and lies about it are noticed", { skip: missing }, async (t) => {
+test("an item is handed over, and lies about it are noticed", async (t) => {
   const served = new ServedPage();
   t.after(() => served.close());
   const page = await served.open("custody.html");

@@ -7,16 +7,10 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
+import { CHROMIUM } from "@quorate/testkit/peers/installed";
 import { type Browser, chromium, type Page } from "playwright-core";
 
 import { SITE } from "../index.ts";
-
-/** Debian's package `chromium-headless-shell`. */
-const CHROMIUM = "/usr/bin/chromium-headless-shell";
-
-export const missing: string | false = fs.existsSync(CHROMIUM)
-  ? false
-  : `${CHROMIUM} is not installed here`;
 
 const TYPES: Readonly<Record<string, string>> = {
   ".css": "text/css",

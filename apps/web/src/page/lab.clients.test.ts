@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 
 import type { Page } from "playwright-core";
 
-import { missing, ServedPage } from "./browser.fixture.ts";
+import { ServedPage } from "./browser.fixture.ts";
 
 /** The first screen has at most this size, compressed. */
 const FIRST_SCREEN_BYTES = 100_000;
@@ -33,42 +33,36 @@ async function done(page: Page, count: number): Promise<void> {
     .waitFor();
 }
 
-test(
-  "a beginner elects a leader, loses it, loses the majority, and recovers",
-  { skip: missing },
-  async (t) => {
-    const { served, page } = await opened(t, "");
-    assert.ok(served.loadedBytes < FIRST_SCREEN_BYTES, `${served.loadedBytes} bytes`);
-    await page.selectOption("#speed", "0.3");
-    await page.click("#play");
-    // The seed is random: after a split vote, the first leader has a later term.
-    const [first, , , term] = (await headline(page, /leads term \d/)).split(/\W+/);
-    await page.click("#write");
-    await done(page, 2);
-    await page.click(`[data-node=${first}]`);
+test("a beginner elects a leader, loses it, loses the majority, and recovers", async (t) => {
+  const { served, page } = await opened(t, "");
+  assert.ok(served.loadedBytes < FIRST_SCREEN_BYTES, `${served.loadedBytes} bytes`);
+  await page.selectOption("#speed", "0.3");
+  await page.click("#play");
+  // The seed is random: after a split vote, the first leader has a later term.
+  const [first, , , term] = (await headline(page, /leads term \d/)).split(/\W+/);
+  await page.click("#write");
+  await done(page, 2);
+  await page.click(`[data-node=${first}]`);
+  await page.click("#act-c");
+  const later = new RegExp(`leads term (?!${term}\\b)\\d`);
+  const [second] = (await headline(page, later)).split(" ");
+  assert.notEqual(second, first);
+  await done(page, 3);
+  for (const node of ["n1", "n2", "n3", "n4", "n5"].filter((each) => each !== first).slice(0, 2)) {
+    await page.click(`[data-node=${node}]`);
     await page.click("#act-c");
-    const later = new RegExp(`leads term (?!${term}\\b)\\d`);
-    const [second] = (await headline(page, later)).split(" ");
-    assert.notEqual(second, first);
-    await done(page, 3);
-    for (const node of ["n1", "n2", "n3", "n4", "n5"]
-      .filter((each) => each !== first)
-      .slice(0, 2)) {
-      await page.click(`[data-node=${node}]`);
-      await page.click("#act-c");
-    }
-    await headline(page, /No majority: only 2 of 5 nodes run/);
-    await page.click("#write");
-    await done(page, 4);
-    await page.click("#repair");
-    await headline(page, /leads term/);
-    await page.click("#write");
-    await done(page, 5);
-    assert.deepEqual(served.problems, []);
-  },
-);
+  }
+  await headline(page, /No majority: only 2 of 5 nodes run/);
+  await page.click("#write");
+  await done(page, 4);
+  await page.click("#repair");
+  await headline(page, /leads term/);
+  await page.click("#write");
+  await done(page, 5);
+  assert.deepEqual(served.problems, []);
+});
 
-test("time goes back, and an action there starts another future", { skip: missing }, async (t) => {
+test("time goes back, and an action there starts another future", async (t) => {
   const { page } = await opened(t, START.replace("until=0", "until=1500,do=300.crash.n2"));
   await headline(page, /leads term 2/);
   await page.locator("#time").fill("250");
@@ -82,75 +76,63 @@ test("time goes back, and an action there starts another future", { skip: missin
   assert.match(await page.evaluate(() => location.hash), /do=300\.crash\.n2$/);
 });
 
-test(
-  "everything works by keyboard, and a link shows the same moment",
-  { skip: missing },
-  async (t) => {
-    const { served, page } = await opened(t, START.replace("until=0", "until=300"));
-    for (const key of ["w", "2", "c", "3", "p", "1", "d", "."]) await page.keyboard.press(key);
-    const logs = await page.locator(".logs").innerText();
-    const events = await page.locator(".events").innerText();
-    assert.match(events, /n2 crashes/);
-    assert.match(events, /n3 is paused/);
-    assert.match(events, /The disk of n1 stalls/);
-    await page.reload();
-    await page.waitForSelector("main");
-    assert.equal(await page.locator(".logs").innerText(), logs);
-    assert.equal(await page.locator(".events").innerText(), events);
-    assert.deepEqual(served.problems, []);
-  },
-);
+test("everything works by keyboard, and a link shows the same moment", async (t) => {
+  const { served, page } = await opened(t, START.replace("until=0", "until=300"));
+  for (const key of ["w", "2", "c", "3", "p", "1", "d", "."]) await page.keyboard.press(key);
+  const logs = await page.locator(".logs").innerText();
+  const events = await page.locator(".events").innerText();
+  assert.match(events, /n2 crashes/);
+  assert.match(events, /n3 is paused/);
+  assert.match(events, /The disk of n1 stalls/);
+  await page.reload();
+  await page.waitForSelector("main");
+  assert.equal(await page.locator(".logs").innerText(), logs);
+  assert.equal(await page.locator(".events").innerText(), events);
+  assert.deepEqual(served.problems, []);
+});
 
-test(
-  "a lesson asks, shows what happens, and leads to the next one",
-  { skip: missing },
-  async (t) => {
-    const { served, page } = await opened(t, "#lessons");
-    await page.click("text=An election");
-    await page.click("text=All nodes become candidates at once");
-    await page.locator(".wrong", { hasText: "No." }).waitFor();
-    await page.click("#next");
-    await page.locator(".question:focus", { hasText: "Question 2" }).waitFor();
-    await page.keyboard.press("2");
-    await page.locator(".right", { hasText: "Right." }).waitFor();
-    await page.click("#next");
-    await headline(page, /An election/);
-    assert.match(await page.locator(".moment").innerText(), /n4 leads term 1/);
-    await page.keyboard.press("1");
-    await page.click("#next");
-    await page.click("#next-lesson");
-    await headline(page, /A write/);
-    await page.keyboard.press("2");
-    await page.click("text=Play on from here");
-    await headline(page, /n4 leads term 1/);
-    await page.click("#play");
-    assert.deepEqual(served.problems, []);
-  },
-);
+test("a lesson asks, shows what happens, and leads to the next one", async (t) => {
+  const { served, page } = await opened(t, "#lessons");
+  await page.click("text=An election");
+  await page.click("text=All nodes become candidates at once");
+  await page.locator(".wrong", { hasText: "No." }).waitFor();
+  await page.click("#next");
+  await page.locator(".question:focus", { hasText: "Question 2" }).waitFor();
+  await page.keyboard.press("2");
+  await page.locator(".right", { hasText: "Right." }).waitFor();
+  await page.click("#next");
+  await headline(page, /An election/);
+  assert.match(await page.locator(".moment").innerText(), /n4 leads term 1/);
+  await page.keyboard.press("1");
+  await page.click("#next");
+  await page.click("#next-lesson");
+  await headline(page, /A write/);
+  await page.keyboard.press("2");
+  await page.click("text=Play on from here");
+  await headline(page, /n4 leads term 1/);
+  await page.click("#play");
+  assert.deepEqual(served.problems, []);
+});
 
-test(
-  "three protocols lose their leaders at the same time, and a link shows the same counts",
-  { skip: missing },
-  async (t) => {
-    const { served, page } = await opened(t, "#side-by-side/logs,seed=7,until=1000");
-    await page.click("#ask");
-    await page.locator("#time").fill("1000");
-    await page.click("#crash");
-    const counts = page.locator(".tallies");
-    assert.doesNotMatch(await counts.innerText(), /[1-9]\d{3} ms$/m);
-    await page.keyboard.press("ArrowRight");
-    assert.equal(await page.locator(".node.down").count(), 3);
-    const before = await counts.innerText();
-    await page.reload();
-    await page.waitForSelector("main");
-    assert.equal(await counts.innerText(), before);
-    await page.selectOption("#group", "commit");
-    await page.locator("text=blocked").waitFor();
-    assert.deepEqual(served.problems, []);
-  },
-);
+test("three protocols lose their leaders at the same time, and a link shows the same counts", async (t) => {
+  const { served, page } = await opened(t, "#side-by-side/logs,seed=7,until=1000");
+  await page.click("#ask");
+  await page.locator("#time").fill("1000");
+  await page.click("#crash");
+  const counts = page.locator(".tallies");
+  assert.doesNotMatch(await counts.innerText(), /[1-9]\d{3} ms$/m);
+  await page.keyboard.press("ArrowRight");
+  assert.equal(await page.locator(".node.down").count(), 3);
+  const before = await counts.innerText();
+  await page.reload();
+  await page.waitForSelector("main");
+  assert.equal(await counts.innerText(), before);
+  await page.selectOption("#group", "commit");
+  await page.locator("text=blocked").waitFor();
+  assert.deepEqual(served.problems, []);
+});
 
-test("a hundred gossiping nodes and a chain are shown", { skip: missing }, async (t) => {
+test("a hundred gossiping nodes and a chain are shown", async (t) => {
   const { served, page } = await opened(t, "#gossip@1,nodes=100,seed=1,scenario=manual,until=0");
   assert.equal(await page.locator("[data-node]").count(), 100);
   await page.click("[data-node=n9]");
@@ -165,7 +147,7 @@ test("a hundred gossiping nodes and a chain are shown", { skip: missing }, async
   assert.deepEqual(served.problems, []);
 });
 
-test("the states of a model are explored, up to a violation", { skip: missing }, async (t) => {
+test("the states of a model are explored, up to a violation", async (t) => {
   const { served, page } = await opened(t, "#explore");
   await page.click("text=Raft with three nodes");
   await page.click("text=/n2.*election/");
@@ -176,7 +158,7 @@ test("the states of a model are explored, up to a violation", { skip: missing },
   assert.deepEqual(served.problems, []);
 });
 
-test("a violation is explained by the steps that led to it", { skip: missing }, async (t) => {
+test("a violation is explained by the steps that led to it", async (t) => {
   const { served, page } = await opened(t, "#run");
   await page.click("text=A follower acknowledges an entry");
   await headline(page, /raft-R16 is violated/);
@@ -190,7 +172,7 @@ test("a violation is explained by the steps that led to it", { skip: missing }, 
   assert.deepEqual(served.problems, []);
 });
 
-test("going back to a smaller cluster deselects a missing node", { skip: missing }, async (t) => {
+test("going back to a smaller cluster deselects a missing node", async (t) => {
   const { served, page } = await opened(t, START);
   await page.selectOption("#nodes", "7");
   await page.click("[data-node=n7]");
@@ -201,7 +183,7 @@ test("going back to a smaller cluster deselects a missing node", { skip: missing
   assert.deepEqual(served.problems, []);
 });
 
-test("an invalid address is explained", { skip: missing }, async (t) => {
+test("an invalid address is explained", async (t) => {
   const { page } = await opened(t, "#raft@1,nodes=99");
   await headline(page, /no run/);
   assert.match(await page.locator("main").innerText(), /nodes is 99, but must be a whole number/);

@@ -13,11 +13,13 @@ import { after, before, test } from "node:test";
 import { connect as tlsConnect, TLSSocket } from "node:tls";
 
 import { HttpConnections } from "@quorate/net";
+import { localCredentials } from "@quorate/testkit/authority";
 
-import { cert, key } from "./certificate.fixture.ts";
 import type { ServerCall } from "./call.ts";
 import { GrpcServer } from "./server.ts";
 import { Status, type StatusCode } from "./status.ts";
+
+const { ca, cert, key } = localCredentials();
 
 const errors: unknown[] = [];
 const handled: string[] = [];
@@ -332,11 +334,11 @@ test("HTTP/2 requests that are not gRPC get status 415 if the host has no handle
 });
 
 test("TLS selects h2 or http/1.1 by ALPN, and provides the verified client certificate", async () => {
-  const options = { key, cert, ca: cert, requestCert: true, rejectUnauthorized: false };
+  const options = { key, cert, ca, requestCert: true, rejectUnauthorized: false };
   const address = await server.listen({ host: "127.0.0.1", port: 0 }, options);
   const url = `https://localhost:${address.port}`;
   const ask = async (identity: object): Promise<string> => {
-    const other = connect(url, { ca: cert, ...identity });
+    const other = connect(url, { ca, ...identity });
     const stream = open(other, "/x.Y/Subject");
     stream.end(frame(Buffer.alloc(1)));
     const { messages } = await answer(stream);
@@ -354,7 +356,7 @@ test("TLS selects h2 or http/1.1 by ALPN, and provides the verified client certi
 test("TLS selects http/1.1 for clients such as curl, which offer both, if only that serves plain requests", async () => {
   const other = new GrpcServer({ onHttp1: (incoming, first) => http.accept(incoming, first) });
   const { port: at } = await other.listen({ host: "127.0.0.1", port: 0 }, { key, cert });
-  const options = { ca: cert, servername: "localhost", ALPNProtocols: ["h2", "http/1.1"] };
+  const options = { ca, servername: "localhost", ALPNProtocols: ["h2", "http/1.1"] };
   const socket = tlsConnect(at, "127.0.0.1", options);
   await once(socket, "secureConnect");
   assert.equal(socket.alpnProtocol, "http/1.1");
@@ -365,7 +367,7 @@ test("TLS selects http/1.1 for clients such as curl, which offer both, if only t
 function text(url: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const from = url.startsWith("https:") ? secureGet : get;
-    const request = from(url, { ca: cert, agent: false }, (response) => {
+    const request = from(url, { ca, agent: false }, (response) => {
       let body = "";
       response.setEncoding("utf8");
       response.on("data", (chunk: string) => (body += chunk));

@@ -3,12 +3,13 @@
 import assert from "node:assert/strict";
 import { after, before } from "node:test";
 
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 import pg from "pg";
 
 import { type Transaction, Transactions } from "../client/index.ts";
 import { type Manager, startManager } from "../services.fixture.ts";
-import { MariaDbServer, PostgresServer } from "../testing/index.ts";
 import { withPassword } from "./participant.ts";
 
 const postgres = new PostgresServer();

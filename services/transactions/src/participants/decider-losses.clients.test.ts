@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
 import { branchId } from "@quorate/commit/ledger";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
 
 import { until } from "../services.fixture.ts";
-import { PostgresServer } from "../testing/index.ts";
 import {
   admin,
   connectAdmin,

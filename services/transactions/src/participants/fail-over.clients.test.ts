@@ -3,13 +3,12 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 
-import pg from "pg";
-
 import { branchId, txIdOf } from "@quorate/commit/ledger";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import pg from "pg";
 
 import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
-import { PostgresServer } from "../testing/index.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
 import {

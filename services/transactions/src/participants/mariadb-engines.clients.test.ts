@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import { Transactions } from "../client/index.ts";
 import { until } from "../services.fixture.ts";
-import { MariaDbServer } from "../testing/index.ts";
 import {
   admin,
   connectAdmin,

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, type TestContext, type TestOptions } from "node:test";
 
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import { Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
-import { MariaDbServer } from "../testing/index.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";

@@ -5,13 +5,12 @@ import fs from "node:fs";
 import { after, before, beforeEach, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import pg from "pg";
-
 import { branchId } from "@quorate/commit/ledger";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import pg from "pg";
 
 import { type Transaction, Transactions } from "../client/index.ts";
 import { Account, type Manager, startManager, until } from "../services.fixture.ts";
-import { PostgresServer } from "../testing/index.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 const server = new PostgresServer();

@@ -1,9 +1,9 @@
-/** A TCP proxy in front of a database, which can stop forwarding without closing its connections. */
+/** Checks of a participant with connections to its database that hang. */
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import net from "node:net";
 import type { TestContext } from "node:test";
+
+import { TcpProxy } from "@quorate/testkit/proxy";
 
 import type { OpenParticipant } from "./open.ts";
 import { answerOf, type Branch, type Participant } from "./participant.ts";
@@ -20,28 +20,10 @@ export interface Proxy {
 
 export async function startProxy(t: TestContext, database: string): Promise<Proxy> {
   const url = new URL(database);
-  const target = { host: url.hostname, port: Number(url.port) };
-  const sockets: net.Socket[] = [];
-  let last: string | undefined;
-  const hang = (): void => sockets.forEach((socket) => socket.unpipe().resume());
-  const server = net.createServer({ allowHalfOpen: true }, (client) => {
-    const upstream = net.connect(target);
-    for (const socket of [client, upstream]) sockets.push(socket.on("error", () => {}));
-    client.pipe(upstream).pipe(client);
-    client.on("data", (bytes: Buffer) => {
-      if (last === undefined || !bytes.includes(last)) return;
-      last = undefined;
-      hang();
-    });
-  });
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => {
-    for (const socket of sockets) socket.destroy();
-    server.close();
-  });
-  // The server listens on TCP.
-  url.host = `127.0.0.1:${(server.address() as net.AddressInfo).port}`;
-  return { url: url.href, hang, hangAt: (request) => (last = request) };
+  const proxy = await TcpProxy.open({ host: url.hostname, port: Number(url.port) });
+  t.after(() => proxy.close());
+  url.host = proxy.address;
+  return { url: url.href, hang: () => proxy.hang(), hangAt: (request) => proxy.hangAt(request) };
 }
 
 /** Checks each query of recovery on a connection that hangs. The participant has one connection and a short `queryMs`. */

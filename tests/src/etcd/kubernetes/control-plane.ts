@@ -5,8 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 
 import { ownAddress } from "@quorate/testkit/addresses";
-import { Conversation, run } from "@quorate/testkit/programs";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program, run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
+
 import type { StackedMember } from "./stacked-member.ts";
 
 /** For the start of the API server, and for controllers that retry with growing pauses. */
@@ -16,7 +18,7 @@ export class ControlPlane {
   private readonly host: string = ownAddress();
   private readonly directory: string;
   private readonly kubeconfig: string;
-  private readonly processes: Conversation[] = [];
+  private readonly processes: Program[] = [];
 
   constructor(directory: string) {
     this.directory = directory;
@@ -35,7 +37,7 @@ export class ControlPlane {
   /** Resolves when the API server is ready. */
   async start(members: readonly StackedMember[]): Promise<void> {
     const certificate = (name: string): string => members[0]!.certificate(name);
-    const server = new Conversation("kube-apiserver", [
+    const server = new Program(peerFile("kubernetes", "env/bin/kube-apiserver"), [
       `--etcd-servers=${members.map(({ clientUrl }) => clientUrl).join()}`,
       `--etcd-cafile=${certificate("etcd/ca.crt")}`,
       `--etcd-certfile=${certificate("apiserver-etcd-client.crt")}`,
@@ -59,19 +61,28 @@ export class ControlPlane {
     };
     await until("the API server is ready", isReady, LONG_MS);
     const flags = [`--kubeconfig=${this.kubeconfig}`, "--secure-port=0", "--leader-elect=false"];
-    this.processes.push(new Conversation("kube-controller-manager", flags));
+    this.processes.push(
+      new Program(peerFile("kubernetes", "env/bin/kube-controller-manager"), flags),
+    );
   }
 
   /** Runs a command that must succeed, and returns its output. */
   async kubectl(args: readonly string[], stdin?: string): Promise<string> {
-    const { status, stdout, stderr } = await run("kubectl", [...this.flags, ...args], stdin);
+    const { status, stdout, stderr } = await run(
+      peerFile("kubernetes", "env/bin/kubectl"),
+      [...this.flags, ...args],
+      stdin,
+    );
     assert.equal(status, 0, `kubectl ${args.join(" ")}: ${stderr}`);
     return stdout;
   }
 
   /** Starts a command that keeps running. */
-  talk(args: readonly string[]): Conversation {
-    const kubectl = new Conversation("kubectl", [...this.flags, ...args]);
+  talk(args: readonly string[]): Program {
+    const kubectl = new Program(peerFile("kubernetes", "env/bin/kubectl"), [
+      ...this.flags,
+      ...args,
+    ]);
     this.processes.push(kubectl);
     return kubectl;
   }

@@ -6,16 +6,14 @@ import os from "node:os";
 import path from "node:path";
 import { after, describe, test } from "node:test";
 
-import { readDeployment } from "../../node/deployment.ts";
 import { quorate } from "@quorate/testkit/node-process";
-import { installed } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
+
+import { readDeployment } from "../../node/deployment.ts";
 import { ControlPlane, LONG_MS } from "./control-plane.ts";
 import { StackedMember } from "./stacked-member.ts";
 
-const skip = installed("kubeadm", "version") ? false : "Kubernetes is not installed";
-
-void describe("Kubernetes", { skip }, () => {
+void describe("Kubernetes", () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-kubernetes-"));
   const members = ["cp1", "cp2", "cp3"].map((name) => new StackedMember(directory, name));
   const first = members[0]!;

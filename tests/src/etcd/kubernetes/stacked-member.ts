@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 
-import { parse } from "yaml";
-
 import { ownAddress } from "@quorate/testkit/addresses";
-import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { COMMAND } from "@quorate/testkit/node-process";
-import { Conversation, run } from "@quorate/testkit/programs";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program, run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
+import { parse } from "yaml";
 
 /** kubeadm refuses to advertise a loopback address, so this one is replaced in its manifest. It is never contacted. */
 const PLACEHOLDER = "192.0.2.1";
@@ -33,7 +33,7 @@ export class StackedMember {
   private readonly directory: string;
   private container: Container | undefined;
   private flags: readonly string[] = [];
-  private process: Conversation | undefined;
+  private process: Program | undefined;
 
   constructor(parent: string, name: string) {
     this.name = name;
@@ -95,11 +95,7 @@ export class StackedMember {
   /** @param flags - In addition to those of the manifest, also for later starts. */
   start(flags: readonly string[] = this.flags): void {
     this.flags = flags;
-    this.process = new Conversation(process.execPath, [
-      COMMAND,
-      ...this.container!.command,
-      ...flags,
-    ]);
+    this.process = new Program(process.execPath, [COMMAND, ...this.container!.command, ...flags]);
   }
 
   /** Waits until a probe of the manifest succeeds. */
@@ -138,7 +134,9 @@ export class StackedMember {
       peerCertSANs: [host],
     };
     // Without a version, kubeadm would look for the latest one in the network.
-    const kubernetesVersion = (await run("kubeadm", ["version", "-o", "short"])).stdout.trim();
+    const kubernetesVersion = (
+      await run(peerFile("kubernetes", "env/bin/kubeadm"), ["version", "-o", "short"])
+    ).stdout.trim();
     const cluster = { kubernetesVersion, certificatesDir: this.certificate(""), etcd: { local } };
     const documents = [
       { apiVersion, kind: "InitConfiguration", ...node },
@@ -148,7 +146,13 @@ export class StackedMember {
     fs.writeFileSync(config, documents.map((each) => JSON.stringify(each)).join("\n---\n"));
     const args = ["init", "phase", ...phase, "--config", config];
     const variables = { KUBEADM_INIT_DRYRUN_DIR: path.join(directory, "manifests") };
-    const { status, stdout, stderr } = await run("kubeadm", args, "", undefined, variables);
+    const { status, stdout, stderr } = await run(
+      peerFile("kubernetes", "env/bin/kubeadm"),
+      args,
+      "",
+      undefined,
+      variables,
+    );
     assert.equal(status, 0, stderr);
     return stdout;
   }

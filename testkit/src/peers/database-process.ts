@@ -1,10 +1,12 @@
 /** A database server with its own data directory, for tests and benchmarks that kill and restart it. */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { randomInt } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { until } from "../wait.ts";
 
 /** Database servers refuse to run as root, so root starts them as the user of their package. */
 interface Identity {
@@ -18,14 +20,6 @@ function identityOf(user: string): Identity {
     return Number(execFileSync("id", [flag, user], { encoding: "utf8" }));
   };
   return { uid: id("-u"), gid: id("-g") };
-}
-
-/**
- * A random loopback address for one server, which can then use its default port. On Linux all of 127.0.0.0/8 is
- * loopback.
- */
-export function ownAddress(): string {
-  return `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
 }
 
 const running = new Set<DatabaseProcess>();
@@ -101,23 +95,11 @@ export class DatabaseProcess {
     await this.end("SIGKILL");
     fs.rmSync(this.directory, { recursive: true, force: true });
   }
-}
 
-/** Repeats an attempt until it succeeds. @throws Error with the log if the server has ended, or after two minutes */
-export async function untilServing(
-  server: DatabaseProcess,
-  attempt: () => Promise<void>,
-): Promise<void> {
-  const deadline = performance.now() + START_MS;
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!server.isAlive || performance.now() > deadline) {
-        throw new Error(`the server does not serve:\n${server.log}`, { cause: error });
-      }
-      await pause(30);
-    }
+  /** Repeats an attempt until it succeeds. @throws Error with the log if the server has ended, or after two minutes */
+  async serving(attempt: () => Promise<void>): Promise<void> {
+    const ended = () => (this.isAlive ? undefined : `it has ended:\n${this.log}`);
+    await until("the server serves", () => attempt().then(() => true), START_MS, ended);
   }
 }
 
@@ -138,8 +120,4 @@ function send(pid: number, signal: NodeJS.Signals | 0): boolean {
   } catch {
     return false;
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -3,7 +3,8 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { DatabaseProcess, ownAddress, untilServing } from "./database-process.ts";
+import { ownAddress } from "../addresses.ts";
+import { DatabaseProcess } from "./database-process.ts";
 
 const ROOT = "/usr/lib/postgresql";
 const PORT = 5432;
@@ -52,7 +53,7 @@ export class PostgresServer {
     const flags = all.flatMap((setting) => ["-c", setting]);
     this.process.start(this.program("postgres"), ["-D", "data", ...flags]);
     const { default: pg } = await import("pg");
-    await untilServing(this.process, async () => {
+    await this.process.serving(async () => {
       const { host } = this;
       const options = { host, port: PORT, user: "bank", password: PASSWORD, database: "postgres" };
       const client = new pg.Client(options);

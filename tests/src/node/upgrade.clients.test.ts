@@ -1,8 +1,7 @@
 /**
  * Nodes continue with the data of an earlier release, which `tests/data/make.sh` has written.
  *
- * `QUORATE_EARLIER` names the directory of that release, built: then its nodes are replaced one after the other while a
- * client writes, so that both releases work together.
+ * `tests/data/earlier-commit` names that release, and `npm run peers` builds it for the rolling upgrade.
  */
 
 import assert from "node:assert/strict";
@@ -10,15 +9,16 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
+import { type Cluster, NAMES, withCluster } from "@quorate/testkit/cluster";
+import { COMMAND, commandIn } from "@quorate/testkit/node-process";
+import { peerFile } from "@quorate/testkit/peers/installed";
+
 import { agree } from "../etcd/checks.ts";
 import { connect } from "../etcd/client.ts";
-import { type Cluster, NAMES, withCluster } from "@quorate/testkit/cluster";
-import { unpack } from "./earlier-data.ts";
 import { Load } from "../etcd/load.ts";
-import { COMMAND } from "@quorate/testkit/node-process";
+import { unpack } from "./earlier-data.ts";
 
 const prepare = unpack("earlier-release");
-const earlier = process.env["QUORATE_EARLIER"];
 
 /** Checks what the script has written. */
 async function checkContent(cluster: Cluster): Promise<void> {
@@ -61,25 +61,21 @@ test("nodes start with the data of an earlier release, and keep it", () =>
     await agree(cluster);
   }));
 
-test(
-  "nodes are upgraded one after the other while a client writes, and no acknowledged write is lost",
-  { skip: earlier === undefined && "QUORATE_EARLIER does not name an earlier release" },
-  (t) => {
-    const program = path.join(earlier ?? "", "apps/cli/bin/quorate.mjs");
-    return withCluster({ services: "etcd", prepare, program }, async (cluster) => {
-      const load = new Load(cluster);
-      load.start();
+test("nodes are upgraded one after the other while a client writes, and no acknowledged write is lost", (t) => {
+  const program = commandIn(peerFile("earlier", "."));
+  return withCluster({ services: "etcd", prepare, program }, async (cluster) => {
+    const load = new Load(cluster);
+    load.start();
+    await load.moves(50);
+    cluster.program = COMMAND;
+    for (const name of NAMES) {
+      await cluster.process(name).terminate();
+      await cluster.start(name);
       await load.moves(50);
-      cluster.program = COMMAND;
-      for (const name of NAMES) {
-        await cluster.process(name).terminate();
-        await cluster.start(name);
-        await load.moves(50);
-      }
-      await load.stop();
-      t.diagnostic(await load.check(cluster.endpoints()));
-      await checkContent(cluster);
-      await agree(cluster);
-    });
-  },
-);
+    }
+    await load.stop();
+    t.diagnostic(await load.check(cluster.endpoints()));
+    await checkContent(cluster);
+    await agree(cluster);
+  });
+});

@@ -1,13 +1,18 @@
-/** A MariaDB server from Debian's package, or a MySQL server if `QUORATE_MYSQLD` is the path of its program. */
+/** A MariaDB server from Debian's package, or a MySQL server with `QUORATE_TEST_DATABASE=mysql`. */
 
 import fs from "node:fs";
 import path from "node:path";
 
-import { DatabaseProcess, ownAddress, untilServing } from "./database-process.ts";
+import { ownAddress } from "../addresses.ts";
+import { DatabaseProcess } from "./database-process.ts";
+import { peerFile } from "./installed.ts";
 
 const PORT = 3306;
 const PASSWORD = "secret";
-const MYSQL = process.env["QUORATE_MYSQLD"];
+const MYSQL =
+  process.env["QUORATE_TEST_DATABASE"] === "mysql"
+    ? peerFile("mysql", "env/bin/mysqld")
+    : undefined;
 const PROGRAM = MYSQL ?? "/usr/sbin/mariadbd";
 const START = `CREATE DATABASE IF NOT EXISTS bank;
 CREATE USER IF NOT EXISTS 'bank'@'%' IDENTIFIED BY '${PASSWORD}';
@@ -72,7 +77,7 @@ export class MariaDbServer {
       ...settings,
     ]);
     const { createConnection } = await import("mysql2/promise");
-    await untilServing(this.process, async () => {
+    await this.process.serving(async () => {
       const connection = await createConnection({ uri: this.url, password: PASSWORD });
       await connection.end();
     });

@@ -1,0 +1,26 @@
+/** Releases what a test has opened. */
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import type { TestContext } from "node:test";
+
+const endings = new WeakMap<TestContext, (() => unknown)[]>();
+
+/** Runs `end` when the test ends; the last registered first. */
+export function atEnd(t: TestContext, end: () => unknown): void {
+  const known = endings.get(t);
+  if (known !== undefined) return void known.push(end);
+  const stack = [end];
+  endings.set(t, stack);
+  t.after(async () => {
+    for (const each of stack.toReversed()) await each();
+  });
+}
+
+/** A directory that is removed at the end of the test. */
+export function temporaryDirectory(t: TestContext): string {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
+  atEnd(t, () => fs.rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}

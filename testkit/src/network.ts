@@ -1,0 +1,55 @@
+/** A network between nodes that can be partitioned: one proxy for each direction between two nodes. */
+
+import { type Address, TcpProxy } from "./proxy.ts";
+
+export class Network<Name extends string | number> {
+  private readonly names: readonly Name[];
+  private readonly proxies = new Map<string, TcpProxy>();
+
+  constructor(names: readonly Name[]) {
+    this.names = names;
+  }
+
+  /** @param addressOf - The address for peers of each node. */
+  async open(addressOf: (name: Name) => Address): Promise<void> {
+    for (const from of this.names) {
+      for (const to of this.names) {
+        if (from !== to) this.proxies.set(`${from} ${to}`, await TcpProxy.open(addressOf(to)));
+      }
+    }
+  }
+
+  /** `host:port` at which `from` reaches `to`. */
+  address(from: Name, to: Name): string {
+    return this.proxy(from, to).address;
+  }
+
+  /** Blocks the connections that `from` opens to `to`. */
+  cut(from: Name, to: Name): void {
+    this.proxy(from, to).cut();
+  }
+
+  /** Blocks both directions between two nodes. */
+  part(one: Name, other: Name): void {
+    this.cut(one, other);
+    this.cut(other, one);
+  }
+
+  /** Blocks everything between a node and all others. */
+  isolate(name: Name): void {
+    for (const other of this.names) if (other !== name) this.part(name, other);
+  }
+
+  /** See {@link TcpProxy.repair}. */
+  repair(bytes: "late" | "lost"): void {
+    for (const proxy of this.proxies.values()) proxy.repair(bytes);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(Array.from(this.proxies.values(), (proxy) => proxy.close()));
+  }
+
+  private proxy(from: Name, to: Name): TcpProxy {
+    return this.proxies.get(`${from} ${to}`)!;
+  }
+}

@@ -1,0 +1,48 @@
+/** The development nodes of Foundry (anvil) and Hardhat: chain 31337, the usual accounts, a block for each transaction. */
+
+import fs from "node:fs";
+import path from "node:path";
+
+import { Servers } from "../servers.ts";
+import { peerFile } from "./installed.ts";
+
+const PORT = "8545";
+
+export class EthereumPeer extends Servers<"node"> {
+  /** For JSON-RPC over HTTP. */
+  readonly url: string = `http://${this.host}:${PORT}`;
+
+  /** Resolves when the node serves. */
+  static anvil(flags: readonly string[] = []): Promise<EthereumPeer> {
+    // The script in `.bin` would leave this program running when it is killed.
+    const platform = `${process.platform}-${process.arch.replace("x64", "amd64")}`;
+    const program = peerFile("anvil", `node_modules/@foundry-rs/anvil-${platform}/bin/anvil`);
+    const peer = new EthereumPeer();
+    return peer.start([program, "--host", peer.host, ...flags]);
+  }
+
+  /** Resolves when the node serves. @param network - `networks.hardhat` of its configuration. */
+  static hardhat(network: Readonly<Record<string, unknown>> = {}): Promise<EthereumPeer> {
+    const packages = peerFile("hardhat", "node_modules");
+    const peer = new EthereumPeer();
+    const configuration = `module.exports = ${JSON.stringify({ networks: { hardhat: network } })};`;
+    fs.writeFileSync(path.join(peer.directory, "hardhat.config.js"), configuration);
+    fs.symlinkSync(packages, path.join(peer.directory, "node_modules"));
+    return peer.start([
+      process.execPath,
+      "node_modules/.bin/hardhat",
+      "node",
+      "--hostname",
+      peer.host,
+    ]);
+  }
+
+  private async start(command: readonly string[]): Promise<this> {
+    const variables = { HARDHAT_DISABLE_TELEMETRY_PROMPT: "true" };
+    this.add("node", this.spawn("node", [...command, "--port", PORT], variables));
+    const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_chainId", params: [] });
+    const request = { method: "POST", headers: { "Content-Type": "application/json" }, body };
+    await this.started("node", async () => (await fetch(this.url, request)).ok);
+    return this;
+  }
+}

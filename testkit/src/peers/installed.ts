@@ -1,0 +1,25 @@
+/** Where `npm run peers` installs the programs that are not among the system's packages. */
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+
+/** Root starts MySQL as another user, which cannot read root's home directory. */
+const CACHE = process.getuid?.() === 0 ? "/var/cache" : path.join(os.homedir(), ".cache");
+
+/** Has a folder for each peer. All clones share it. */
+export const PEERS: string = process.env["QUORATE_PEERS"] ?? path.join(CACHE, "quorate-peers");
+
+/** Debian's package `chromium-headless-shell`. */
+export const CHROMIUM = "/usr/bin/chromium-headless-shell";
+
+/** @param peer - Its name in `tools/peers.sh`. */
+export function hasPeer(peer: string): boolean {
+  return fs.existsSync(path.join(PEERS, peer, ".installed"));
+}
+
+/** The path of a file of a peer. @throws Error with the command that installs the peer, if it is missing. */
+export function peerFile(peer: string, file: string): string {
+  if (!hasPeer(peer)) throw new Error(`${peer} is not installed: run "npm run peers -- ${peer}"`);
+  return path.join(PEERS, peer, file);
+}

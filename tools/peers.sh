@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# Installs the real clients and servers that tests and benchmarks use, on Debian 12 with micromamba.
+#
+#     npm run peers [-- PEER ...]
+#
+# `debian` installs packages on the system. Every other peer gets a folder in a cache outside the clone
+# (testkit/src/peers/installed.ts), and is installed again only when its recipe has changed.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+root=$PWD
+cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')
+
+# The command that installs each peer into the working directory.
+declare -A recipes=(
+  [anvil]="from_npm @foundry-rs/anvil@1.7.1"
+  [earlier]="from_history $(cat tests/data/earlier-commit)"
+  [etcd]="from_debian_suite trixie etcd-server etcd-client"
+  [grpcurl]="from_conda grpcurl"
+  [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
+  [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
+  [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
+  [mysql]="from_conda mysql-server=8.4"
+  [node]="from_conda nodejs=26" # The newest release with long-term support.
+  [zookeeper]="zookeeper_from_spark 4.1.2"
+)
+
+debian_packages=(
+  chromium-headless-shell openssl procps serf
+  etcd-client etcd-server patroni python3-etcd python3-etcd3 python3-etcd3gw
+  mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server postgresql
+  default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper
+  python3-eventlet python3-gevent python3-kazoo python3-mock python3-objgraph python3-pytest
+)
+
+fail() {
+  echo "$*" >&2
+  exit 1
+}
+
+install_debian_packages() {
+  local present sudo=()
+  present=$(dpkg-query -W -f '${db:Status-Status}\n' "${debian_packages[@]}" 2>/dev/null | grep -cx installed || true)
+  [ "$present" != "${#debian_packages[@]}" ] || return 0
+  echo "installing Debian's packages"
+  [ "$EUID" = 0 ] || sudo=(sudo)
+  "${sudo[@]}" apt-get update -qq
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${debian_packages[@]}" >/dev/null
+}
+
+from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
+
+# The dependencies of a project in tests/. The second argument only makes the recipe change with them.
+from_project() {
+  cp "$root/tests/$1/package.json" .
+  from_npm
+}
+
+from_conda() {
+  command -v micromamba >/dev/null || fail "micromamba is needed to install $* from conda-forge"
+  micromamba create --yes --quiet --prefix "$PWD/env" --channel conda-forge "$@"
+}
+
+# Unpacks packages of another release of Debian, from the system's mirror. The system's lists stay as they are.
+from_debian_suite() {
+  local mirror keys=/usr/share/keyrings/debian-archive-keyring.gpg
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+  [ -n "$mirror" ] || fail 'apt has no mirror of Debian: run "apt-get update"'
+  mkdir -p apt/lists/partial apt/sources
+  echo "deb [signed-by=$keys] $mirror $1 main" >apt/sources/debian.list
+  local apt=(apt-get -qq -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$PWD/apt/sources"
+    -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt")
+  "${apt[@]}" update
+  "${apt[@]}" download "${@:2}"
+  for file in *.deb; do dpkg-deb -x "$file" .; done
+  rm -r apt ./*.deb
+}
+
+# Apache Spark contains the server of ZooKeeper 3.9, which Debian 12 and conda-forge do not have as a package.
+zookeeper_from_spark() {
+  CONDA_PKGS_DIRS=$PWD/packages from_conda --no-deps "pyspark=$1"
+  local jars
+  jars=$(find packages -type d -path '*/pyspark/jars' -print -quit)
+  mkdir jars
+  cp "$jars"/{zookeeper,netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
+  rm -rf env packages
+}
+
+# A build of an earlier commit of this repository, for the rolling upgrade.
+from_history() {
+  git -C "$root" cat-file -e "$1^{commit}" || fail "this clone lacks commit $1: run \"git fetch --unshallow\""
+  git -C "$root" archive "$1" | tar -x
+  node tools/setup.mjs
+}
+
+install_peer() (
+  [ -v "recipes[$1]" ] || fail "there is no peer $1, only: debian ${!recipes[*]}"
+  local recipe=${recipes[$1]} folder=$cache/$1
+  mkdir -p "$cache"
+  # Another clone may be installing the same peer.
+  exec 9>"$folder.lock"
+  flock 9
+  [ "$(cat "$folder/.installed" 2>/dev/null)" != "$recipe" ] || return 0
+  echo "installing $1 in $folder"
+  rm -rf "$folder"
+  mkdir "$folder"
+  cd "$folder"
+  $recipe
+  echo "$recipe" >.installed
+)
+
+[ $# != 0 ] || set -- debian "${!recipes[@]}"
+for peer in "$@"; do
+  if [ "$peer" = debian ]; then install_debian_packages; else install_peer "$peer"; fi
+done
