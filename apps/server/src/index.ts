@@ -8,8 +8,6 @@ export {
   type RestoreOptions,
 } from "./backup/continued-cluster.ts";
 export { hasNodeData } from "./backup/directory-swap.ts";
-export { join, type JoinOptions } from "./members/join.ts";
-export { rejoin } from "./members/rejoin.ts";
 export { saveCluster, type SavedCluster } from "./members/saved-cluster.ts";
 export {
   type Addresses,
@@ -18,6 +16,5 @@ export {
   type RunningNodeOptions,
 } from "./running-node.ts";
 export { requestTls } from "./tls.ts";
-export { saveKept, withKept } from "./settings/kept-settings.ts";
-export { type CompleteSettings, joined, nodeSettings } from "./settings/node-settings.ts";
+export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { findPlace, withoutLostData } from "./members/place.ts";

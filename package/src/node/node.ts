@@ -2,9 +2,16 @@
 
 import { createHash } from "node:crypto";
 
-import { nodeSettings, RunningNode, saveKept } from "@quorate/server";
+import { createLogger } from "@quorate/net/logging";
+import {
+  type CompleteSettings,
+  findPlace,
+  nodeSettings,
+  RunningNode,
+  withoutLostData,
+} from "@quorate/server";
 
-import { connect, type Quorate } from "../index.ts";
+import { connect, type Quorate, QuorateError } from "../index.ts";
 import { JsonMachine } from "./json-machine.ts";
 import { checkedMachine, type Machine } from "./machine.ts";
 import { Proposer } from "./proposer.ts";
@@ -44,54 +51,67 @@ const FIRST_ID = 100;
 const IDS = 900;
 
 export class Node {
-  private readonly name: string;
-  private readonly node: RunningNode;
+  private readonly settings: CompleteSettings;
+  private readonly onFatal: (error: unknown) => void;
+  /** Functions that add a machine to the node, by the id of its group. */
+  private readonly machines = new Map<number, (node: RunningNode) => void>();
+  private readonly stopping = new AbortController();
+  private started: Promise<void> | undefined;
+  /** Undefined until the cluster has accepted the node. */
+  private node: RunningNode | undefined;
   private addresses: Readonly<Record<string, string>> = {};
 
   /** @throws Error that names the wrong option */
   constructor({ name, dataDir, cluster, services = ["etcd"], flags, onFatal }: NodeOptions) {
     const members = Object.entries(cluster ?? {}).map((member) => member.join("="));
-    const settings = nodeSettings({
+    this.settings = nodeSettings({
       flags: {
         name,
         dataDir,
         services: services.join(","),
         logLevel: "warn",
+        ...(cluster !== undefined && { cluster: members.join(",") }),
         // Alone, a node needs no known ports.
-        ...(cluster === undefined ? { portBase: 0 } : { cluster: members.join(",") }),
+        ...(cluster === undefined && !flags?.["cluster"] && !flags?.["join"] && { portBase: 0 }),
         ...flags,
       },
     });
-    this.name = name;
-    this.node = new RunningNode({
-      settings,
-      onListening: () => saveKept(settings.dataDir, settings.kept),
-      onFatal: onFatal ?? ((error) => queueMicrotask(() => raise(error))),
-    });
+    this.onFatal = onFatal ?? ((error) => queueMicrotask(() => raise(error)));
   }
 
   /**
    * Replicates a state machine under a name. Call it before {@link start}, on all nodes alike.
    * @throws TypeError that names the wrong property of the machine
-   * @throws HostError if the name collides with that of another machine
+   * @throws RangeError after the start, or if the name collides with that of another machine
    */
   replicate<State, Command, Result>(
     name: string,
     machine: Machine<State, Command, Result>,
   ): Replicated<State, Command, Result> {
     const checked = checkedMachine(machine);
-    const replica = new JsonMachine();
-    const group = this.node.replicate({ id: idOf(name), name, machine: replica });
-    const proposer = new Proposer(this.name, group, replica, checked);
+    const id = idOf(name);
+    if (this.started !== undefined) throw new RangeError("replicate must be called before start");
+    if (this.machines.has(id))
+      throw new RangeError(`${name} collides with another machine: choose another name`);
+    let proposer: Proposer<State, Command, Result> | undefined;
+    this.machines.set(id, (node) => {
+      const replica = new JsonMachine();
+      const group = node.replicate({ id, name, machine: replica });
+      proposer = new Proposer(this.settings.name, group, replica, checked);
+    });
     return {
-      execute: (command) => proposer.execute(command),
-      read: <Part>(select?: (state: State) => Part) => proposer.read(select),
+      execute: (command) => proposer?.execute(command) ?? notStarted(),
+      read: <Part>(select?: (state: State) => Part) => proposer?.read(select) ?? notStarted(),
     };
   }
 
-  /** Resolves when the node serves. A new cluster serves when most of its nodes have started. */
-  async start(): Promise<void> {
-    this.addresses = await this.node.start();
+  /**
+   * Resolves when the node serves. A new cluster serves when most of its nodes have started. With the flag `join`, the
+   * node first waits for `quorate members add`.
+   */
+  start(): Promise<void> {
+    this.started ??= this.run();
+    return this.started;
   }
 
   /** `host:port` of a port of this node, by its name: `etcd`, `http`, `peer`. */
@@ -108,9 +128,36 @@ export class Node {
   }
 
   /** Transfers leadership to another node within `graceMs`, and stops. */
-  stop(graceMs: number = 1000): Promise<void> {
-    return this.node.stop(graceMs);
+  async stop(graceMs: number = 1000): Promise<void> {
+    this.stopping.abort();
+    await this.node?.stop(graceMs);
   }
+
+  private async run(): Promise<void> {
+    const { signal } = this.stopping;
+    const logger = createLogger(this.settings.name, this.settings.logLevel);
+    const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
+    const settings = await findPlace(this.settings, { onWait, signal });
+    if (settings === undefined || signal.aborted) return notStarted();
+    const node = new RunningNode({ settings, onFatal: (error) => void this.fail(settings, error) });
+    this.node = node;
+    for (const add of this.machines.values()) add(node);
+    this.addresses = await node
+      .start()
+      .catch((error: unknown) => raise(withoutLostData(settings, error)));
+  }
+
+  /** Closes the ports, so that clients go to other nodes. A start that fails reports its error itself. */
+  private async fail(settings: CompleteSettings, error: unknown): Promise<void> {
+    const [start] = await Promise.allSettled([this.started]);
+    if (start.status === "rejected") return;
+    await Promise.allSettled([this.stop(0)]);
+    this.onFatal(withoutLostData(settings, error));
+  }
+}
+
+function notStarted(): Promise<never> {
+  return Promise.reject(new QuorateError("unavailable", "the node has not started", "never"));
 }
 
 /** The same on every node and in every release. */

@@ -25,6 +25,7 @@ export interface ClusterOptions {
 
 /** Fast elections, and yet none when a busy machine holds a thread back for a moment. */
 const TIMES = { electionMs: 300, heartbeatMs: 20 };
+const OWN_FLAGS = ["name", "dataDir", "cluster", "join", "rejoin"];
 const LEADER_MS = 30_000;
 const POLL_MS = 5;
 
@@ -46,6 +47,9 @@ export class Cluster {
 
   private constructor({ nodes = 3, services = ["etcd"], flags = {} }: ClusterOptions) {
     if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError("nodes is a number from 1 on");
+    const own = OWN_FLAGS.find((flag) => flag in flags);
+    if (own !== undefined)
+      throw new RangeError(`flags cannot have ${own}: the cluster places its nodes itself`);
     this.services = services;
     this.directory = mkdtempSync(path.join(os.tmpdir(), "quorate-test-"));
     directories.add(this.directory);

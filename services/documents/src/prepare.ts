@@ -13,8 +13,7 @@ import { DocumentStore } from "./state/document-store.ts";
 
 export function prepare(host: ServiceHost, settings: DocumentsSettings): PreparedService {
   const { node, logger, group } = host;
-  const { documentsKeyFile, documentsOrigins: origins, documentsBytes: quotaBytes } = settings;
-  const { documentsRate: rate } = settings;
+  const { documentsKeyFile, documentsBytes } = settings;
   const documents = new DocumentStore();
   const server = new DocumentServer({
     node,
@@ -22,16 +21,14 @@ export function prepare(host: ServiceHost, settings: DocumentsSettings): Prepare
     documents,
     presenceId: group.id + 1,
     ...(documentsKeyFile !== "" && { access: accessWith(documentsKeyFile) }),
-    origins,
-    quotaBytes,
-    rate,
+    settings,
     onError: (error) => logger.error({ err: error }, "a call has failed"),
   });
   return {
     listen: () => Promise.resolve({}),
     close: (graceMs) => server.close(graceMs),
     stats: () => server.stats(),
-    size: () => ({ bytes: server.stats().bytes, maxBytes: quotaBytes }),
+    size: () => ({ bytes: server.stats().bytes, maxBytes: documentsBytes }),
     upgrades: server.upgrades,
     operations: documentOperations(server.administration),
   };

@@ -124,7 +124,7 @@ test(
   "a client with an edit that is too large is told so, and does not repeat it",
   limits,
   async (t) => {
-    const { url } = await startService(t, { quotaBytes: 16 << 20 });
+    const { url } = await startService(t, { documentsBytes: 16 << 20 });
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     const closed = new Promise<{ code: number; reason: string }>((resolve) => {
@@ -141,7 +141,7 @@ test(
   "a full node refuses edits, and their clients connect again after a pause",
   limits,
   async (t) => {
-    const { url, documents } = await startService(t, { quotaBytes: 1000 });
+    const { url, documents } = await startService(t, { documentsBytes: 1000 });
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     ann.text.insert(0, "x".repeat(2000));
@@ -287,7 +287,7 @@ test(
 );
 
 test("a client that sends too much is read more slowly, and loses nothing", limits, async (t) => {
-  const { url, documents } = await startService(t, { rate: 100 });
+  const { url, documents } = await startService(t, { documentsRate: 100 });
   const ann = openWithYWebsocket(t, url, "a");
   await until(() => ann.provider.synced);
   const before = performance.now();
@@ -302,7 +302,7 @@ test(
   "a client that asks for a whole document again and again is read more slowly",
   limits,
   async (t) => {
-    const { url } = await startService(t, { rate: 100 });
+    const { url } = await startService(t, { documentsRate: 100 });
     const ann = openWithYWebsocket(t, url, "a");
     ann.text.insert(0, "x".repeat(1 << 20));
     const bob = openWithYWebsocket(t, url, "a");

@@ -7,11 +7,13 @@ import type { TestContext } from "node:test";
 
 import { type Group, Node } from "@quorate/host";
 import { HttpPort, router, upgradeRouter } from "@quorate/http";
+import { defaultsOf } from "@quorate/service/settings";
 import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 
 import { DocumentServer, type DocumentServerOptions } from "./gateway/server.ts";
+import { type DocumentsSettings, settings } from "./settings.ts";
 import type { DocumentResult } from "./state/commands.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
@@ -27,7 +29,7 @@ export interface RunningService {
 }
 
 export type ServiceOptions = Partial<
-  Pick<DocumentServerOptions, "access" | "quotaBytes" | "rate" | "partialBytes">
+  Pick<DocumentServerOptions, "access" | "partialBytes"> & DocumentsSettings
 >;
 
 /** Starts a cluster of one node. It is stopped after the test. */
@@ -51,7 +53,15 @@ export async function startService(
   const onError = (error: unknown): void => {
     throw error;
   };
-  const server = new DocumentServer({ node, group, documents, presenceId: 2, onError, ...options });
+  const server = new DocumentServer({
+    node,
+    group,
+    documents,
+    presenceId: 2,
+    onError,
+    ...options,
+    settings: { ...defaultsOf(settings), ...options },
+  });
   await node.start();
   const port = new HttpPort({
     handler: router({ routes: () => new Map() }),

@@ -37,7 +37,7 @@ test(
   "a copy that is longer than one message is stored as one edit, and its parts take no room",
   limits,
   async (t) => {
-    const service = await startService(t, { quotaBytes: 10 << 20 });
+    const service = await startService(t, { documentsBytes: 10 << 20 });
     const doc = new Doc({ client: 1 });
     const text = doc.root("text", SharedText);
     for (const letter of "abc") text.insert(0, letter.repeat(3 << 20));
@@ -113,7 +113,7 @@ test(
 );
 
 test("edits that a full cluster has refused are stored when there is room", limits, async (t) => {
-  const service = await startService(t, { quotaBytes: 1000 });
+  const service = await startService(t, { documentsBytes: 1000 });
   const endpoints = [endpoint(service)];
   const large = new Doc({ client: 1 });
   const other = share(t, { name: "large", endpoints, doc: large });

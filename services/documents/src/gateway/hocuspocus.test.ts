@@ -9,8 +9,8 @@ import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
 
-import { tokenAccess } from "./access.ts";
 import { openWithYWebsocket, startService, until } from "../service.fixture.ts";
+import { tokenAccess } from "./access.ts";
 
 const limits = { timeout: 20_000 };
 const KEY = Buffer.from("a key that only tests have, 32 bytes");
@@ -92,7 +92,7 @@ test("edits without a connection count as unsynced until all are stored", limits
 });
 
 test("edits without a connection count as unsynced if only some have room", limits, async (t) => {
-  const { url, documents } = await startService(t, { quotaBytes: 1 });
+  const { url, documents } = await startService(t, { documentsBytes: 1 });
   const { socket, provider } = editOffline(t, url);
   await new Promise((resolve) => socket.on("close", resolve));
   assert.equal(documents.size, 1);
@@ -266,7 +266,7 @@ test(
   "an edit that cannot be stored is refused once, and other documents of the connection go on",
   limits,
   async (t) => {
-    const { url, documents } = await startService(t, { quotaBytes: 8 << 20 });
+    const { url, documents } = await startService(t, { documentsBytes: 8 << 20 });
     const socket = socketTo(t, url);
     const ann = open(t, url, { name: "a", socket });
     const other = open(t, url, { name: "b", socket });

@@ -6,23 +6,25 @@
 import { randomInt } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 
-import { systemClock } from "@quorate/service";
 import type { Driver, Group, Node } from "@quorate/host";
-import type { AcceptUpgrade, AllowedOrigins } from "@quorate/http";
+import type { AcceptUpgrade } from "@quorate/http";
 import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
+import { systemClock } from "@quorate/service";
 
+import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
+import { type DocumentsSettings } from "../settings.ts";
+import type { DocumentResult } from "../state/commands.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { CLOSE } from "../wire/channel.ts";
 import { type Access, openAccess } from "./access.ts";
 import type { Administration } from "./administration.ts";
 import { nameFault } from "./connection.ts";
 import { DocumentGateway } from "./gateway.ts";
-import { type DocumentStats, DocumentMetrics } from "./metrics.ts";
-import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
-import type { DocumentResult } from "../state/commands.ts";
-import type { DocumentStore } from "../state/document-store.ts";
-import { CLOSE } from "../wire/channel.ts";
+import { DocumentMetrics, type DocumentStats } from "./metrics.ts";
 
 export interface DocumentServerOptions {
+  readonly settings: DocumentsSettings;
   readonly node: Node;
   readonly group: Group<DocumentResult>;
   readonly documents: DocumentStore;
@@ -30,12 +32,6 @@ export interface DocumentServerOptions {
   readonly presenceId: number;
   /** Default: everyone may read and write. */
   readonly access?: Access;
-  /** Web pages on other hosts that may use documents. Default: none. */
-  readonly origins?: AllowedOrigins;
-  /** Maximum size of all documents in memory. Default: 1 GiB. */
-  readonly quotaBytes?: number;
-  /** Messages of a client in a second, beyond which it is read more slowly. Default: 500. */
-  readonly rate?: number;
   /** Memory for messages of all clients that have arrived in part. Default: 256 MiB. */
   readonly partialBytes?: number;
   readonly onError: (error: unknown) => void;
@@ -46,8 +42,6 @@ const PATH = "/documents";
 
 /** Longer messages are not received. Other servers for Yjs have the same limit, the default of `ws`. */
 const MESSAGE_BYTES = 100 << 20;
-const QUOTA_BYTES = 2 ** 30;
-const RATE = 500;
 /** Time between pings: a client that does not answer one before the next is gone. */
 const PING_MS = 30_000;
 
@@ -72,10 +66,14 @@ export class DocumentServer {
   private isClosing = false;
 
   constructor(options: DocumentServerOptions) {
-    const { node, group, documents, onError, quotaBytes = QUOTA_BYTES } = options;
-    const { access = openAccess, rate = RATE } = options;
+    const { node, group, documents, onError, settings } = options;
+    const { access = openAccess } = options;
     const sockets = new WebSocketPort({
-      pages: { origins: options.origins ?? [], ofOwnHost: true, remedy: "see --documents-origins" },
+      pages: {
+        origins: settings.documentsOrigins,
+        ofOwnHost: true,
+        remedy: "see --documents-origins",
+      },
       forbiddenCode: CLOSE.forbidden,
       messageBytes: MESSAGE_BYTES,
       partialBytes: options.partialBytes,
@@ -85,8 +83,8 @@ export class DocumentServer {
     this.gateway = new DocumentGateway({
       group,
       documents,
-      quotaBytes,
-      rate,
+      quotaBytes: settings.documentsBytes,
+      rate: settings.documentsRate,
       clock: systemClock,
       randomId: () => randomInt(1, 2 ** 32),
       authorize: (name, token, reply, fail) => void access(name, token).then(reply, fail),

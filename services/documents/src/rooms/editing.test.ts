@@ -23,8 +23,8 @@ test(
 );
 
 test("concurrent edits exceed the quota by at most one of them", { timeout: 60_000 }, async (t) => {
-  const [quotaBytes, EDIT_BYTES] = [1 << 20, 100_000];
-  const { url, documents } = await startService(t, { quotaBytes });
+  const [documentsBytes, EDIT_BYTES] = [1 << 20, 100_000];
+  const { url, documents } = await startService(t, { documentsBytes });
   // Each provider listens for the exit of the process.
   process.setMaxListeners(100);
   const editors = Array.from({ length: 64 }, (_, i) => openWithYWebsocket(t, url, `d${i}`));
@@ -35,11 +35,11 @@ test("concurrent edits exceed the quota by at most one of them", { timeout: 60_0
     text.insert(0, "x".repeat(EDIT_BYTES));
   }
   await until(() => documents.size + refused.size >= editors.length);
-  assert.equal(documents.size, Math.ceil(quotaBytes / EDIT_BYTES));
+  assert.equal(documents.size, Math.ceil(documentsBytes / EDIT_BYTES));
 });
 
 test("an edit that was not stored takes no room", { timeout: 20_000 }, async (t) => {
-  const { url, documents } = await startService(t, { quotaBytes: 1000 });
+  const { url, documents } = await startService(t, { documentsBytes: 1000 });
   const ann = openWithYWebsocket(t, url, "a", { schema: "2" });
   const bob = openWithYWebsocket(t, url, "a", { schema: "1" });
   await until(() => ann.provider.synced && bob.provider.synced);

@@ -5,7 +5,6 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
-import type { AllowedOrigins } from "@quorate/http";
 import {
   type Engine,
   type EngineVocabulary,
@@ -14,14 +13,15 @@ import {
   recordCodec,
 } from "@quorate/blockchain";
 import type { Driver, Node } from "@quorate/host";
+import type { AllowedOrigins } from "@quorate/http";
 import type { Codec, NodeId } from "@quorate/kernel";
 import type { Address, PortTls } from "@quorate/net";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
-import type { RpcNode } from "../rpc/method.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
+import type { RpcNode } from "../rpc/method.ts";
 import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
@@ -46,7 +46,7 @@ export interface NetworkOptions {
   readonly kind: EngineKind;
   readonly chain: ChainSettings;
   /** States that are kept before the last final block; 0: all. */
-  readonly stateHistory?: number;
+  readonly stateHistory: number;
   /** Addresses of the first validators, the same on every node. */
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
@@ -172,7 +172,7 @@ export class NetworkNode {
    */
   async listen(address: Address): Promise<Address> {
     const { origins, tls, version, node: host, dataDir, chain, kind, key } = this.options;
-    const { stateHistory = 0 } = this.options;
+    const { stateHistory } = this.options;
     const onError = (error: unknown): void => host.abort(error);
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
     const settings = { ...chain, ...(history && { history }) };

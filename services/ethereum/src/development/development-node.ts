@@ -2,16 +2,18 @@
 
 import type { AllowedOrigins } from "@quorate/http";
 import type { Address, PeerWarnings, PortTls } from "@quorate/net";
+import { defaultsOf } from "@quorate/service/settings";
 import type { Registry } from "prom-client";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { type ChainInspection, inspectionOf } from "../consensus/inspection.ts";
+import { ExecutionClient } from "../execution-client.ts";
 import type { Genesis } from "../execution/genesis-state.ts";
 import type { HardforkName } from "../execution/rules.ts";
 import type { Hex } from "../execution/transactions.ts";
-import { ExecutionClient } from "../execution-client.ts";
-import type { RpcNode } from "../rpc/method.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
+import type { RpcNode } from "../rpc/method.ts";
+import { settings } from "../settings.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./accounts.ts";
 import { DevelopmentChain } from "./development-chain.ts";
@@ -35,7 +37,7 @@ export interface DevelopmentOptions {
   readonly onBug?: (context: string, error: unknown) => void;
 }
 
-const CHAIN_ID = 31_337;
+const DEFAULTS = defaultsOf(settings);
 const GAS_LIMIT = 30_000_000n;
 const GWEI = 1_000_000_000n;
 /**
@@ -49,7 +51,7 @@ export class DevelopmentNode {
   private readonly endpoint: Endpoint;
 
   private constructor(client: ExecutionClient, wallet: Wallet, options: DevelopmentOptions) {
-    const { origins = "*", tls, warnings, registry, onBug = print } = options;
+    const { origins = DEFAULTS.ethereumOrigins, tls, warnings, registry, onBug = print } = options;
     this.client = client;
     this.chain = new DevelopmentChain(client, (error) => onBug("mining", error));
     const node: RpcNode = {
@@ -68,7 +70,7 @@ export class DevelopmentNode {
    * const { port } = await node.listen({ host: "127.0.0.1", port: 8545 });
    */
   static async create(options: DevelopmentOptions = {}): Promise<DevelopmentNode> {
-    const { chainId = CHAIN_ID, hardfork = "osaka", keys = DEVELOPMENT_KEYS } = options;
+    const { chainId = DEFAULTS.chainId, hardfork = "osaka", keys = DEVELOPMENT_KEYS } = options;
     const wallet = new Wallet(keysByAddress(keys));
     const genesis: Genesis = {
       accounts: fundedAccounts(wallet.addresses),
