@@ -27,6 +27,7 @@ import { minifySync } from "oxc-minify";
 import { licences } from "./licences.mjs";
 import { site } from "./site.mjs";
 import { TypeFiles } from "./type-files.mjs";
+import { walk, workspaces } from "./workspaces.mjs";
 
 const OUTPUT = path.resolve(process.argv[2] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
@@ -49,8 +50,7 @@ const MODULES = {
   "node-worker": "package/bin/node-worker.mjs",
   "fleet-worker": "apps/cli/dist/lab/fleet-worker.js",
   "exam-worker": "apps/cli/dist/lab/exam-worker.js",
-  "mining-worker": "services/ethereum/dist/consensus/mining-worker.js",
-  "password-worker": "services/etcd/dist/gateway/auth/password-worker.js",
+  ...serviceWorkers(),
 };
 
 const manifest = JSON.parse(readFileSync("package/package.json", "utf8"));
@@ -100,6 +100,15 @@ async function emit(options) {
     // Node prints the whole line of an uncaught error.
     writeFileSync(file, transformSync(code, { minifyWhitespace: true, lineLimit: 160 }).code);
   }
+}
+
+/** The threads of services, by name. */
+function serviceWorkers() {
+  const services = workspaces().filter((directory) => directory.startsWith("services"));
+  const sources = services.flatMap((directory) => walk(path.join(directory, "src")));
+  const compiled = (file) => file.replace(/\bsrc\b(.*)ts$/, "dist$1js");
+  const workers = sources.filter((file) => file.endsWith("-worker.ts"));
+  return Object.fromEntries(workers.map((file) => [path.basename(file, ".ts"), compiled(file)]));
 }
 
 async function bundleCode() {

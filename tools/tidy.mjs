@@ -11,7 +11,7 @@
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
  * - plain language (docs/internals/style.md): no pronouns for machines, and no broken links.
  */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -172,6 +172,8 @@ const names = new Map(directories.map((directory) => [manifestOf(directory).name
 for (const directory of directories) checkWorkspace(directory);
 for (const file of ROOT_FILES) if (!existsSync(file)) problem(file, "is missing");
 checkTracked();
+const links = spawnSync(process.execPath, ["tools/link.mjs", "--check"], { encoding: "utf8" });
+if (links.status !== 0) problems.push(links.stderr.trim());
 
 for (const line of problems) console.error(line);
 if (problems.length === 0) console.log(`tidy: ${directories.length} workspaces in order`);
@@ -188,11 +190,6 @@ function checkWorkspace(directory) {
     if (!allowed.includes(dependency) && !allowed.includes(layerOf(dependency))) {
       problem(`${directory}/package.json`, `must not depend on ${dependency}`);
     }
-  }
-  const referenced = referencesOf(directory);
-  const wanted = declared.toSorted((a, b) => a.localeCompare(b)).join(", ");
-  if (referenced !== wanted) {
-    problem(`${directory}/tsconfig.json`, `references [${referenced}], depends on [${wanted}]`);
   }
   checkImports(directory, declared, ours(manifest.devDependencies));
   const readme = path.join(directory, "README.md");
@@ -275,16 +272,6 @@ function manifestOf(directory) {
 
 function ours(dependencies = {}) {
   return Object.keys(dependencies).flatMap((name) => names.get(name) ?? []);
-}
-
-function referencesOf(directory) {
-  const { references = [] } = JSON.parse(
-    readFileSync(path.join(directory, "tsconfig.json"), "utf8"),
-  );
-  return references
-    .map(({ path: to }) => path.join(directory, to))
-    .toSorted((a, b) => a.localeCompare(b))
-    .join(", ");
 }
 
 function problem(file, text) {

@@ -1,4 +1,4 @@
-/** The services that a node can run. After a change, `npm run link` updates the manifests. */
+/** The services that a node can run. After a change, `npm run generate` updates the manifests. */
 
 export { chubby } from "@quorate/chubby/service";
 export { documents } from "@quorate/documents/service";

@@ -249,7 +249,7 @@ function withoutQuorum(group: string, down: readonly string[]): string {
 }
 
 /** A member with the address `HOST:PEERPORT` in the log. */
-export function memberAt(name: string, address: string): Member | undefined {
+function memberAt(name: string, address: string): Member | undefined {
   const place = memberAddress(address);
   return place && { name, ...place };
 }

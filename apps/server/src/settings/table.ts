@@ -3,7 +3,7 @@
  * messages are generated from this table and from the services' tables.
  */
 
-import type { EngineName } from "@quorate/consensus";
+import { type EngineName, LEADER_TIMES, REPLICA_DEFAULTS } from "@quorate/consensus";
 import { parseAddress } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import {
@@ -63,7 +63,10 @@ export interface NodeSettings {
 }
 
 const ports: readonly NamedPort[] = [...NODE_PORTS, ...catalogue.flatMap((row) => row.ports)];
-const layout = ports.map(({ name, offset }) => `+${offset} ${name}`).join(", ");
+const layout = ports
+  .toSorted((a, b) => a.offset - b.offset)
+  .map(({ name, offset }) => `+${offset} ${name}`)
+  .join(", ");
 
 const names = parsedText("a list of host names with commas", (list) => {
   const all = split(list);
@@ -182,20 +185,20 @@ export const nodeTable: SettingTable<NodeSettings> = {
     argument: "<ms>",
     description: "time without a heartbeat after which a new leader is elected",
     ...wholeNumber("a whole number of milliseconds", 50, 60_000),
-    fallback: 500,
+    fallback: LEADER_TIMES.electionMs,
   },
   heartbeatMs: {
     argument: "<ms>",
     description: "interval between heartbeats of an idle leader",
     ...wholeNumber("a whole number of milliseconds", 5, 20_000),
-    fallback: 100,
+    fallback: LEADER_TIMES.heartbeatMs,
   },
   checkpointBytes: {
     argument: "<bytes>",
     description:
       "size of the log at which a small state is checkpointed; a larger one has a longer log",
     ...wholeNumber("a whole number of bytes", 65_536, 68_719_476_736),
-    fallback: 64 << 20,
+    fallback: REPLICA_DEFAULTS.checkpointBytes,
   },
   logLevel: {
     argument: "<level>",

@@ -54,12 +54,14 @@ export interface LeaderSettings {
   readonly hierarchy?: Hierarchy | undefined;
 }
 
+/** The defaults that operators can change. */
+export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
+
 /** For a local network, one machine or one region. */
 export function leaderDefaults(initial: InitialMembers): LeaderSettings {
   return {
     initial,
-    electionMs: 500,
-    heartbeatMs: 100,
+    ...LEADER_TIMES,
     appendBytes: 1 << 20,
     inflightMessages: 256,
     inflightBytes: 16 << 20,

@@ -1,0 +1,92 @@
+/**
+ * For `npm run generate`: writes the entries that follow from others. The server depends on the services in its list, each
+ * TypeScript project references the dependencies of its package, and the root references all projects. A new workspace
+ * gets its two projects. With `--check` it only reports the files that are out of date.
+ */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { posix as path } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { workspaces } from "./workspaces.mjs";
+
+process.chdir(fileURLToPath(new URL("..", import.meta.url)));
+
+const TESTS = ["src/**/*.test.ts", "src/**/*.fixture.ts"];
+const directories = workspaces().map((directory) => directory.replaceAll("\\", "/"));
+const byName = new Map(directories.map((each) => [read(`${each}/package.json`).name, each]));
+
+linkServices();
+for (const directory of directories) linkProjects(directory);
+refer(
+  "tsconfig.json",
+  directories.map((directory) => `${directory}/tsconfig.test.json`),
+);
+
+function linkServices() {
+  const file = "apps/server/package.json";
+  const manifest = read(file);
+  const list = readFileSync("apps/server/src/services.ts", "utf8");
+  const listed = Array.from(list.matchAll(/"(@quorate\/[\w-]+)\/service"/g), ([, name]) => name);
+  const present = Object.keys(manifest.dependencies);
+  const others = present.filter((name) => {
+    return !name.startsWith("@quorate/") || byName.get(name)?.startsWith("services/") === false;
+  });
+  const wanted = [...others, ...listed].toSorted((a, b) => a.localeCompare(b));
+  if (areSame(present, wanted)) return;
+  const entries = wanted.map((name) => [name, manifest.dependencies[name] ?? manifest.version]);
+  write(file, { ...manifest, dependencies: Object.fromEntries(entries) });
+}
+
+function linkProjects(directory) {
+  const { dependencies, devDependencies } = read(`${directory}/package.json`);
+  const pathsOf = (packages = {}) =>
+    Object.keys(packages).flatMap((name) =>
+      byName.has(name) ? path.relative(directory, byName.get(name)) : [],
+    );
+  const project = (name, options) => ({
+    extends: path.relative(directory, "tsconfig.host.json"),
+    compilerOptions: {
+      rootDir: "src",
+      outDir: "dist",
+      tsBuildInfoFile: `dist/${name}.tsbuildinfo`,
+      ...options,
+    },
+  });
+  refer(`${directory}/tsconfig.json`, pathsOf(dependencies), {
+    ...project("src"),
+    include: ["src"],
+    exclude: TESTS,
+  });
+  refer(
+    `${directory}/tsconfig.test.json`,
+    ["./tsconfig.json", ...pathsOf({ ...dependencies, ...devDependencies })],
+    // With `files`, a project may have no test yet.
+    { ...project("test", { isolatedDeclarations: false }), files: [], include: TESTS },
+  );
+}
+
+/** @param initial - The project, if the file is missing. */
+function refer(file, wanted, initial) {
+  const project = existsSync(file) ? read(file) : initial;
+  const present = (project.references ?? []).map((reference) => reference.path);
+  if (project !== initial && areSame(present, wanted)) return;
+  const paths = new Set([...present.filter((each) => wanted.includes(each)), ...wanted]);
+  write(file, { ...project, references: Array.from(paths, (each) => ({ path: each })) });
+}
+
+function areSame(some, others) {
+  return some.length === others.length && others.every((each) => some.includes(each));
+}
+
+function read(file) {
+  return JSON.parse(readFileSync(file, "utf8"));
+}
+
+function write(file, content) {
+  if (process.argv.includes("--check")) {
+    console.error(`${file}: is out of date; npm run generate writes it`);
+    process.exitCode = 1;
+  } else {
+    writeFileSync(file, `${JSON.stringify(content, undefined, 2)}\n`);
+  }
+}
