@@ -7,7 +7,8 @@
  * ids. Format marks are aligned like other content.
  */
 
-import { type Branch, NONE, type Sequence } from "../core/branch.ts";
+import { type Branch, type Sequence } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import {
   type Content,
   copyOf,

@@ -3,7 +3,8 @@
 import { crc32c, utf8 } from "@quorate/kernel";
 
 import { sameBytes } from "../../same-bytes.ts";
-import { type Branch, NONE, type Sequence } from "../core/branch.ts";
+import { type Branch, type Sequence } from "../core/branch.ts";
+import { NONE } from "../core/items.ts";
 import {
   type Content,
   isDivisible,
