@@ -1,6 +1,6 @@
 /** Leadership: a lock that is acquired again after each loss. */
 
-import { pause, QuorateError } from "@quorate/calls";
+import { hasCode, pause } from "@quorate/calls";
 
 import { type Lock, type Locking, type LockOptions, withLock } from "./lock.ts";
 import { type Settled, settled } from "./settled.ts";
@@ -23,8 +23,8 @@ export async function lead<T>(
     const term = await elected(locking, name, work, options);
     if (term.type === "ended") return term.value;
     if (term.type === "failed") throw term.error;
-    await pause(RETRY_MS, { signal: options.signal });
-    options.signal?.throwIfAborted();
+    await pause(RETRY_MS, { signal: locking.stop });
+    locking.stop.throwIfAborted();
   }
 }
 
@@ -38,8 +38,8 @@ async function elected<T>(
     return await withLock(locking, name, (leader) => settled(() => work(leader)), options);
   } catch (error) {
     // These concern the election: errors of the work are values here. If the leadership was lost, they do not matter.
-    const isPassing = error instanceof QuorateError && ["lost", "unavailable"].includes(error.code);
-    if (isPassing) return { type: "lost" };
+
+    if (hasCode(error, "lost", "unavailable")) return { type: "lost" };
     throw error;
   }
 }

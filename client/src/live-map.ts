@@ -3,6 +3,7 @@
 import { closed } from "@quorate/calls";
 
 import type { Entry } from "./keys.ts";
+import { isData } from "./queue.ts";
 import type { Batch, Service, State } from "./service.ts";
 
 /** Called after each change of the map; `value` is undefined if the key was deleted. */
@@ -76,7 +77,11 @@ export class LiveMap implements ReadonlyMap<string, string> {
     for (const [name, value] of this.map) visit(value, name, this);
   }
 
-  /** Stops following. The map keeps its last state. */
+  /**
+   * Stops following. The map keeps its last state.
+   * @example
+   * limits.close();
+   */
   close(): void {
     this.stopping.abort();
   }
@@ -95,12 +100,12 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private named(entries: readonly Entry[]): ReadonlyMap<string, string> {
-    return new Map(entries.map(({ key, value }) => [this.nameOf(key), value]));
+    return new Map(entries.filter(isData).map(({ key, value }) => [this.nameOf(key), value]));
   }
 
   private apply({ changes }: Batch): void {
     const transactions = new Map<number, [string, string | undefined][]>();
-    for (const { revision, key, value } of changes) {
+    for (const { revision, key, value } of changes.filter(isData)) {
       const transaction = transactions.get(revision) ?? [];
       transactions.set(revision, transaction);
       transaction.push([this.nameOf(key), value]);

@@ -29,7 +29,10 @@ class TestSession implements Session {
 }
 
 function locking(openSession: () => Promise<Session>): Locking {
-  return { service: {} as Service, openSession };
+  return {
+    service: { hasLockDelay: true, openSession } as unknown as Service,
+    stop: new AbortController().signal,
+  };
 }
 
 /** Runs `work` under a lock, and expects that the lock is lost. */

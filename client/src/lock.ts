@@ -3,17 +3,25 @@
 import { QuorateError } from "@quorate/calls";
 
 import { checkKey, type Keys } from "./keys.ts";
-import type { Place, Service, Session } from "./service.ts";
-import { lostLock } from "./validity.ts";
+import { awaitMarkers, putMarker } from "./lock-delay.ts";
+import type { LockRequest, Place, Service, Session } from "./service.ts";
+import { anyOf, orAborted } from "./signals.ts";
+import { checkTtl, lostLock } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface LockOptions {
   /** Seconds after which the lock is free if its holder is lost. A whole number, at least 2. Default 10. */
   readonly ttl?: number;
-  /** Stops waiting for the lock. The call then fails with the reason of the signal. */
+  /** Stops waiting: the call then fails with the reason of the signal. With `lead` it also aborts the signal of the leader. */
   readonly signal?: AbortSignal;
   /** Text that other clients read in the key of the lock, such as the address of the holder. Default empty. */
   readonly value?: string;
+  /** Seconds that the work has to stop after the loss of the lock, before the next holder begins. A whole number up to 60. Default 0. */
+  readonly delay?: number;
+  /** Holds the lock together with other shared holders. Default false. */
+  readonly shared?: boolean;
+  /** Fails as `busy` instead of waiting. Default false. */
+  readonly ifFree?: boolean;
 }
 
 /** A lock while it is held. */
@@ -24,88 +32,151 @@ export interface Lock {
    */
   readonly token: number;
   /**
-   * Aborts when the lock is lost, before another client gets it. Code that blocks the process runs on before the signal can
-   * abort, so write through the lock.
+   * Aborts when the work should stop: the lock is lost, or the client is closing. Code that blocks the process runs on before the
+   * signal can abort, so write through the lock.
    */
   readonly signal: AbortSignal;
-  /** Sets a key if the lock is held at that moment. @throws QuorateError `lost` otherwise */
+  /**
+   * Sets a key if the lock is held at that moment.
+   * @throws QuorateError `lost` otherwise
+   * @example
+   * await lock.put("owner", "web-1");
+   */
   readonly put: (key: string, value: string | Uint8Array) => Promise<number>;
-  /** Likewise. */
+  /**
+   * Deletes keys under the same condition.
+   * @example
+   * await lock.delete({ prefix: "drafts/" });
+   */
   readonly delete: (keys: Keys) => Promise<number>;
-  /** Likewise. */
+  /**
+   * Commits a transaction under the same condition.
+   * @example
+   * await lock.txn(async (tx) => tx.put("log", `${(await tx.get("log")) ?? ""}sent;`));
+   */
   readonly txn: <T>(work: (transaction: Transaction) => T | Promise<T>) => Promise<T>;
 }
+
+export type Work<T> = (lock: Lock) => T | Promise<T>;
 
 /** What locks need of a client. */
 export interface Locking {
   readonly service: Service;
-  readonly openSession: (ttlSeconds: number) => Promise<Session>;
+  /** Ends the wait, or asks the work to stop. The lock is held until the work has ended. */
+  readonly stop: AbortSignal;
 }
 
 const TTL_SECONDS = 10;
+const MOST_DELAY_SECONDS = 60;
 
 /**
  * Waits for the lock, runs `work` and releases the lock.
  * @throws QuorateError `lost` if the lock was lost before the work was done, even if `work` itself has not failed
  */
 export async function withLock<T>(
-  { service, openSession }: Locking,
+  locking: Locking,
   name: string,
-  work: (lock: Lock) => T | Promise<T>,
-  { ttl = TTL_SECONDS, signal, value = "" }: LockOptions,
+  work: Work<T>,
+  options: LockOptions,
 ): Promise<T> {
+  const { ttl = TTL_SECONDS, value = "", delay = 0, shared = false, ifFree = false } = options;
   checkKey(name);
-  signal?.throwIfAborted();
-  const opening = openSession(ttl);
-  const session = await orAborted(opening, signal).catch((error: unknown): never => {
-    // It may open later, and would last.
-    void opening.then((late) => late.end()).catch(() => {});
-    throw error;
-  });
+  checkTtl(ttl);
+  if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {
+    throw new RangeError(`a lock-delay is a whole number of seconds up to ${MOST_DELAY_SECONDS}`);
+  }
+  const { signal, detach } = anyOf(locking.stop, options.signal);
+  const holder = new Holder(locking, { name, value, delay, isShared: shared, ifFree, signal });
   try {
-    const place = await orAborted(session.acquire(name, value, signal), signal);
-    // The process may have been paused since the server has answered.
-    const { isCertain } = session;
-    if (!isCertain) throw lostLock(name);
-    const lock = held(service, name, session, place);
-    const result = await work(lock);
-    if (lock.signal.aborted || !session.isCertain) throw lostMeanwhile(name);
-    return result;
+    return await holder.run(await holder.acquire(ttl), work);
   } finally {
-    await session.end();
+    detach();
+    await holder.release();
   }
 }
 
-function held(service: Service, name: string, session: Session, place: Place): Lock {
-  const lock = new AbortController();
-  const onLost = (isPartial: boolean): QuorateError => {
-    lock.abort(lostMeanwhile(name));
-    return isPartial ? lostMeanwhile(name) : lostLock(name);
-  };
-  session.signal.addEventListener("abort", () => onLost(false), { once: true });
-  const writes = new Writes(service, { place, onLost });
-  return {
-    name,
-    token: place.token,
-    signal: lock.signal,
-    put: (key, value) => writes.put(key, value),
-    delete: (keys) => writes.delete(keys),
-    txn: (work) => writes.transact(work),
-  };
+/** One use of a lock. */
+class Holder {
+  private readonly locking: Locking;
+  private readonly request: LockRequest;
+  /** That of the lock, then that of the lock-delay's marker if there is one. */
+  private readonly sessions: Session[] = [];
+  private readonly loss = new AbortController();
+  /** Releases the lock if the work runs on beyond the lock-delay. */
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(locking: Locking, request: LockRequest) {
+    this.locking = locking;
+    this.request = request;
+  }
+
+  async acquire(ttl: number): Promise<Place> {
+    const { request } = this;
+    const { service } = this.locking;
+    const { signal, delay } = request;
+    const place = await orAborted((await this.open(ttl, 0)).acquire(request), signal);
+    if (service.hasLockDelay) return place;
+    await orAborted(awaitMarkers(service, request, place), signal);
+    if (delay > 0)
+      await orAborted(putMarker(service, await this.open(ttl, delay), request, place), signal);
+    return place;
+  }
+
+  async run<T>(place: Place, work: Work<T>): Promise<T> {
+    const { name } = this.request;
+    this.request.signal.throwIfAborted();
+    // The process may have been paused since the server has answered.
+    if (!this.isHeld()) throw lostLock(name);
+    const onLost = (isPartial: boolean): QuorateError => {
+      this.lose();
+      return isPartial ? lostMeanwhile(name) : lostLock(name);
+    };
+    const writes = new Writes(this.locking.service, { place, onLost });
+    const result = await work({
+      name,
+      token: place.token,
+      // The release aborts it, too.
+      signal: anyOf(this.loss.signal, this.locking.stop).signal,
+      put: (key, value) => writes.put(key, value),
+      delete: (keys) => writes.delete(keys),
+      txn: (change) => writes.transact(change),
+    });
+    if (!this.isHeld()) throw lostMeanwhile(name);
+    return result;
+  }
+
+  async release(): Promise<void> {
+    this.lose();
+    clearTimeout(this.timer);
+    await Promise.all(this.sessions.toReversed().map((session) => session.end()));
+  }
+
+  private async open(ttl: number, graceSeconds: number): Promise<Session> {
+    const { signal } = this.request;
+    signal.throwIfAborted();
+    const opening = this.locking.service.openSession(ttl, graceSeconds);
+    const session = await orAborted(opening, signal).catch((error: unknown): never => {
+      // It may open later, and would last.
+      void opening.then((late) => late.end()).catch(() => {});
+      throw error;
+    });
+    this.sessions.push(session);
+    session.signal.addEventListener("abort", () => this.lose(), { once: true });
+    return session;
+  }
+
+  private isHeld(): boolean {
+    return !this.loss.signal.aborted && this.sessions.every(({ isCertain }) => isCertain);
+  }
+
+  private lose(): void {
+    const { name, delay } = this.request;
+    this.loss.abort(lostMeanwhile(name));
+    if (delay > 0) this.timer ??= setTimeout(() => void this.release(), 1000 * delay).unref();
+  }
 }
 
 /** The work may have changed something before. */
 function lostMeanwhile(name: string): QuorateError {
   return new QuorateError("lost", `the lock ${name} was lost while its work ran`, "unknown");
-}
-
-/** Fails as soon as the signal aborts, whatever becomes of the promise. */
-function orAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const stop = (): void => reject(signal.reason as Error);
-    if (signal.aborted) stop();
-    signal.addEventListener("abort", stop, { once: true });
-    void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
-  });
 }

@@ -61,6 +61,8 @@ export interface Batch {
 export interface FollowOptions {
   /** Reports the changes after this revision. Default: those after the current one. */
   readonly after?: number | undefined;
+  /** Whether the process may end meanwhile. */
+  readonly isBackground?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -76,32 +78,69 @@ export interface Lease {
   readonly signal: AbortSignal;
   /** Whether the lease exists for certain. Asks the clock, since the process may have been paused. */
   readonly isCertain: boolean;
-  /** Sets a key that disappears with the lease. Returns the revision of the change. */
+  /**
+   * Sets a key that disappears with the lease. Returns the revision of the change.
+   * @example
+   * await lease.put("servers/web-1", "10.0.0.5:80");
+   */
   put(key: string, value: string | Uint8Array): Promise<number>;
-  /** Deletes the keys. If no node answers, they disappear after the lease's time. */
+  /**
+   * Deletes the keys. If no node answers, they disappear after the lease's time.
+   * @example
+   * await lease.end();
+   */
   end(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A lease that can hold a lock. */
+export interface LockRequest {
+  readonly name: string;
+  /** Text that others read in the lock. */
+  readonly value: string;
+  readonly isShared: boolean;
+  /** Whether to fail as `busy` instead of waiting. */
+  readonly ifFree: boolean;
+  /** The lock-delay in seconds. */
+  readonly delay: number;
+  /** Stops waiting. The result does not matter then. */
+  readonly signal: AbortSignal;
+}
+
+/** A lock that is in use. */
+export interface LockStatus {
+  readonly name: string;
+  readonly isShared: boolean;
+  /** Empty during a lock-delay on Chubby. `id`: the holder's key in the queue, or its session on Chubby. */
+  readonly holders: readonly {
+    readonly id: string;
+    readonly token: number;
+    readonly value: string;
+  }[];
+  /** Number of clients that wait. */
+  readonly waiting: number;
+}
+
+/** A lease that can hold a lock. Only `end` releases it early: work may still run after the signal has aborted. */
 export interface Session extends Lease {
   /**
-   * Waits for the lock, behind the sessions that have asked before.
-   * @param value - Text that others read in the lock.
-   * @param signal - Stops waiting. The result does not matter then.
+   * Waits for the lock, behind the sessions that have asked before. The session's signal aborts if the lock is taken away.
    * @throws QuorateError `lost` if the session ends meanwhile
    */
-  acquire(name: string, value: string, signal: AbortSignal | undefined): Promise<Place>;
+  acquire(request: LockRequest): Promise<Place>;
 }
 
 /** All methods throw a QuorateError if the service does not execute them. */
 export interface Service {
   /** Whether {@link read} can return the state of an earlier revision. */
   readonly hasSnapshots: boolean;
+  /** Whether the servers enforce lock-delays. Otherwise the clients do. */
+  readonly hasLockDelay: boolean;
   /** @param revision - The state to read. Default, and without snapshots: the current one. */
   read(keys: Keys, revision?: number): Promise<State>;
   commit(commit: Commit): Promise<Committed>;
-  openSession(ttlSeconds: number): Promise<Session>;
+  /** @param graceSeconds - The servers keep the session for this much longer than the client relies on it. */
+  openSession(ttlSeconds: number, graceSeconds?: number): Promise<Session>;
+  locks(names: Keys): Promise<readonly LockStatus[]>;
   /** Reports each change once and in order. The first batch confirms that the watch has begun. */
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**

@@ -52,3 +52,9 @@ export function lostLease(outcome: CallOutcome = "never"): QuorateError {
 export function lostLock(name: string): QuorateError {
   return new QuorateError("lost", `the lock ${name} is lost: nothing was written`);
 }
+
+/** @throws RangeError */
+export function checkTtl(seconds: number): void {
+  if (Number.isInteger(seconds) && seconds >= 2) return;
+  throw new RangeError("the time of a lease is a whole number of seconds, at least 2");
+}

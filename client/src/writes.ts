@@ -4,14 +4,29 @@ import type { QuorateError } from "@quorate/calls";
 
 import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkKey, type Keys, textOf } from "./keys.ts";
+import { checkDataKey } from "./queue.ts";
 import type { Committed, Condition, KeyChange, Place, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
 
 /** Reads and changes of a transaction. The changes are made together at its end, or not at all. */
 export interface Transaction {
-  /** The value at the beginning of the transaction, or the one that it has put itself. */
+  /**
+   * The value at the beginning of the transaction, or the one that it has put itself.
+   * @example
+   * const job = await tx.get("waiting/7");
+   */
   readonly get: (key: string) => Promise<string | undefined>;
+  /**
+   * Sets a key at the commit.
+   * @example
+   * tx.put("running/7", "resize");
+   */
   readonly put: (key: string, value: string | Uint8Array) => void;
+  /**
+   * Deletes a key at the commit.
+   * @example
+   * tx.delete("waiting/7");
+   */
   readonly delete: (key: string) => void;
 }
 
@@ -86,6 +101,7 @@ export class Writes {
     changes: readonly KeyChange[],
     conditions: readonly Condition[] = [],
   ): Promise<Success | undefined> {
+    for (const change of changes) if (change.type === "put") checkDataKey(change.key);
     const { guard } = this;
     const result = await this.service.commit({ changes, conditions, place: guard?.place });
     // Without a lock none can be lost.

@@ -12,6 +12,7 @@ export {
   type LiveMap,
   type Lock,
   type LockOptions,
+  type LockStatus,
   type OnChange,
   type Quorate,
   QuorateError,

@@ -10,6 +10,7 @@ import type {
   ClusterMember,
   Commit,
   Committed,
+  LockStatus,
   Service,
   Session,
   State,
@@ -18,6 +19,7 @@ import { lostLease } from "../validity.ts";
 import { commit } from "./changes.ts";
 import { readState } from "./files.ts";
 import { ChubbyLease } from "./lease.ts";
+import { readLocks, withoutLocks } from "./locks.ts";
 
 export interface ChubbyServiceOptions {
   /** `host:port` of the nodes' HTTP ports. */
@@ -31,6 +33,7 @@ export interface ChubbyServiceOptions {
 const RETRY_MS = 1000;
 
 export class ChubbyService implements Service {
+  readonly hasLockDelay = true;
   readonly hasSnapshots = false;
   private readonly options: ChubbyOptions;
   private readonly cell: Chubby;
@@ -45,8 +48,9 @@ export class ChubbyService implements Service {
     this.cell = new Chubby(this.options);
   }
 
-  read(keys: Keys): Promise<State> {
-    return readState(this.cell, keys);
+  async read(keys: Keys): Promise<State> {
+    const state = await readState(this.cell, keys);
+    return typeof keys === "string" ? state : withoutLocks(this.cell, state);
   }
 
   commit(changes: Commit): Promise<Committed> {
@@ -69,6 +73,10 @@ export class ChubbyService implements Service {
     return new ChubbyLease(cell, ended);
   }
 
+  locks(names: Keys): Promise<readonly LockStatus[]> {
+    return readLocks(this.cell, names);
+  }
+
   watch(): AsyncGenerator<Batch, void, undefined> {
     throw new QuorateError(
       "refused",
@@ -88,7 +96,8 @@ export class ChubbyService implements Service {
       while (!signal.aborted) {
         const event = new Promise<void>((resolve) => (wake = resolve));
         try {
-          yield await readState(cell, { prefix }, (path) => directories.watch(path));
+          const state = await readState(cell, { prefix }, (path) => directories.watch(path));
+          yield await withoutLocks(cell, state);
           isFirst = false;
           await event;
         } catch (error) {

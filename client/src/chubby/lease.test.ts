@@ -61,5 +61,13 @@ test("a lock that is broken while its value is written is lost, also before the 
     return call(name, ...rest);
   };
   t.mock.method(cell, "call", breaking);
-  await assert.rejects(lease.acquire("jobs", "me", undefined), { code: "lost", outcome: "never" });
+  const request = {
+    name: "jobs",
+    value: "me",
+    isShared: false,
+    ifFree: false,
+    delay: 0,
+    signal: t.signal,
+  };
+  await assert.rejects(lease.acquire(request), { code: "lost", outcome: "never" });
 });

@@ -1,19 +1,17 @@
 /**
- * A session of Chubby as a lease: its keys are ephemeral files. The lock `jobs` is that of `quorate lock run jobs`,
- * and the number in its sequencer is the fencing token.
+ * A session of Chubby as a lease: its keys are ephemeral files. The number in a lock's sequencer is the fencing token.
  */
 
 import { QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason } from "@quorate/chubby/client";
 
-import { checkKey } from "../keys.ts";
-import type { Place, Session } from "../service.ts";
+import { busy } from "../queue.ts";
+import type { LockRequest, Place, Session } from "../service.ts";
+import { anyOf } from "../signals.ts";
 import { lostLease, lostLock } from "../validity.ts";
 import { EphemeralFile } from "./ephemeral-file.ts";
 import { contentsOf, pathOf } from "./files.ts";
-
-/** The directory of `quorate lock`. */
-const LOCKS = "/locks";
+import { lockPath } from "./locks.ts";
 
 export class ChubbyLease implements Session {
   private readonly cell: Chubby;
@@ -28,8 +26,6 @@ export class ChubbyLease implements Session {
   constructor(cell: Chubby, ended: AbortController) {
     this.cell = cell;
     this.ended = ended;
-    // Otherwise the next master renews the session, and the keys stay without a lease.
-    this.signal.addEventListener("abort", () => void cell.close(), { once: true });
   }
 
   get signal(): AbortSignal {
@@ -55,19 +51,23 @@ export class ChubbyLease implements Session {
     }
   }
 
-  async acquire(name: string, value: string, signal: AbortSignal | undefined): Promise<Place> {
-    checkKey(name);
-    const path = `${LOCKS}/${name}`;
-    const stop = signal === undefined ? this.signal : AbortSignal.any([signal, this.signal]);
+  async acquire({ name, value, isShared, ifFree, delay, signal }: LockRequest): Promise<Place> {
+    const path = lockPath(name);
+    const mode = isShared ? "shared" : "exclusive";
+    const open = { create: "may", lockDelayMs: 1000 * delay } as const;
     try {
-      const lock = await this.cell.lock(path, { signal: stop });
+      const lock = ifFree
+        ? await (await this.cell.open(path, open)).tryAcquire(mode)
+        : await this.cell.lock(path, { ...open, mode, signal: anyOf(signal, this.signal).signal });
+      if (lock === undefined) throw busy(name);
       lock.signal.addEventListener("abort", () => this.ended.abort(lostLock(name)), { once: true });
       if (value !== "" && !(await this.cell.writeAsHolder(lock, path, value))) throw lostLock(name);
       return { token: lock.generation, proof: lock.sequencer };
     } catch (error) {
-      signal?.throwIfAborted();
+      signal.throwIfAborted();
       if (!this.isCertain) throw lostLock(name);
-      throw error;
+      // The end of the session withdraws a request with an unknown outcome.
+      throw error instanceof QuorateError ? new QuorateError(error.code, error.summary) : error;
     }
   }
 

@@ -10,11 +10,13 @@ import type {
   Commit,
   Committed,
   FollowOptions,
+  LockStatus,
   Service,
   Session,
   State,
 } from "../service.ts";
 import { Endpoints, type EndpointsOptions } from "./endpoints.ts";
+import { readLocks } from "./lock-queue.ts";
 import { entryOf, isAt, operationOf, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 import { openSession } from "./session.ts";
 import { follow } from "./watch.ts";
@@ -22,6 +24,7 @@ import { follow } from "./watch.ts";
 const RETRY_MS = 1000;
 
 export class Etcd implements Service {
+  readonly hasLockDelay = false;
   readonly hasSnapshots = true;
   private readonly endpoints: Endpoints;
 
@@ -56,8 +59,12 @@ export class Etcd implements Service {
     return { type: isHeld ? "conflict" : "lost" };
   }
 
-  openSession(ttlSeconds: number): Promise<Session> {
-    return openSession(this.endpoints, ttlSeconds);
+  openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
+    return openSession(this.endpoints, ttlSeconds, graceSeconds);
+  }
+
+  locks(names: Keys): Promise<readonly LockStatus[]> {
+    return readLocks(this.endpoints, names);
   }
 
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined> {

@@ -3,40 +3,62 @@
  * before it. The revision of the key's creation is the fencing token.
  */
 
-import { QuorateError } from "@quorate/calls";
+import { hasCode, pause, QuorateError } from "@quorate/calls";
 import { type KeyValueMessage, METHODS, SORT_ORDER, SORT_TARGET } from "@quorate/etcd/wire";
 
-import { textOf } from "../keys.ts";
-import type { Place } from "../service.ts";
-import { lostLock } from "../validity.ts";
+import { type Keys, textOf } from "../keys.ts";
+import { busy, lockKeyName, queuesOf, statusOf, waitsFor } from "../queue.ts";
+import type { FollowOptions, LockRequest, LockStatus, Place } from "../service.ts";
+import { anyOf } from "../signals.ts";
+import { lostLock, type Validity } from "../validity.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { isAt, putOf, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 import { follow } from "./watch.ts";
 
-export interface Candidate {
-  readonly name: string;
-  /** Text in the key. */
-  readonly value: string;
-  readonly lease: string;
-  /** Aborts when the lease has ended. */
-  readonly ended: AbortSignal;
-  /** Stops waiting. */
-  readonly signal: AbortSignal | undefined;
+const RETRY_MS = 200;
+
+/** Waits until no earlier key excludes the request, or its signal aborts. Afterwards the deletion of the key ends `validity`. */
+export async function enterQueue(
+  endpoints: Endpoints,
+  request: LockRequest,
+  lease: string,
+  validity: Validity,
+): Promise<Place> {
+  const { name, value, isShared, ifFree } = request;
+  const queue = new LockQueue(endpoints, name, `${name}/${lockKeyName(lease, isShared)}`);
+  const token = await queue.enter(value, lease);
+  const { signal } = anyOf(request.signal, validity.signal);
+  while (!signal.aborted) {
+    const { revision, previous } = await queue.look(token, isShared);
+    if (previous === undefined) {
+      const end = (): void => validity.end();
+      // A holder that cannot watch its key is not certain of the lock.
+      queue.ownDeletion(token, revision, validity.signal).then(end, end);
+      return { token, proof: queue.key };
+    }
+    if (ifFree) throw busy(name);
+    await queue.deletionOf(previous, { after: revision, signal });
+  }
+  throw lostLock(name);
 }
 
-/** Waits until no earlier key exists, or the signal aborts. */
-export async function enterQueue(endpoints: Endpoints, candidate: Candidate): Promise<Place> {
-  const { name, lease, ended, signal } = candidate;
-  const queue = new LockQueue(endpoints, name, `${name}/${lease}`);
-  const token = await queue.enter(candidate.value, lease);
-  const stop = signal === undefined ? ended : AbortSignal.any([signal, ended]);
-  while (!stop.aborted) {
-    const { revision, previous } = await queue.look(token);
-    if (previous === undefined) break;
-    await queue.deletionOf(previous, revision, stop);
+/** Reads the names of all keys in the range, and the values of holders. */
+export async function readLocks(endpoints: Endpoints, names: Keys): Promise<readonly LockStatus[]> {
+  const { header, kvs } = await endpoints.call(METHODS.range, {
+    ...rangeOf(queuesOf(names)),
+    keysOnly: true,
+  });
+  const contenders = kvs
+    .filter(({ key, lease }) => lease !== "" && textOf(key).endsWith(lease))
+    .map(({ key, createRevision }) => ({ key: textOf(key), token: createRevision, value: "" }));
+  const holders = new Set(
+    statusOf(names, contenders).flatMap((lock) => lock.holders.map(({ id }) => id)),
+  );
+  for (const contender of contenders.filter(({ key }) => holders.has(key))) {
+    const range = { ...rangeOf(contender.key), revision: header?.revision ?? 0 };
+    contender.value = textOf((await endpoints.call(METHODS.range, range)).kvs[0]!.value);
   }
-  if (ended.aborted) throw lostLock(name);
-  return { token, proof: queue.key };
+  return statusOf(names, contenders);
 }
 
 /** The keys of all clients that hold the lock or wait for it. */
@@ -79,6 +101,7 @@ class LockQueue {
    */
   async look(
     token: number,
+    isShared: boolean,
   ): Promise<{ readonly revision: number; readonly previous: string | undefined }> {
     for (let maxCreateRevision = token - 1; ;) {
       const before = rangeOperation({
@@ -97,7 +120,10 @@ class LockQueue {
       );
       if (rangeIn(responses[1]).kvs[0]?.createRevision !== token) throw lostLock(this.name);
       const [previous] = rangeIn(responses[0]).kvs;
-      if (previous === undefined || this.isInQueue(previous)) {
+      if (
+        previous === undefined ||
+        (this.isInQueue(previous) && waitsFor(isShared, textOf(previous.key)))
+      ) {
         return { revision: header?.revision ?? 0, previous: previous && textOf(previous.key) };
       }
       maxCreateRevision = previous.createRevision - 1;
@@ -114,14 +140,37 @@ class LockQueue {
     );
   }
 
-  async deletionOf(key: string, after: number, signal: AbortSignal): Promise<void> {
+  /** Resolves when this client's key is gone, or the signal aborts. */
+  async ownDeletion(token: number, revision: number, signal: AbortSignal): Promise<void> {
+    const options = { signal, isBackground: true };
+    for (let after = revision; ;) {
+      try {
+        if ((await this.deletionOf(this.key, { ...options, after })) || signal.aborted) return;
+        const { header, kvs } = await this.endpoints.call(
+          METHODS.range,
+          rangeOf(this.key),
+          options,
+        );
+        if (kvs[0]?.createRevision !== token) return;
+        after = header?.revision ?? after;
+      } catch (error) {
+        // The lease decides how long the lock outlasts an outage.
+        if (!hasCode(error, "unavailable")) throw error;
+        await pause(RETRY_MS, options);
+      }
+    }
+  }
+
+  /** False if the signal has aborted, or if the deletion may have been missed. */
+  async deletionOf(key: string, options: FollowOptions): Promise<boolean> {
     try {
-      for await (const { changes } of follow(this.endpoints, key, { after, signal })) {
-        if (changes.some(({ value }) => value === undefined)) return;
+      for await (const { changes } of follow(this.endpoints, key, options)) {
+        if (changes.some(({ value }) => value === undefined)) return true;
       }
     } catch (error) {
       // The history was removed: the caller looks at the keys again.
-      if (!(error instanceof QuorateError && error.code === "compacted")) throw error;
+      if (!hasCode(error, "compacted")) throw error;
     }
+    return false;
   }
 }

@@ -1,11 +1,11 @@
 /**
- * A lease of etcd. The lock is a queue of keys `NAME/LEASE`, as those of `etcdctl lock`, `etcdctl elect` and etcd's Go library.
+ * A lease of etcd. The lock is a queue of keys below its name, shared with `etcdctl lock`, `etcdctl elect` and etcd's Go library.
  */
 
 import { QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
-import type { Place, Session } from "../service.ts";
+import type { LockRequest, Place, Session } from "../service.ts";
 import { lostLease, Validity } from "../validity.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { enterQueue } from "./lock-queue.ts";
@@ -14,11 +14,19 @@ import { putOf } from "./messages.ts";
 const RENEWALS = 3;
 const REVOKE_MS = 2000;
 
-export async function openSession(endpoints: Endpoints, ttlSeconds: number): Promise<Session> {
+export async function openSession(
+  endpoints: Endpoints,
+  ttlSeconds: number,
+  graceSeconds: number,
+): Promise<Session> {
   const askedAt = performance.now();
   // The server chooses the id, and the empty lease of an earlier attempt expires. With one id for all attempts, a late one
   // would grant the lease again after its end.
-  const { id } = await endpoints.call(METHODS.leaseGrant, { ttl: ttlSeconds }, { mayRepeat: true });
+  const { id } = await endpoints.call(
+    METHODS.leaseGrant,
+    { ttl: ttlSeconds + graceSeconds },
+    { mayRepeat: true },
+  );
   return new EtcdSession(endpoints, id, ttlSeconds * 1000, askedAt);
 }
 
@@ -27,6 +35,7 @@ class EtcdSession implements Session {
   private readonly endpoints: Endpoints;
   private readonly ttlMs: number;
   private readonly validity = new Validity();
+  private revoked: Promise<void> | undefined;
   private renewing: NodeJS.Timeout | undefined;
 
   constructor(endpoints: Endpoints, id: string, ttlMs: number, askedAt: number) {
@@ -59,14 +68,17 @@ class EtcdSession implements Session {
     }
   }
 
-  acquire(name: string, value: string, signal: AbortSignal | undefined): Promise<Place> {
-    return enterQueue(this.endpoints, { name, value, lease: this.id, ended: this.signal, signal });
+  acquire(request: LockRequest): Promise<Place> {
+    return enterQueue(this.endpoints, request, this.id, this.validity);
   }
 
-  async end(): Promise<void> {
+  end(): Promise<void> {
     this.validity.end();
     const options = { mayRepeat: true, timeoutMs: REVOKE_MS };
-    await this.endpoints.finish(this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options));
+    this.revoked ??= this.endpoints.finish(
+      this.endpoints.call(METHODS.leaseRevoke, { id: this.id }, options),
+    );
+    return this.revoked;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

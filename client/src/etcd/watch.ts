@@ -21,9 +21,10 @@ import type { Batch, Change, FollowOptions } from "../service.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
 import { type KeyRange, rangeOf } from "./messages.ts";
 
-interface Options extends FollowOptions {
-  /** Whether the process may end meanwhile. */
-  readonly isBackground?: boolean;
+/** A {@link Batch} as etcd sends it. */
+export interface EventBatch {
+  readonly revision: number;
+  readonly events: readonly EventMessage[];
 }
 
 const PUT = 0;
@@ -35,8 +36,19 @@ const PUT = 0;
 export async function* follow(
   endpoints: Endpoints,
   keys: Keys,
-  { after, signal, isBackground = false }: Options,
+  options: FollowOptions,
 ): AsyncGenerator<Batch, void, undefined> {
+  for await (const { revision, events } of followEvents(endpoints, keys, options)) {
+    yield { revision, changes: events.map(changeOf) };
+  }
+}
+
+/** As {@link follow}, with all fields of etcd's events. */
+export async function* followEvents(
+  endpoints: Endpoints,
+  keys: Keys,
+  { after, signal, isBackground = false }: FollowOptions,
+): AsyncGenerator<EventBatch, void, undefined> {
   const position = new Position(after);
   const backoff = endpoints.backoff();
   // Once the watch has begun, it is resumed without a limit.
@@ -106,7 +118,7 @@ class Position {
   }
 
   /** @throws QuorateError `compacted` if another cluster answers: its revisions stand for other changes */
-  advance({ header, created, events }: WatchResponse): Batch {
+  advance({ header, created, events }: WatchResponse): EventBatch {
     const id = header?.clusterId;
     this.clusterId ??= id;
     if (id !== undefined && id !== this.clusterId) {
@@ -122,7 +134,7 @@ class Position {
     if (events.length === 0 && (!created || next === 0)) {
       this.next = Math.max(this.next, (header?.revision ?? 0) + 1);
     }
-    return { revision: this.next - 1, changes: changes.map(changeOf) };
+    return { revision: this.next - 1, events: changes };
   }
 }
 

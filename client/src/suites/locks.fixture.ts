@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { Lock } from "../index.ts";
+import { testHolders } from "./holders.fixture.ts";
 import { KEY_QUEUES, type Queues } from "./queues.fixture.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
@@ -12,6 +13,8 @@ import type { StartServer } from "./servers.fixture.ts";
  * @param queues - Where the service stores the holder of a lock and the clients that wait.
  */
 export function testLocks(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
+  testHolders(server, start, queues);
+
   test(`${server}: holders of a lock follow each other, with increasing tokens`, async (t) => {
     const { address, client } = await start(t);
     const clients = [client(), client(), client()];

@@ -18,7 +18,8 @@ export interface Queues {
 export const KEY_QUEUES: Queues = {
   async length(address, name) {
     await using q = connect(address);
-    return (await q.list({ prefix: `${name}/` })).length;
+    const [lock] = await q.locks(name);
+    return lock === undefined ? 0 : lock.holders.length + lock.waiting;
   },
   async revoke(address, name) {
     await using q = connect(address);

@@ -8,6 +8,14 @@ import type { StartServer } from "./servers.fixture.ts";
 
 /** @param server - Named in the titles. */
 export function testWatches(server: string, start: StartServer): void {
+  test(`${server}: a watch omits the keys of locks`, async (t) => {
+    const q = (await start(t)).client();
+    const changes = await q.watch({ prefix: "orders/" });
+    await q.lock("orders/7", () => {});
+    await q.put("orders/1", "tea");
+    assert.equal((await changes.next()).value.key, "orders/1");
+  });
+
   test(`${server}: a watch reports what changes after it has begun, and ends with its signal`, async (t) => {
     const { client } = await start(t);
     const q = client();

@@ -5,7 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 
-import { QuorateError } from "@quorate/calls";
+import { hasCode, QuorateError } from "@quorate/calls";
 import {
   childOf,
   Code,
@@ -18,11 +18,14 @@ import {
   sync,
 } from "@quorate/zookeeper/client";
 
-import type { Place, Session } from "../service.ts";
+import { type Keys, textOf } from "../keys.ts";
+import { busy, lockKeyName, queuesOf, statusOf, waitsFor } from "../queue.ts";
+import type { LockRequest, LockStatus, Place, Session } from "../service.ts";
+import { anyOf } from "../signals.ts";
 import { lostLease, lostLock, Validity } from "../validity.ts";
 import { commit, makeDirectory } from "./changes.ts";
 import { type EnsembleOptions, EnsembleSession } from "./session.ts";
-import { isMissing, pathOf, refusal } from "./tree.ts";
+import { isMissing, pathOf, readNodes, refusal } from "./tree.ts";
 
 /** The names that Curator and kazoo give to the nodes of a lock. */
 const IN_QUEUE = /(?:-lock-|__lock__)(\d{10})$/;
@@ -32,8 +35,12 @@ export class ZooKeeperLease implements Session {
   private readonly validity = new Validity();
   private readonly session: EnsembleSession;
 
-  static async open(options: EnsembleOptions, ttlSeconds: number): Promise<Session> {
-    const lease = new ZooKeeperLease(options, ttlSeconds);
+  static async open(
+    options: EnsembleOptions,
+    ttlSeconds: number,
+    graceSeconds: number,
+  ): Promise<Session> {
+    const lease = new ZooKeeperLease(options, ttlSeconds, graceSeconds);
     try {
       await lease.session.call(sync("/"), READ);
       return lease;
@@ -43,12 +50,16 @@ export class ZooKeeperLease implements Session {
     }
   }
 
-  private constructor(options: EnsembleOptions, ttlSeconds: number) {
-    this.session = new EnsembleSession(options, ttlSeconds * 1000, {
-      onRenewed: (askedAt, sessionMs) => this.validity.renew(askedAt, sessionMs),
-      onExpired: () => this.validity.end(),
-    });
-    this.signal.addEventListener("abort", () => void this.session.close(), { once: true });
+  private constructor(options: EnsembleOptions, ttlSeconds: number, graceSeconds: number) {
+    this.session = new EnsembleSession(
+      options,
+      ttlSeconds * 1000,
+      {
+        onRenewed: (askedAt, sessionMs) => this.validity.renew(askedAt, sessionMs),
+        onExpired: () => this.validity.end(),
+      },
+      graceSeconds * 1000,
+    );
   }
 
   get signal(): AbortSignal {
@@ -69,11 +80,14 @@ export class ZooKeeperLease implements Session {
     }
   }
 
-  async acquire(name: string, value: string, signal: AbortSignal | undefined): Promise<Place> {
-    const directory = pathOf(name);
-    const stop = signal === undefined ? this.signal : AbortSignal.any([signal, this.signal]);
+  async acquire(request: LockRequest): Promise<Place> {
+    const { name, signal } = request;
     try {
-      return await this.wait(directory, value, stop);
+      const place = await this.wait(request, anyOf(signal, this.signal).signal);
+      const end = (): void => this.validity.end();
+      // A holder that cannot watch its node is not certain of the lock.
+      this.deletionOf(place.proof).then(end, end);
+      return place;
     } catch (error) {
       throw this.isCertain && !(error instanceof Gone) ? error : lostLock(name);
     }
@@ -88,7 +102,9 @@ export class ZooKeeperLease implements Session {
     return this.end();
   }
 
-  private async wait(directory: string, value: string, stop: AbortSignal): Promise<Place> {
+  private async wait(request: LockRequest, stop: AbortSignal): Promise<Place> {
+    const { value, isShared, ifFree } = request;
+    const directory = pathOf(request.name);
     const id = randomUUID();
     let own: string | undefined;
     for (;;) {
@@ -96,16 +112,33 @@ export class ZooKeeperLease implements Session {
       const at = queue.findIndex((name) => name.includes(id));
       if (at < 0 && own !== undefined) throw new Gone();
       if (at < 0) {
-        await this.enter(directory, `_c_${id}-lock-`, value);
+        await this.enter(directory, `${lockKeyName(id, isShared)}-lock-`, value);
         continue;
       }
       own = childOf(directory, queue[at]!);
-      // The caller does not use the result of a wait that was stopped.
-      if (at === 0 || stop.aborted) return { token: await this.createdAt(own), proof: own };
-      const previous = childOf(directory, queue[at - 1]!);
+      const earlier = queue.slice(0, at).map((name) => childOf(directory, name));
+      const previous = earlier.findLast((path) => waitsFor(isShared, path));
+      if (previous === undefined) return { token: await this.createdAt(own), proof: own };
+      if (ifFree) throw busy(request.name);
+      stop.throwIfAborted();
       const event = this.session.event(previous, stop, false);
       const found = await this.session.call(read("exists", previous, true), READ);
       if (!isMissing(found)) await event;
+    }
+  }
+
+  /** Resolves when the node is gone, or the lease has ended. */
+  private async deletionOf(path: string): Promise<void> {
+    const options = { ...READ, isBackground: true };
+    while (!this.signal.aborted) {
+      const event = this.session.event(path, this.signal, true);
+      try {
+        if (isMissing(await this.session.call(read("exists", path, true), options))) return;
+        await event;
+      } catch (error) {
+        // The lease decides how long the lock outlasts an outage.
+        if (!hasCode(error, "unavailable")) throw error;
+      }
     }
   }
 
@@ -137,6 +170,19 @@ export class ZooKeeperLease implements Session {
     if (isMissing(reply)) throw new Gone();
     return readStat(reply.body).czxid;
   }
+}
+
+export async function readLocks(
+  session: EnsembleSession,
+  names: Keys,
+): Promise<readonly LockStatus[]> {
+  const { nodes } = await readNodes(session, queuesOf(names));
+  const contenders = nodes
+    .filter(({ path }) => IN_QUEUE.test(path))
+    .map(({ path, data = "", stat }) => {
+      return { key: path.slice(1), token: stat.czxid, value: textOf(Buffer.from(data, "latin1")) };
+    });
+  return statusOf(names, contenders);
 }
 
 /** The node of this client was deleted. */

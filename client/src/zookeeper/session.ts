@@ -1,6 +1,6 @@
 /** A session with an ensemble, over one connection after the other. */
 
-import { closed, Connections, Failover, NodeFailure, pause } from "@quorate/calls";
+import { closed, Connections, Failover, NodeFailure, pause, QuorateError } from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import type { GrpcTls } from "@quorate/grpc/client";
 import {
@@ -59,6 +59,8 @@ const ATTEMPTS = 3;
 export class EnsembleSession {
   /** Time without a connection after which the session expires. The servers choose it, near the one that was requested. */
   private sessionMs: number;
+  /** Further time for which the servers keep the session. */
+  private readonly graceMs: number;
   private readonly options: EnsembleOptions;
   private readonly listener: SessionListener;
   private readonly connections: Connections<Route>;
@@ -69,7 +71,13 @@ export class EnsembleSession {
   private isKept = false;
   private waiting: Waiting[] = [];
 
-  constructor(options: EnsembleOptions, sessionMs: number, listener: SessionListener = {}) {
+  constructor(
+    options: EnsembleOptions,
+    sessionMs: number,
+    listener: SessionListener = {},
+    graceMs = 0,
+  ) {
+    this.graceMs = graceMs;
     this.options = options;
     this.sessionMs = sessionMs;
     this.listener = listener;
@@ -148,7 +156,7 @@ export class EnsembleSession {
     const askedAt = performance.now();
     const { connection, session, sessionMs } = await ClientConnection.open(endpoint, {
       session: this.key,
-      sessionMs: this.sessionMs,
+      sessionMs: this.sessionMs + this.graceMs,
       lastZxid: this.lastZxid,
       tls,
       login: user === undefined ? undefined : `${user}:${password}`,
@@ -165,8 +173,15 @@ export class EnsembleSession {
       if (this.closing.signal.aborted) throw closed();
       throw new NodeFailure("rejected", "the session has expired");
     }
-    this.sessionMs = sessionMs;
-    this.listener.onRenewed?.(askedAt, sessionMs);
+    if (sessionMs <= this.graceMs) {
+      connection.close();
+      throw new QuorateError(
+        "refused",
+        `the servers limit sessions to ${sessionMs} ms: choose a shorter lock-delay`,
+      );
+    }
+    this.sessionMs = sessionMs - this.graceMs;
+    this.listener.onRenewed?.(askedAt, this.sessionMs);
     if (!this.isKept) void this.keepAlive();
     return { connection, askedAt };
   }

@@ -12,12 +12,13 @@ import type {
   ClusterMember,
   Commit,
   Committed,
+  LockStatus,
   Service,
   Session,
   State,
 } from "../service.ts";
 import { commit } from "./changes.ts";
-import { ZooKeeperLease } from "./lease.ts";
+import { readLocks, ZooKeeperLease } from "./lease.ts";
 import { type EnsembleOptions, EnsembleSession } from "./session.ts";
 import { directoryOf, expectOk, isMissing, readState } from "./tree.ts";
 
@@ -27,6 +28,7 @@ const RETRY_MS = 1000;
 const READ = { mayRepeat: true };
 
 export class ZooKeeper implements Service {
+  readonly hasLockDelay = false;
   readonly hasSnapshots = false;
   private readonly options: EnsembleOptions;
   private readonly session: EnsembleSession;
@@ -44,8 +46,12 @@ export class ZooKeeper implements Service {
     return commit(this.session, changes);
   }
 
-  openSession(ttlSeconds: number): Promise<Session> {
-    return ZooKeeperLease.open(this.options, ttlSeconds);
+  openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
+    return ZooKeeperLease.open(this.options, ttlSeconds, graceSeconds);
+  }
+
+  locks(names: Keys): Promise<readonly LockStatus[]> {
+    return readLocks(this.session, names);
   }
 
   watch(): AsyncGenerator<Batch, void, undefined> {

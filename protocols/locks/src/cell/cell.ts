@@ -318,7 +318,11 @@ export class Cell implements StateMachine<CellResult> {
     if (holders.length === 0) return refused("notFound", `the lock of ${path} is not held`);
     this.events.tell(holders, "lockLost", path);
     const result = refused("lockLost", `the lock of ${path} was broken`);
-    for (const holder of holders) this.handles.put({ ...holder, lock: "none", result });
+    for (const holder of holders) {
+      // The holder may act until the event arrives, as a lost one may.
+      delay(this, holder);
+      this.handles.put({ ...holder, lock: "none", result });
+    }
     grant(this, path);
     return DONE;
   }

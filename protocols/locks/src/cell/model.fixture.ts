@@ -125,6 +125,7 @@ export class ModelCell {
       case "break": {
         const file = this.files.get(op.path);
         if (file === undefined || file.holders.length === 0) return "notFound";
+        file.isDelayed ||= file.holders.some(({ hasDelay }) => hasDelay);
         file.holders = [];
         this.grant();
         return "done";

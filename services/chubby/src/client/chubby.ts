@@ -82,6 +82,8 @@ export class Chubby {
   /**
    * Begins a session. Other calls do so, too, if they need one.
    * @param patienceMs - How long to wait for a master. Default: as long as other calls.
+   * @example
+   * await cell.connect(5000);
    */
   async connect(patienceMs: number = this.patienceMs): Promise<void> {
     await this.current(patienceMs);
@@ -92,7 +94,11 @@ export class Chubby {
     return this.live?.isValid === true;
   }
 
-  /** The contents of a file, perhaps from the cache; undefined if it does not exist. */
+  /**
+   * The contents of a file, perhaps from the cache; undefined if it does not exist.
+   * @example
+   * const limits = await cell.read("/config/limits");
+   */
   async read(path: string): Promise<FileContents | undefined> {
     const { session, name } = await this.current();
     const cached = session.cached(this.clock.now(), path);
@@ -110,23 +116,42 @@ export class Chubby {
     }
   }
 
-  /** What a directory contains. */
+  /**
+   * What a directory contains.
+   * @example
+   * for (const { path } of await cell.list("/config")) console.log(path);
+   */
   async list(path: string): Promise<readonly Stat[]> {
     const answer = await this.call("list", { path });
     return answer.type === "listing" ? answer.children : [];
   }
 
-  /** The state of a file's lock. */
+  /**
+   * The state of a file's lock.
+   * @example
+   * const { holders, waiting } = await cell.lockStatus("/locks/backup");
+   */
   async lockStatus(path: string): Promise<LockStatus> {
     return (await this.call("lock", { path })) as LockStatus;
   }
 
-  /** Whether the lock of a sequencer is still held. */
+  /**
+   * Whether the lock of a sequencer is still held.
+   * @example
+   * const isValid = await cell.check("exclusive@17/locks/backup");
+   */
   async check(sequencer: string): Promise<boolean> {
     const answer = await this.call("check", { sequencer });
     return answer.type === "checked" && answer.isValid;
   }
 
+  /**
+   * Opens a file or directory.
+   * @throws ChubbyError `notFound`, `exists` or `permission`
+   * @example
+   * const file = await cell.open("/config/jobs", { create: "may" });
+   * await file.write("4");
+   */
   open(path: string, options: OpenOptions = {}): Promise<OpenFile> {
     return this.openHandle(this.newHandle(), path, options);
   }
@@ -178,6 +203,8 @@ export class Chubby {
    * belongs to this client, not to the call: further calls for the same path result in the same lock, and its release
    * ends it for all of them.
    * @throws ChubbyError if the lock cannot be had, or the abort reason of `signal`.
+   * @example
+   * const lock = await cell.lock("/locks/backup", { lockDelayMs: 10_000 });
    */
   async lock(path: string, options: AcquireOptions & OpenOptions = {}): Promise<HeldLock> {
     const { mode, signal, ...open } = options;
@@ -200,6 +227,8 @@ export class Chubby {
    * Writes a file, such as the name of a leader, unless `lock` is lost: a late write cannot replace that of the next holder.
    * Resolves to whether the lock is still held. If not, the file may or may not have been written before the loss.
    * @throws ChubbyError if the write fails although the lock is held.
+   * @example
+   * await cell.writeAsHolder(lock, "/services/primary", "10.0.0.5:80");
    */
   async writeAsHolder(
     lock: HeldLock,
@@ -222,7 +251,11 @@ export class Chubby {
     }
   }
 
-  /** Ends the session: locks are free at once, and calls that wait fail. */
+  /**
+   * Ends the session: locks are free at once, and calls that wait fail.
+   * @example
+   * await cell.close();
+   */
   close(): Promise<void> {
     this.closing ??= this.end();
     return this.closing;

@@ -94,9 +94,10 @@ export class LeaseTable {
   }
 }
 
-/** The name of the lock or election in which a key takes part: `NAME/LEASE` does, under this lease. */
+/** The name of the lock or election in which a key takes part: `NAME/LEASE` does under this lease, and our client's `NAME/quorate-lock-LEASE`. */
 function lockOf(lease: string, key: Binary): Binary | undefined {
-  return key.endsWith(`/${lease}`) ? key.slice(0, -lease.length - 1) : undefined;
+  if (!key.endsWith(lease)) return undefined;
+  return /^(.*)\/(?:quorate-lock-)?$/s.exec(key.slice(0, -lease.length))?.[1];
 }
 
 /** The keys attached to a lease, in order. */

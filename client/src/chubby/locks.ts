@@ -1,0 +1,63 @@
+/** The files of locks: the lock `jobs` is that of `/locks/jobs`, and a name that begins with a slash is a path. */
+
+import { type Chubby, hasReason } from "@quorate/chubby/client";
+
+import { type Keys, textOf } from "../keys.ts";
+import type { LockStatus, State } from "../service.ts";
+
+const LOCKS = "/locks/";
+
+export function lockPath(name: string): string {
+  return name.startsWith("/") ? name : LOCKS + name;
+}
+
+export async function readLocks(cell: Chubby, names: Keys): Promise<readonly LockStatus[]> {
+  const all = typeof names === "string" ? [names] : await namesWith(cell, names.prefix);
+  const locks = await Promise.all(all.map((name) => readLock(cell, name).catch(ifMissing)));
+  return locks.flat();
+}
+
+/** Omits the files of locks, which contain the values of their holders. */
+export async function withoutLocks(cell: Chubby, state: State): Promise<State> {
+  const entries = state.entries.map(async (entry) => {
+    const path = `/${entry.key}`;
+    return path.startsWith(LOCKS) && (await cell.lockStatus(path)).generation > 0 ? [] : [entry];
+  });
+  return {
+    ...state,
+    entries: (await Promise.all(entries.map((each) => each.catch(ifMissing)))).flat(),
+  };
+}
+
+/** Directories have locks, too. */
+async function namesWith(cell: Chubby, prefix: string): Promise<readonly string[]> {
+  const start = lockPath(prefix);
+  const children = await cell.list(start.slice(0, start.lastIndexOf("/")) || "/").catch(ifMissing);
+  const names: string[] = [];
+  for (const { path, isDirectory } of children.filter((child) => child.path.startsWith(start))) {
+    const name = prefix + path.slice(start.length);
+    names.push(name, ...(isDirectory ? await namesWith(cell, `${name}/`) : []));
+  }
+  return names;
+}
+
+/** Empty if the lock is free. */
+async function readLock(cell: Chubby, name: string): Promise<readonly LockStatus[]> {
+  const path = lockPath(name);
+  const { mode, generation, holders: sessions, waiting, lockDelayMs } = await cell.lockStatus(path);
+  if (sessions.length === 0 && lockDelayMs === 0) return [];
+  // Without a session: the holder's next write would wait for the cache of a reader that is lost.
+  const file = await cell.call("get", { path });
+  const value = file.type === "file" ? textOf(Buffer.from(file.contents, "base64")) : "";
+  const holders = sessions.map((session) => ({
+    id: `session ${session}`,
+    token: generation,
+    value,
+  }));
+  return [{ name, isShared: mode === "shared", holders, waiting }];
+}
+
+function ifMissing(error: unknown): readonly never[] {
+  if (hasReason(error, "notFound")) return [];
+  throw error;
+}

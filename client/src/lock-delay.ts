@@ -1,0 +1,54 @@
+/**
+ * Chubby's lock-delay (Burrows 2006, §2.4) on etcd and ZooKeeper. Before its work begins, a holder writes a marker under a second
+ * session, which outlasts the lock by the delay. Later holders wait until the markers of earlier ones are gone. Markers are
+ * outside the queue, so they also work if the queue is deleted.
+ */
+
+import { hasCode, pause } from "@quorate/calls";
+
+import { busy, lockKeyName, waitsFor } from "./queue.ts";
+import type { LockRequest, Place, Service, Session } from "./service.ts";
+import { lostLock } from "./validity.ts";
+
+const POLL_MS = 100;
+const MARKER = /\/quorate-lock-(?:shared-)?(\d+)-running$/;
+
+/** Resolves when no earlier holder can be working, or when the signal of the request aborts. */
+export async function awaitMarkers(
+  service: Service,
+  request: LockRequest,
+  place: Place,
+): Promise<void> {
+  const { name, isShared, ifFree, delay, signal } = request;
+  const isEarlier = ({ key }: { readonly key: string }): boolean => {
+    return Number(MARKER.exec(key)?.[1]) < place.token && waitsFor(isShared, key);
+  };
+  while (!signal.aborted) {
+    try {
+      const { entries } = await service.read({ prefix: prefixOf(name) });
+      if (!entries.some(isEarlier)) return;
+    } catch (error) {
+      // A role for `etcdctl lock` permits only the queue. Its users cannot have a delay, and ignore those of others.
+      if (delay === 0 && hasCode(error, "refused")) return;
+      throw error;
+    }
+    if (ifFree) throw busy(name);
+    await pause(POLL_MS, { signal });
+  }
+}
+
+/** @throws QuorateError `lost` unless the lock is held afterwards: the next holder may have missed the marker */
+export async function putMarker(
+  service: Service,
+  session: Session,
+  { name, isShared }: LockRequest,
+  place: Place,
+): Promise<void> {
+  await session.put(prefixOf(name) + lockKeyName(`${place.token}-running`, isShared), "");
+  const { type } = await service.commit({ changes: [], place });
+  if (type !== "committed") throw lostLock(name);
+}
+
+function prefixOf(name: string): string {
+  return `${name}.lock-delay/`;
+}

@@ -1,0 +1,31 @@
+/** Abort signals. */
+
+/** As `AbortSignal.any`, which in Node 20 leaks memory in sources that last long. `detach` removes the listeners. */
+export function anyOf(...sources: readonly (AbortSignal | undefined)[]): {
+  readonly signal: AbortSignal;
+  readonly detach: () => void;
+} {
+  const controller = new AbortController();
+  const detach = (): void => {
+    for (const source of sources) source?.removeEventListener("abort", check);
+  };
+  const check = (): void => {
+    const aborted = sources.find((source) => source?.aborted === true);
+    if (aborted === undefined) return;
+    detach();
+    controller.abort(aborted.reason);
+  };
+  for (const source of sources) source?.addEventListener("abort", check);
+  check();
+  return { signal: controller.signal, detach };
+}
+
+/** Fails as soon as the signal aborts, whatever becomes of the promise. */
+export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => reject(signal.reason as Error);
+    if (signal.aborted) stop();
+    signal.addEventListener("abort", stop, { once: true });
+    void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
+  });
+}

@@ -1,0 +1,90 @@
+/** How holders of locks stop, and what other clients read of them. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+
+import type { Lock, Quorate } from "../index.ts";
+import type { Queues } from "./queues.fixture.ts";
+import type { StartServer } from "./servers.fixture.ts";
+
+const tryLock = (q: Quorate, shared = false) =>
+  q.lock("job", () => "free", { ifFree: true, shared });
+const BUSY = { code: "busy", outcome: "never" };
+
+export function testHolders(server: string, start: StartServer, queues: Queues): void {
+  test(`${server}: a holder's signal aborts when its lock is removed, and the next holder waits for the lock-delay`, async (t) => {
+    const { address, client } = await start(t);
+    const work = async ({ signal }: Lock): Promise<void> => {
+      await Promise.all([once(signal, "abort"), queues.revoke(address, "job")]);
+      await assert.rejects(tryLock(client()), BUSY);
+    };
+    await assert.rejects(client().lock("job", work, { delay: 10 }), { code: "lost" });
+  });
+
+  test(`${server}: the lock-delay ends with a release, and also if the work never stops`, async (t) => {
+    const { address, client } = await start(t);
+    const q = client();
+    await q.lock("job", () => {}, { delay: 10 });
+    assert.equal(await tryLock(q), "free");
+    let next = "";
+    const work = async (): Promise<void> => {
+      await queues.revoke(address, "job");
+      next = await q.lock("job", () => "held");
+    };
+    await assert.rejects(q.lock("job", work, { delay: 1 }), { code: "lost" });
+    assert.equal(next, "held");
+  });
+
+  for (const cause of ["its signal", "close"]) {
+    test(`${server}: a leader that is stopped by ${cause} leads until its work has ended`, async (t) => {
+      const { client } = await start(t);
+      const [a, b] = [client(), client()];
+      const stop = new AbortController();
+      const work = async ({ signal, put }: Lock): Promise<void> => {
+        if (cause === "close") void a.close();
+        else stop.abort();
+        assert.ok(signal.aborted);
+        await assert.rejects(tryLock(b), BUSY);
+        await put("last", "written");
+      };
+      await a.lead("job", work, { signal: stop.signal });
+      assert.deepEqual([await tryLock(b), await b.get("last")], ["free", "written"]);
+    });
+  }
+
+  test(`${server}: locks are listed as locks, and not among the data`, async (t) => {
+    const { client } = await start(t);
+    const q = client();
+    let onPut = (): void => {};
+    const live = await q.live("", (name) => name === "orders/1" && onPut());
+    const work = async ({ token }: Lock): Promise<void> => {
+      await Promise.all([
+        new Promise<void>((resolve) => (onPut = resolve)),
+        q.put("orders/1", "tea"),
+      ]);
+      assert.deepEqual([...live.keys()], ["orders/1"]);
+      assert.deepEqual(
+        (await q.list({ prefix: "" })).map(({ key }) => key),
+        ["orders/1"],
+      );
+      const locks = await q.locks({ prefix: "orders/" });
+      const found = locks.map(({ name, holders: [first] }) => [name, first?.token, first?.value]);
+      assert.deepEqual(found, [["orders/7", token, "me"]]);
+    };
+    await q.lock("orders/7", work, { value: "me", delay: 1 });
+    assert.deepEqual(await q.locks("orders/7"), []);
+    await assert.rejects(q.put("a/quorate-lock-1", "x"), /reserved for locks/);
+  });
+
+  test(`${server}: shared holders exclude only exclusive ones`, async (t) => {
+    const q = (await start(t)).client();
+    const work = async (): Promise<void> => {
+      const [both] = await q.lock("job", () => q.locks("job"), { shared: true });
+      assert.deepEqual([both?.isShared, both?.holders.length, both?.waiting], [true, 2, 0]);
+      await assert.rejects(tryLock(q), BUSY);
+    };
+    await q.lock("job", work, { shared: true, delay: 1 });
+    await q.lock("job", () => assert.rejects(tryLock(q, true), BUSY));
+  });
+}
