@@ -31,7 +31,7 @@ const BUNDLES = {
   commands: {
     contents: MAIN,
     included:
-      /\/(up|status|completion|(members|consensus|kv|backup|tx|locks)\/commands|status\/members|locks\/(run|files|daemons)|maelstrom\/maelstrom)\.js$/,
+      /\/(up|status|completion|(members|consensus|kv|backup|tx|locks)\/commands|status\/members|locks\/(run|watchdog)|chubby\/(files|daemons)|maelstrom\/maelstrom)\.js$/,
   },
   ethereum: {
     contents: 'export * from "./services/ethereum/dist/prepare.js";',

@@ -92,6 +92,7 @@ const LAYERS = {
     "services/zookeeper",
     "apps/server",
     "runtime/client",
+    "client",
   ],
   client: [
     "kernel",

@@ -1,7 +1,18 @@
 /** Errors of commands as data, with their exit statuses. */
 
-/** Exit statuses of the command; `bug` is for internal errors, `passing` for a node that may work when it is started again. */
-export const EXIT = { fine: 0, failed: 1, usage: 2, bug: 70, passing: 75 } as const;
+/**
+ * Exit statuses of the command. `bug`: an internal error. `passing`: another attempt may succeed. `noProgram` and `lockLost`
+ * concern a command under a lock.
+ */
+export const EXIT = {
+  fine: 0,
+  failed: 1,
+  usage: 2,
+  noProgram: 69,
+  bug: 70,
+  passing: 75,
+  lockLost: 76,
+} as const;
 
 export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];
 
@@ -17,7 +28,7 @@ export type CliFault =
     }
   /** A server rejected the request. */
   | { readonly code: "refused"; readonly endpoint: string; readonly reason: string }
-  /** A node stopped because of a fault that may pass, such as a full disk. */
+  /** A fault that may pass, such as a full disk or a busy lock. */
   | { readonly code: "passing"; readonly reason: string }
   /** The command has printed the reason already. */
   | { readonly code: "reported" };

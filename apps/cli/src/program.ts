@@ -9,7 +9,7 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { addAgentFlags } from "./agent/command.ts";
 import { addBackup } from "./backup/program.ts";
 import { addChain } from "./chain/program.ts";
-import { overHttp, withTls } from "./cluster/flags.ts";
+import { overClient, overHttp } from "./cluster/flags.ts";
 import { addDefault } from "./default-command.ts";
 import { addDocuments } from "./documents/program.ts";
 import type { ExitStatus } from "./errors.ts";
@@ -249,7 +249,7 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const kv = root.command("kv").description("read and write keys of the etcd service");
   const load = () => import("./kv/commands.ts");
-  overGrpc(kv.command("get <key>").description("print a key's value"))
+  overClient(kv.command("get <key>").description("print a key's value"))
     .option("--prefix", "all keys with the prefix KEY, with their values")
     .option("--limit <count>", "maximum number of keys", natural)
     .option("--rev <revision>", "read at this revision", natural)
@@ -257,7 +257,9 @@ function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .option("--keys-only", "print keys without values")
     .addHelpText("after", examples("quorate kv get greeting", "quorate kv get jobs/ --prefix"))
     .action(async (key, flags) => onEnd(await (await load()).get(key, flags, terminal)));
-  overGrpc(kv.command("put <key> <value>").description('set a key; "-" reads the value from stdin'))
+  overClient(
+    kv.command("put <key> <value>").description('set a key; "-" reads the value from stdin'),
+  )
     .option("--lease <id>", "attach the key to this lease (hexadecimal)", leaseId)
     .addHelpText(
       "after",
@@ -266,31 +268,19 @@ function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .action(async (key, value, flags) =>
       onEnd(await (await load()).put(key, value, flags, terminal)),
     );
-  overGrpc(kv.command("del <key>").description("delete a key"))
+  overClient(kv.command("del <key>").description("delete a key"))
     .option("--prefix", "all keys with the prefix KEY")
     .addHelpText("after", examples("quorate kv del greeting", "quorate kv del jobs/ --prefix"))
     .action(async (key, flags) => onEnd(await (await load()).del(key, flags, terminal)));
-  overGrpc(kv.command("compact").argument("[revision]", "default: the current one", natural))
+  overClient(kv.command("compact").argument("[revision]", "default: the current one", natural))
     .description("remove versions of keys that were replaced before a revision")
     .addHelpText("after", examples("quorate kv compact", "quorate kv compact 12000"))
     .action(async (rev, flags) => onEnd(await (await load()).compact(rev, flags, terminal)));
-  overGrpc(kv.command("watch <key>").description("print changes as they happen, until Ctrl-C"))
+  overClient(kv.command("watch <key>").description("print changes as they happen, until Ctrl-C"))
     .option("--prefix", "all keys with the prefix KEY")
     .option("--rev <revision>", "start at this revision", natural)
     .addHelpText("after", examples("quorate kv watch jobs/ --prefix", "quorate kv watch x --rev 1"))
     .action(async (key, flags) => onEnd(await (await load()).watch(key, flags, terminal)));
-}
-
-/** Adds the flags of commands that use the etcd ports. */
-function overGrpc(command: Command): Command {
-  return withTls(
-    command
-      .option("--endpoints <list>", "etcd addresses of nodes: host:port,…")
-      .option("--port-base <port>", "first port of a cluster on this machine (default: 7000)")
-      .option("--user <name>", "user, if the cluster has authentication (NAME:PASSWORD also works)")
-      .option("--password-file <file>", "file with the password of --user")
-      .option("--json", "print JSON"),
-  );
 }
 
 function addCompletion(root: Command, terminal: Terminal): void {

@@ -48,7 +48,9 @@ export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
   const given = flags.endpoints !== undefined;
   const raw = given ? split(flags.endpoints) : localEndpoints(flags.portBase, port);
   const isSecure = raw.some((endpoint) => endpoint.startsWith("https://"));
-  const endpoints = raw.map((endpoint) => endpoint.replace(/^https?:\/\//, "").replace(/\/$/, ""));
+  const endpoints = raw.map((endpoint) =>
+    endpoint.replace(/^(https?|chubby):\/\//, "").replace(/\/$/, ""),
+  );
   for (const endpoint of endpoints) {
     if (parseAddress(endpoint) !== undefined) continue;
     const allowed = "a comma-separated list of HOST:PORT";
@@ -69,7 +71,7 @@ function tokenFileOf({ operatorTokenFile }: ClusterFlags): string | undefined {
   }
 }
 
-function localEndpoints(portBase: string | undefined, port: NamedPort): readonly string[] {
+export function localEndpoints(portBase: string | undefined, port: NamedPort): readonly string[] {
   const sources = { flags: { portBase }, environment: process.env };
   const { values } = resolveSettings({ portBase: nodeTable.portBase }, sources);
   return Array.from({ length: USUAL_NODES }, (_, index) =>
@@ -78,7 +80,7 @@ function localEndpoints(portBase: string | undefined, port: NamedPort): readonly
 }
 
 /** Undefined for unencrypted connections. @throws ServerError for unusable files. */
-function tlsOf(flags: ClusterFlags, isSecure: boolean): RequestTls | undefined {
+export function tlsOf(flags: ClusterFlags, isSecure: boolean): RequestTls | undefined {
   const { cacert, cert, key } = flags;
   if (!isSecure && cacert === undefined && cert === undefined && key === undefined) {
     return undefined;

@@ -23,3 +23,18 @@ export function withTls(command: Command): Command {
     .option("--cert <file>", "client certificate (PEM)")
     .option("--key <file>", "private key of --cert (PEM)");
 }
+
+/** Adds the flags of commands that use the client. */
+export function overClient(
+  command: Command,
+  endpoints: string = "etcd addresses of nodes: host:port,…",
+): Command {
+  return withTls(
+    command
+      .option("--endpoints <list>", `${endpoints} (default: QUORATE_ENDPOINTS)`)
+      .option("--port-base <port>", "first port of a cluster on this machine (default: 7000)")
+      .option("--user <name>", "user, if the cluster has authentication (NAME:PASSWORD also works)")
+      .option("--password-file <file>", "file with the password of --user")
+      .option("--json", "print JSON"),
+  );
+}

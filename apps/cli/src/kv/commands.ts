@@ -2,25 +2,25 @@
 
 import { buffer } from "node:stream/consumers";
 
+import { QuorateError } from "@quorate/calls";
+import type { Keys } from "@quorate/client";
+import { Endpoints, followEvents, rangeOf } from "@quorate/client/etcd";
 import { METHODS } from "@quorate/etcd/wire";
-import { catalogue, readText } from "@quorate/server/settings";
 
-import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
+import { type ClientFlags, targetOf } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { counted } from "../terminal/units.ts";
-import { KvClient, type Login } from "./client.ts";
 import { eventJson, eventLine, keyLine, pairLine, rangeJson, valueLine } from "./output.ts";
-import { watchKeys } from "./watch.ts";
 
-/** Flags of all these commands. */
-export interface KvFlags extends ClusterFlags {
-  /** `NAME` or `NAME:PASSWORD`. */
-  readonly user?: string;
-  readonly passwordFile?: string;
-}
+const TIMEOUT_MS = 10_000;
+/** What to do after an error of the server, by the end of its message. */
+const ADVICE = [
+  ["database space exceeded", "delete keys that are not needed, then run quorate kv compact"],
+  ["user name is empty", "give --user and --password-file"],
+] as const;
 
-export interface GetFlags extends KvFlags {
+export interface GetFlags extends ClientFlags {
   readonly prefix?: boolean;
   readonly limit?: number;
   readonly rev?: number;
@@ -28,15 +28,15 @@ export interface GetFlags extends KvFlags {
   readonly keysOnly?: boolean;
 }
 
-export interface PutFlags extends KvFlags {
+export interface PutFlags extends ClientFlags {
   readonly lease?: string;
 }
 
-export interface DeleteFlags extends KvFlags {
+export interface DeleteFlags extends ClientFlags {
   readonly prefix?: boolean;
 }
 
-export interface WatchFlags extends KvFlags {
+export interface WatchFlags extends ClientFlags {
   readonly prefix?: boolean;
   readonly rev?: number;
 }
@@ -46,7 +46,7 @@ export async function get(key: string, flags: GetFlags, terminal: Terminal): Pro
   const { limit = 0, rev = 0, serializable = false, keysOnly = false, prefix, json } = flags;
   const response = await withClient(flags, (client) =>
     client.call(METHODS.range, {
-      ...keys(key, prefix),
+      ...rangeOf(keysOf(key, prefix)),
       limit,
       revision: rev,
       serializable,
@@ -71,7 +71,7 @@ export async function put(
   const { lease = "", json } = flags;
   const bytes = value === "-" ? await buffer(process.stdin) : Buffer.from(value);
   const response = await withClient(flags, (client) =>
-    client.call(METHODS.put, { key: keyBytes(key), value: bytes, lease }),
+    client.call(METHODS.put, { key: rangeOf(keysOf(key)).key, value: bytes, lease }),
   );
   const revision = response.header?.revision ?? 0;
   terminal.write(
@@ -87,7 +87,7 @@ export async function del(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const response = await withClient(flags, (client) =>
-    client.call(METHODS.deleteRange, keys(key, flags.prefix)),
+    client.call(METHODS.deleteRange, rangeOf(keysOf(key, flags.prefix))),
   );
   const { deleted } = response;
   const revision = response.header?.revision ?? 0;
@@ -102,7 +102,7 @@ export async function del(
 /** Removes the versions of all keys that were replaced before a revision; default: before the current one. */
 export async function compact(
   revision: number | undefined,
-  flags: KvFlags,
+  flags: ClientFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const compacted = await withClient(flags, async (client) => {
@@ -126,62 +126,53 @@ export async function watch(
   const onSignal = (): void => stop.abort();
   process.once("SIGINT", onSignal);
   process.once("SIGTERM", onSignal);
-  await withClient(flags, (client) =>
-    watchKeys({
-      client,
-      create: { ...keys(key, flags.prefix), startRevision: flags.rev ?? 0 },
-      onEvent: (event) => terminal.write(flags.json === true ? eventJson(event) : eventLine(event)),
-      signal: stop.signal,
-    }),
-  );
+  const options = {
+    after: flags.rev === undefined ? undefined : flags.rev - 1,
+    signal: stop.signal,
+  };
+  const format = flags.json === true ? eventJson : eventLine;
+  await withClient(flags, async (client) => {
+    for await (const { events } of followEvents(client, keysOf(key, flags.prefix), options)) {
+      for (const event of events) terminal.write(format(event));
+    }
+  });
   return EXIT.fine;
 }
 
-async function withClient<T>(flags: KvFlags, run: (client: KvClient) => Promise<T>): Promise<T> {
-  const [port] = catalogue.find(({ name }) => name === "etcd")!.ports;
-  const { endpoints, tls } = endpointsOf(flags, port!);
-  const client = new KvClient({ endpoints, tls, login: loginOf(flags) });
+async function withClient<T>(
+  flags: ClientFlags,
+  run: (client: Endpoints) => Promise<T>,
+): Promise<T> {
+  const { protocol, endpoints, options } = targetOf(flags);
+  if (protocol !== "etcd")
+    throw new CliError({ code: "usage", reason: `kv needs etcd ports, not ${protocol}://` });
+  const { tls, user, password } = options;
+  const client = new Endpoints({
+    endpoints,
+    tls,
+    user,
+    password,
+    timeoutMs: TIMEOUT_MS,
+    failsFast: true,
+  });
   try {
     return await run(client);
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    const [, advice] = ADVICE.find(([end]) => error.message.endsWith(end)) ?? [];
+    throw advice === undefined
+      ? error
+      : new QuorateError(error.code, `${error.message}: ${advice}`);
   } finally {
-    client.close();
+    await client.close();
   }
 }
 
-/** @throws CliError without a password; ServerError for a file that cannot be read. */
-function loginOf({ user, passwordFile }: KvFlags): Login | undefined {
-  if (user === undefined) return undefined;
-  const [name = "", ...rest] = user.split(":");
-  if (passwordFile !== undefined) {
-    return { name: user, password: readText(passwordFile, "the password").replace(/\r?\n$/, "") };
-  }
-  if (rest.length > 0) return { name, password: rest.join(":") };
-  const reason = `--user ${user} needs a password: give --password-file FILE`;
-  throw new CliError({ code: "usage", reason });
-}
-
-/** A key and the end of its range. With `prefix`, the range contains all keys with this prefix. */
-function keys(key: string, prefix: boolean | undefined): { key: Uint8Array; rangeEnd: Uint8Array } {
-  if (prefix !== true) return { key: keyBytes(key), rangeEnd: Buffer.alloc(0) };
-  const bytes = Buffer.from(key);
-  // etcd's notation for all keys.
-  if (bytes.length === 0) return { key: Buffer.from("\0"), rangeEnd: Buffer.from("\0") };
-  return { key: bytes, rangeEnd: prefixEnd(bytes) };
-}
-
-function keyBytes(key: string): Buffer {
-  if (key !== "") return Buffer.from(key);
+function keysOf(key: string, isPrefix = false): Keys {
+  if (isPrefix) return { prefix: key };
+  if (key !== "") return key;
   throw new CliError({
     code: "usage",
     reason: "a key cannot be empty; for all keys use '' --prefix",
   });
-}
-
-/**
- * The end of the range of all keys with a prefix. UTF-8 never contains 0xff, so it always exists.
- */
-function prefixEnd(prefix: Buffer): Buffer {
-  const end = Buffer.from(prefix);
-  end[end.length - 1]! += 1;
-  return end;
 }

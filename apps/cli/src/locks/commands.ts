@@ -1,86 +1,98 @@
 /** `quorate lock ls | info | break | check`. */
 
-import { ChubbyError, type LockStatus, parseSequencer } from "@quorate/chubby/client";
+import { QuorateError } from "@quorate/calls";
+import { parseSequencer } from "@quorate/chubby/client";
+import type { LockStatus } from "@quorate/client";
 import { HTTP } from "@quorate/server/settings";
 
-import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
+import { withCell } from "../chubby/cell.ts";
+import { endpointsOf } from "../cluster/endpoints.ts";
 import { operate } from "../cluster/operate.ts";
+import { type ClientFlags, targetOf } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { duration } from "../terminal/units.ts";
-import { locate, lockPath, LOCKS, withCell, withFile } from "./cell.ts";
-
-interface Named {
-  readonly path: string;
-  readonly status: LockStatus;
-}
+import { findLock, sequencerOf, statusOf, withClient } from "./named-lock.ts";
 
 export async function list(
-  directory: string = LOCKS,
-  flags: ClusterFlags,
+  prefix: string = "",
+  flags: ClientFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  return withFile(directory, flags, async (cell, path) => {
-    const files = await cell.list(path).catch((error: unknown) => {
-      // The first lock creates the directory.
-      const isMissing = error instanceof ChubbyError && error.reason === "notFound";
-      if (isMissing && path === LOCKS) return [];
-      throw error;
-    });
-    const locks = files.map(async (file) => {
-      return { path: file.path, status: await cell.lockStatus(file.path) };
-    });
-    return print(await Promise.all(locks), flags, terminal);
-  });
+  const found = await findLock(prefix, flags, true);
+  return print(await withClient(found, (q) => q.locks({ prefix: found.name })), flags, terminal);
 }
 
 export async function info(
   name: string,
-  flags: ClusterFlags,
+  flags: ClientFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  return withFile(lockPath(name), flags, async (cell, path) => {
-    return print([{ path, status: await cell.lockStatus(path) }], flags, terminal);
-  });
+  const status = await statusOf(await findLock(name, flags));
+  if (status !== undefined || flags.json === true)
+    return print(status ? [status] : [], flags, terminal);
+  terminal.write(`${name} is free\n`);
+  return EXIT.fine;
 }
 
 export async function breakLock(
   name: string,
-  flags: ClusterFlags,
+  flags: ClientFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { path, flags: there } = await locate(lockPath(name), flags);
-  await operate(endpointsOf(there, HTTP), "/chubby/break", { path });
-  terminal.write(`${path} was taken from its holders\n`);
+  const lock = await findLock(name, flags);
+  if (lock.protocol === "chubby") {
+    const cell = { ...endpointsOf({ ...flags, endpoints: lock.url }, HTTP), tls: lock.options.tls };
+    await operate(cell, "/chubby/break", { path: lock.name });
+  } else {
+    const status = await statusOf(lock);
+    if (status === undefined) throw new QuorateError("refused", `the lock ${name} is not held`);
+    await withClient(lock, (q) => Promise.all(status.holders.map(({ id }) => q.delete(id))));
+  }
+  terminal.write(`${lock.name} was taken from its holders\n`);
   return EXIT.fine;
 }
 
 export async function check(
   sequencer: string,
-  flags: ClusterFlags,
+  flags: ClientFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  if (parseSequencer(sequencer) === undefined) {
-    const reason = `${sequencer} is not a sequencer, such as exclusive@17/locks/backup`;
-    throw new CliError({ code: "usage", reason });
-  }
-  const isValid = await withCell(flags, (cell) => cell.check(sequencer));
+  const isValid = await isCurrent(sequencer, flags);
   if (flags.json === true) terminal.write(`${JSON.stringify({ isValid })}\n`);
   else terminal.write(`${sequencer} is ${isValid ? "" : "no longer "}valid\n`);
   return isValid ? EXIT.fine : EXIT.failed;
 }
 
-function print(locks: readonly Named[], { json }: ClusterFlags, terminal: Terminal): ExitStatus {
+async function isCurrent(sequencer: string, flags: ClientFlags): Promise<boolean> {
+  const path = parseSequencer(sequencer)?.path;
+  if (path === undefined) {
+    const reason = `${sequencer} is not a sequencer, such as exclusive@17/backup`;
+    throw new CliError({ code: "usage", reason });
+  }
+  const { protocol, url } = targetOf(flags);
+  if (protocol === "chubby")
+    return withCell({ ...flags, endpoints: url }, (cell) => cell.check(sequencer));
+  const lock = await findLock(path.slice(1), flags);
+  const { holders = [], isShared = false } = (await statusOf(lock)) ?? {};
+  return holders.some(({ token }) => sequencerOf(lock, isShared, token) === sequencer);
+}
+
+function print(
+  locks: readonly LockStatus[],
+  { json }: ClientFlags,
+  terminal: Terminal,
+): ExitStatus {
   if (json === true) {
     terminal.write(`${JSON.stringify(locks)}\n`);
     return EXIT.fine;
   }
-  const rows = locks.map(({ path, status }) => {
-    const { mode, generation, holders, waiting, lockDelayMs } = status;
-    const delayed = lockDelayMs > 0 ? `delayed by ${duration(lockDelayMs)}` : "free";
-    const sessions = holders.map((holder) => `session ${holder}`).join(", ");
-    return [path, mode ?? delayed, String(generation), sessions, String(waiting)];
+  const rows = locks.map(({ name, isShared, holders, waiting }) => {
+    const state = holders.length === 0 ? "delayed" : isShared ? "shared" : "exclusive";
+    const names = holders.map(({ id, value }) =>
+      value === "" ? id : `${id} ${JSON.stringify(value.slice(0, 60))}`,
+    );
+    return [name, state, String(holders[0]?.token ?? ""), names.join(", "), String(waiting)];
   });
   const titles = ["LOCK", "STATE", "GENERATION", "HOLDERS", "WAITING"];
   terminal.write(

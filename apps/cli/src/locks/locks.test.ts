@@ -1,129 +1,67 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { test } from "node:test";
 
-import { Chubby } from "@quorate/chubby/client";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
-import { until } from "@quorate/testkit/wait";
+import { connect } from "@quorate/client";
 
-import { addressIn, ask, run, Running } from "../harness.fixture.ts";
-import { untilSignal } from "./cell.ts";
+import { ask, Running } from "../harness.fixture.ts";
+import { startNode } from "./locks.fixture.ts";
 
-test("commands run under locks, and files are read, written and watched", async (t) => {
-  const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
-  const node = new Running(t, ["serve", "--name", "n1", "--services", "chubby", ...flags]);
-  const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
-  const at = ["--endpoints", endpoint];
-  const script = (text: string): readonly string[] => ["--", process.execPath, "--eval", text];
+/** Prints its process id and its sequencer, and ignores SIGTERM. */
+const STUBBORN = `trap "echo stopping" TERM; echo $$ $QUORATE_SEQUENCER; while :; do sleep 0.1; done`;
 
-  // The shell ends at SIGTERM, and the process that it has started does not. The rest of the test runs meanwhile.
-  const stubborn = `process.on("SIGTERM", () => {});
-    process.on("SIGUSR2", () => process.exit(console.log("running")));
-    console.log(process.pid); setTimeout(() => {}, 1e6)`;
-  const shell = ["--", "sh", "-c", '"$@"; true', "sh", process.execPath, "--eval", stubborn];
-  const parent = new Running(t, ["lock", "run", "/script", ...at, ...shell]);
-  const worker = Number(await parent.line(() => true));
-  const probed = once(parent.child, "exit").then(() => {
-    // Fails if the process has ended.
-    spawnSync("sh", ["-c", `kill -s USR2 ${worker}`]);
-    return parent.exited;
-  });
-  await ask("lock", "break", "/script", ...at);
+test("commands under a lock", async (t) => {
+  const { urls } = await startNode(t);
+  for (const [service, url] of Object.entries(urls)) {
+    await t.test(
+      `${service}: the command and the client exclude each other, also after a break`,
+      async (t) => {
+        const at = ["--endpoints", url];
+        await using q = connect(url);
+        const refused = await q.lock("job", () =>
+          ask("lock", "run", "job", "--try", ...at, "true"),
+        );
+        assert.equal(refused.status, 75, refused.stderr);
 
-  assert.equal(
-    (await ask("lock", "ls", ...at)).stdout,
-    "LOCK  STATE  GENERATION  HOLDERS  WAITING\n",
-  );
-  assert.match((await ask("file", "set", "/config/jobs", "4", ...at)).stdout, /^OK, generation \d/);
-  // It is written once, when it is created.
-  const { stdout } = await ask("file", "get", "/config/jobs", "--json", ...at);
-  const stat = JSON.parse(stdout) as { instance: number; contentGeneration: number };
-  assert.equal(stat.contentGeneration, stat.instance);
-  assert.equal((await ask("file", "set", "/none", "1", "--generation", "1", ...at)).status, 1);
-  assert.match((await ask("file", "set", "none", "1", ...at)).stderr, /must begin with "\/"/);
-  assert.equal((await ask("file", "get", "/config/jobs", ...at)).stdout, "4");
-  assert.match((await ask("file", "ls", "/config", ...at)).stdout, /\/config\/jobs +1 +\d+/);
-  assert.match((await ask("file", "get", "/none", ...at)).stderr, /\/none does not exist/);
-  const elsewhere = "/ls/eu/config/jobs";
-  assert.match((await ask("file", "get", elsewhere, ...at)).stderr, /\/cells\/eu does not exist/);
-  await ask("file", "set", "/cells/eu", endpoint, ...at);
-  assert.equal((await ask("file", "get", elsewhere, ...at)).stdout, "4");
-  const stale = await ask("file", "set", "/config/jobs", "5", "--generation", "1", ...at);
-  assert.deepEqual([stale.status, stale.stderr], [1, "quorate: /config/jobs was changed since\n"]);
-  const watch = new Running(t, ["file", "watch", "/config/jobs", "--json", ...at]);
-  const lines = new Running(t, ["file", "watch", "/config/jobs", ...at]);
-  await lines.line((line) => line === "4");
-  await watch.line((line) => line.includes('"NA=="'));
-  await ask("file", "set", "/config/jobs", "6", ...at);
-  await watch.line((line) => line.includes('"Ng=="'));
-  await lines.line((line) => line === "6");
-  watch.child.kill("SIGINT");
-  assert.equal(await watch.exited, 0);
-
-  const hold = ["lock", "run", "backup", "--delay", "0", ...at];
-  const wait = "console.log(process.env.QUORATE_SEQUENCER); setTimeout(() => {}, 1e6)";
-  const holder = new Running(t, hold.concat(script(wait)));
-  const sequencer = await holder.line((line) => line.startsWith("exclusive@"));
-  assert.match((await ask("lock", "ls", ...at)).stdout, /\/locks\/backup +exclusive +\d+ +session/);
-  assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);
-  const refused = await run(["lock", "run", "backup", "--try", ...at, ...script("")]);
-  assert.deepEqual([refused.status, refused.stderr.includes("another process holds")], [1, true]);
-  const waiting = new Running(t, hold.concat(script("")));
-  const queue = async (): Promise<string> => (await ask("lock", "info", "backup", ...at)).stdout;
-  await until(async () => (await queue()).endsWith(" 1\n"));
-  waiting.child.kill("SIGINT");
-  assert.equal(await waiting.exited, 1);
-  assert.match(await queue(), / 0\n$/);
-  assert.equal((await ask("lock", "break", "backup", ...at)).status, 0);
-  assert.equal(await holder.exited, 1);
-  assert.match(holder.stderr, /the lock exclusive@\d+\/locks\/backup is lost/);
-  assert.equal((await ask("lock", "check", sequencer, ...at)).status, 1);
-  assert.equal(
-    (await run(["lock", "run", "backup", ...at, ...script("process.exit(7)")])).status,
-    7,
-  );
-
-  const orphan = `process.on("SIGTERM", () => process.exit(console.log("ended"))); ${wait}`;
-  const killed = new Running(t, ["lock", "run", "orphan", ...at, ...script(orphan)]);
-  await killed.line((line) => line.startsWith("exclusive@"));
-  killed.child.kill("SIGKILL");
-  await killed.line((line) => line === "ended");
-
-  assert.equal((await ask("elect", "reports", ...at)).status, 1);
-  const elect = ["elect", "reports", "--value", "me", ...at];
-  const leader = new Running(t, elect.concat(script("setTimeout(() => {}, 1e6)")));
-  await until(async () => (await ask("elect", "reports", ...at)).stdout === "me\n");
-  assert.equal(leader.stderr, "");
-  const down = await ask("file", "get", "/x", "--endpoints", "127.0.0.1:1");
-  assert.match(down.stderr, /no master answers \(connect ECONNREFUSED 127.0.0.1:1\)/);
-
-  assert.equal(await probed, 1);
-  assert.deepEqual(parent.lines, [String(worker)]);
-});
-
-test(
-  "commands that wait for locks and changes give up soon if no master answers at first",
-  { timeout: 30_000 },
-  async () => {
-    const nowhere = ["--endpoints", "127.0.0.1:1"];
-    const commands = [
-      ["lock", "run", "x", ...nowhere, "--", "true"],
-      ["elect", "x", ...nowhere, "--", "true"],
-      ["file", "watch", "/x", ...nowhere],
-    ];
-    for (const { status, stderr } of await Promise.all(commands.map((each) => ask(...each)))) {
-      assert.match(stderr, /^quorate: no master answers \(connect ECONNREFUSED 127.0.0.1:1\)\n$/);
-      assert.equal(status, 1);
-    }
-  },
-);
-
-test("a signal ends a wait for a master", async () => {
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    const cell = new Chubby({ endpoints: ["127.0.0.1:1"] });
-    const opened = untilSignal(cell, () => cell.open("/x"));
-    process.emit(signal, signal);
-    assert.equal(await opened, undefined);
+        const holder = new Running(t, ["lock", "run", "job", "--", "sh", "-c", STUBBORN], {
+          QUORATE_ENDPOINTS: url,
+        });
+        const [pid, sequencer = ""] = (await holder.line(() => true)).split(" ");
+        try {
+          const isBusy = () =>
+            assert.rejects(
+              q.lock("job", () => {}, { ifFree: true }),
+              { code: "busy" },
+            );
+          await isBusy();
+          assert.match((await ask("lock", "ls", ...at)).stdout, /job +exclusive/);
+          assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);
+          assert.equal((await ask("lock", "break", "job", ...at)).status, 0);
+          await holder.line((line) => line === "stopping");
+          // A paused holder does not kill its command.
+          holder.child.kill("SIGSTOP");
+          await isBusy();
+        } finally {
+          process.kill(Number(pid), "SIGKILL");
+          holder.child.kill("SIGCONT");
+        }
+        assert.equal(await holder.exited, 76);
+        assert.equal((await ask("lock", "check", sequencer, ...at)).status, 1);
+      },
+    );
   }
+
+  const run = ["lock", "run", "other", "--endpoints", urls.etcd];
+  await t.test("the exit status shows whether the command has run", async () => {
+    assert.equal((await ask(...run, "--", "sh", "-c", "kill -9 $$")).status, 137);
+    assert.equal((await ask(...run, "/no/such/program")).status, 69);
+    await using q = connect(urls.etcd);
+    assert.equal((await q.lock("other", () => ask(...run, "--wait", "1", "true"))).status, 75);
+  });
+
+  await t.test("SIGUSR1 reaches the command", async (t) => {
+    const holder = new Running(t, [...run, "--", "sh", "-c", `trap "exit 3" USR1; ${STUBBORN}`]);
+    await holder.line(() => true);
+    holder.child.kill("SIGUSR1");
+    assert.deepEqual([await holder.exited, holder.stderr], [3, ""]);
+  });
 });

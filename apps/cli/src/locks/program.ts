@@ -2,7 +2,8 @@
 
 import { type Command, InvalidArgumentError } from "commander";
 
-import { overHttp } from "../cluster/flags.ts";
+import { addFile, addProxy } from "../chubby/program.ts";
+import { overClient } from "../cluster/flags.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
@@ -10,7 +11,7 @@ type OnEnd = (status: ExitStatus) => void;
 
 export function addLocks(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   addLock(root, terminal, onEnd);
-  overHttp(
+  holding(
     root
       .command("elect <name> [command...]")
       .description(
@@ -18,7 +19,6 @@ export function addLocks(root: Command, terminal: Terminal, onEnd: OnEnd): void 
       ),
   )
     .option("--value <text>", "what others see of this leader (default: host name and process id)")
-    .option("--delay <seconds>", DELAY, seconds, 10)
     .addHelpText(
       "after",
       `
@@ -32,7 +32,8 @@ Examples:
   addFile(root, terminal, onEnd);
 }
 
-const DELAY = "time that the lock stays free if this process is lost, up to 60";
+/** A week: timers cannot be much longer. */
+const MOST_SECONDS = 604_800;
 
 function addLock(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const lock = root
@@ -44,30 +45,36 @@ function addLock(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 Examples:
   quorate lock run backup -- ./backup.sh
   quorate lock ls
-  quorate lock check exclusive@17/locks/backup`,
+  quorate lock check exclusive@17/backup`,
     );
   const load = () => import("./commands.ts");
-  overHttp(
+  holding(
     lock
       .command("run <name> <command...>")
       .description("run a command while holding a lock; QUORATE_SEQUENCER proves it to servers"),
   )
-    .option("--try", "end with status 1 if another process holds the lock")
+    .option("--try", "end with status 75 if another process holds the lock")
+    .option(
+      "--wait <seconds>",
+      "end with status 75 without the lock after this time",
+      seconds(1, MOST_SECONDS),
+    )
     .option("--shared", "with other holders of the shared lock")
-    .option("--delay <seconds>", DELAY, seconds, 10)
     .action(async (name, command, flags) =>
       onEnd(await (await import("./run.ts")).run(name, command, flags, terminal)),
     );
-  overHttp(lock.command("ls [directory]").description("list locks with their holders")).action(
-    async (directory, flags) => onEnd(await (await load()).list(directory, flags, terminal)),
+  overAnyService(lock.command("ls [prefix]").description("list locks with their holders")).action(
+    async (prefix, flags) => onEnd(await (await load()).list(prefix, flags, terminal)),
   );
-  overHttp(lock.command("info <name>").description("show a lock")).action(async (name, flags) =>
-    onEnd(await (await load()).info(name, flags, terminal)),
+  overAnyService(lock.command("info <name>").description("show a lock")).action(
+    async (name, flags) => onEnd(await (await load()).info(name, flags, terminal)),
   );
-  overHttp(
+  overAnyService(
     lock.command("break <name>").description("take a lock from its holders, for an administrator"),
-  ).action(async (name, flags) => onEnd(await (await load()).breakLock(name, flags, terminal)));
-  overHttp(
+  )
+    .option("--operator-token-file <file>", "on Chubby: token of an operator")
+    .action(async (name, flags) => onEnd(await (await load()).breakLock(name, flags, terminal)));
+  overAnyService(
     lock
       .command("check <sequencer>")
       .description("tell whether the lock of a sequencer is held still; status 1 if not"),
@@ -75,64 +82,40 @@ Examples:
     onEnd(await (await load()).check(sequencer, flags, terminal)),
   );
   addProxy(lock, terminal, onEnd);
-}
-
-function addProxy(lock: Command, terminal: Terminal, onEnd: OnEnd): void {
-  overHttp(
-    lock
-      .command("proxy")
-      .description("serve many clients with few connections to the cell, until Ctrl-C"),
-  )
-    .option("--listen <address>", "address for the clients", "127.0.0.1:7100")
-    .action(async (flags) => onEnd(await (await import("./daemons.ts")).proxy(flags, terminal)));
-}
-
-function addFile(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  const file = root
-    .command("file")
-    .description("read and write the small files of Chubby")
-    .addHelpText(
-      "after",
-      `
-Examples:
-  quorate file set /config/limits '{"jobs": 4}'
-  quorate file watch /config/limits`,
-    );
-  const load = () => import("./files.ts");
-  overHttp(file.command("get <path>").description("print a file")).action(async (path, flags) =>
-    onEnd(await (await load()).get(path, flags, terminal)),
-  );
-  overHttp(
-    file.command("set <path> <contents>").description('write a file; "-" reads it from stdin'),
-  )
-    .option("--generation <number>", "only if the file has this content generation", whole)
-    .action(async (path, contents, flags) =>
-      onEnd(await (await load()).set(path, contents, flags, terminal)),
-    );
-  overHttp(
-    file.command("watch <path>").description("print a file each time it changes, until Ctrl-C"),
-  ).action(async (path, flags) => onEnd(await (await load()).watch(path, flags, terminal)));
-  overHttp(file.command("ls [directory]").description("list a directory")).action(
-    async (directory, flags) => onEnd(await (await load()).list(directory, flags, terminal)),
-  );
-  overHttp(
-    file
-      .command("mirror <path>")
-      .description("copy a file or directory to another cell, and keep the copy current"),
-  )
-    .requiredOption("--to <endpoints>", "HOST:PORT of the other cell's nodes, with commas")
-    .option("--as <path>", "where the copy is (default: the same path)")
-    .action(async (path, flags) =>
-      onEnd(await (await import("./daemons.ts")).mirror(path, flags, terminal)),
+  lock
+    .command("end-job <mark> <killMs> <root>", { hidden: true })
+    .action(async (mark, killMs, first) =>
+      (await import("./watchdog.ts")).endJob(mark, Number(killMs), first),
     );
 }
 
-function whole(text: string): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("It must be a whole number.");
+function overAnyService(command: Command): Command {
+  return overClient(command, "host:port,… of etcd ports, or after zookeeper:// or chubby://");
 }
 
-function seconds(text: string): number {
-  if (/^\d{1,2}$/.test(text) && Number(text) <= 60) return Number(text);
-  throw new InvalidArgumentError("It must be a number of seconds from 0 to 60.");
+/** Adds the flags of commands that hold a lock. */
+function holding(command: Command): Command {
+  return overAnyService(command)
+    .option(
+      "--ttl <seconds>",
+      "time without the cluster after which the lock is lost (default: 10)",
+      seconds(2, MOST_SECONDS),
+    )
+    .option(
+      "--delay <seconds>",
+      "time from the loss of the lock to the next holder",
+      seconds(0, 60),
+      10,
+    )
+    .option(
+      "--leave-background",
+      "do not wait for processes that the command leaves running at its end",
+    );
+}
+
+function seconds(least: number, most: number): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    throw new InvalidArgumentError(`It must be a number of seconds from ${least} to ${most}.`);
+  };
 }

@@ -1,164 +1,146 @@
 /** `quorate lock run` and `quorate elect`: a command that runs only while this process holds a lock. */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import os from "node:os";
-import { setTimeout as pause } from "node:timers/promises";
 
-import type { Chubby, HeldLock } from "@quorate/chubby/client";
+import { hasCode, pause, QuorateError } from "@quorate/calls";
+import { connect, type Lock, type LockOptions, type Quorate } from "@quorate/client";
 
-import type { ClusterFlags } from "../cluster/endpoints.ts";
+import type { ClientFlags } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { lockPath, untilSignal, withFile, withFileForLong } from "./cell.ts";
-import { startWatchdog } from "./watchdog.ts";
+import { Job } from "./job.ts";
+import { findLock, type NamedLock, sequencerOf, statusOf } from "./named-lock.ts";
 
-interface HoldFlags extends ClusterFlags {
-  /** In seconds. */
+/** Times are in seconds. */
+export interface HoldFlags extends ClientFlags {
   readonly delay: number;
-}
-
-export interface RunFlags extends HoldFlags {
+  readonly ttl?: number;
+  readonly wait?: number;
   readonly try?: boolean;
   readonly shared?: boolean;
-}
-
-export interface ElectFlags extends HoldFlags {
   readonly value?: string;
+  readonly leaveBackground?: boolean;
 }
 
-/** A command that ignores the loss of its lock for this time is killed, before the lock-delay is over. */
+/** A command that ignores the loss of its lock is killed after half of the lock-delay, and at the latest after this time. */
 const KILL_MS = 5000;
-const POLL_MS = 20;
+const RETRY_MS = 200;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 
-/** Runs a command under a lock. Its exit status is that of the command, or 1 if the lock is lost. */
+/** Runs a command under a lock, and resolves to its exit status. */
 export async function run(
   name: string,
   command: readonly string[],
-  flags: RunFlags,
+  flags: HoldFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const mode = flags.shared === true ? "shared" : "exclusive";
-  const open = { create: "may", lockDelayMs: 1000 * flags.delay } as const;
-  const work = async (cell: Chubby, path: string): Promise<ExitStatus> => {
-    if (flags.try !== true) {
-      const lock = await orSignal(cell, () => cell.lock(path, { ...open, mode }));
-      return hold(lock, command, terminal);
-    }
-    const lock = await (await cell.open(path, open)).tryAcquire(mode);
-    if (lock !== undefined) return hold(lock, command, terminal);
-    terminal.complain(`quorate: another process holds ${path}`);
-    return EXIT.failed;
-  };
-  return withFileForLong(lockPath(name), flags, work);
+  return new Candidate(await findLock(name, flags), command, flags, terminal).run(false);
 }
 
 /** Runs a command each time that this process becomes the leader, until the command ends by itself. */
 export async function elect(
   name: string,
   command: readonly string[],
-  flags: ElectFlags,
+  flags: HoldFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  if (command.length === 0) {
-    return withFile(lockPath(name), flags, async (cell, path) => {
-      const leader = await cell.read(path);
-      const isHeld = leader !== undefined && (await cell.lockStatus(path)).holders.length > 0;
-      if (isHeld) terminal.write(`${Buffer.from(leader.contents).toString("utf8")}\n`);
-      else terminal.complain(`quorate: ${path} has no leader`);
-      return isHeld ? EXIT.fine : EXIT.failed;
-    });
+  const lock = await findLock(name, flags);
+  if (command.length > 0) {
+    const value = flags.value ?? `${os.hostname()} ${process.pid}`;
+    return new Candidate(lock, command, { ...flags, value }, terminal).run(true);
   }
-  const value = flags.value ?? `${os.hostname()} ${process.pid}`;
-  return withFileForLong(lockPath(name), flags, async (cell, path) => {
-    for (;;) {
-      const lock = await orSignal(cell, async () => {
-        const held = await cell.lock(path, { lockDelayMs: 1000 * flags.delay });
-        return (await cell.writeAsHolder(held, path, value)) ? held : "lost";
-      });
-      if (lock === "lost") continue;
-      const status = await hold(lock, command, terminal);
-      if (lock.isHeld) return status;
+  const leader = (await statusOf(lock))?.holders[0];
+  if (leader === undefined) terminal.complain(`quorate: ${lock.name} has no leader`);
+  else terminal.write(`${leader.value}\n`);
+  return leader === undefined ? EXIT.failed : EXIT.fine;
+}
+
+class Candidate {
+  private readonly lock: NamedLock;
+  private readonly command: readonly string[];
+  private readonly flags: HoldFlags;
+  private readonly terminal: Terminal;
+  /** Ends the wait for the lock. */
+  private readonly stopping = new AbortController();
+  /** The last run of the command. */
+  private job: Job | undefined;
+
+  constructor(lock: NamedLock, command: readonly string[], flags: HoldFlags, terminal: Terminal) {
+    if (lock.protocol === "chubby" && flags.ttl !== undefined) {
+      throw new CliError({ code: "usage", reason: "--ttl: Chubby chooses the time of sessions" });
     }
-  });
-}
-
-/** Waits for a lock. A signal ends the command. */
-async function orSignal<T>(cell: Chubby, acquire: () => Promise<T>): Promise<T> {
-  const lock = await untilSignal(cell, acquire);
-  if (lock === undefined) throw new CliError({ code: "reported" });
-  return lock;
-}
-
-/** Runs a command, and ends it when the lock is lost. */
-async function hold(
-  lock: HeldLock,
-  [file = "", ...args]: readonly string[],
-  terminal: Terminal,
-): Promise<ExitStatus> {
-  const env = { ...process.env, QUORATE_SEQUENCER: lock.sequencer };
-  // Without a terminal the command leads a group of processes, so that signals also reach what a script has started.
-  const isGroup = !process.stdin.isTTY && process.platform !== "win32";
-  const child = spawn(file, args, { stdio: "inherit", env, detached: isGroup });
-  const { pid } = child;
-  const stopWatchdog = pid === undefined ? undefined : startWatchdog(isGroup ? -pid : pid, KILL_MS);
-  const signal = (name: "SIGINT" | "SIGTERM" | "SIGKILL"): void => {
-    if (!isGroup || pid === undefined) child.kill(name);
-    else signalGroup(pid, name);
-  };
-  /** The group, once it has received a signal. */
-  let stopped: number | undefined;
-  const stop = (name: "SIGINT" | "SIGTERM"): void => {
-    if (isGroup) stopped = pid;
-    signal(name);
-  };
-  let kill: NodeJS.Timeout | undefined;
-  const onLoss = (): void => {
-    terminal.complain(`quorate: the lock ${lock.sequencer} is lost`);
-    stop("SIGTERM");
-    kill = setTimeout(() => signal("SIGKILL"), KILL_MS);
-  };
-  // A terminal sends SIGINT to the command as well, unless it is in a group of its own.
-  const onInterrupt = (): void => {
-    if (isGroup) stop("SIGINT");
-  };
-  const onTerminate = (): void => stop("SIGTERM");
-  lock.signal.addEventListener("abort", onLoss, { once: true });
-  process.on("SIGINT", onInterrupt);
-  process.on("SIGTERM", onTerminate);
-  // When a terminal is closed, a command in a group of its own gets no signal, and would go on without the lock.
-  process.on("SIGHUP", onTerminate);
-  try {
-    // The status of the command is passed on, whatever it is.
-    const [status] = (await once(child, "close")) as [ExitStatus | null];
-    const result = lock.isHeld ? (status ?? EXIT.failed) : EXIT.failed;
-    // A shell ends at a signal, without waiting for the processes that it has started.
-    if (stopped !== undefined) await endGroup(stopped);
-    return result;
-  } finally {
-    clearTimeout(kill);
-    stopWatchdog?.();
-    lock.signal.removeEventListener("abort", onLoss);
-    process.off("SIGINT", onInterrupt);
-    process.off("SIGTERM", onTerminate);
-    process.off("SIGHUP", onTerminate);
+    this.lock = lock;
+    this.command = command;
+    this.flags = flags;
+    this.terminal = terminal;
   }
-}
 
-/** Waits until a group has no processes, and kills those that are left after {@link KILL_MS}. */
-async function endGroup(group: number): Promise<void> {
-  const deadline = performance.now() + KILL_MS;
-  while (signalGroup(group, 0)) {
-    if (performance.now() > deadline) return void signalGroup(group, "SIGKILL");
-    await pause(POLL_MS);
+  /** @param repeats - Whether the command runs again after a loss of the lock. */
+  async run(repeats: boolean): Promise<ExitStatus> {
+    const { wait } = this.flags;
+    const q = connect(this.lock.url, this.lock.options);
+    const timer = wait && setTimeout(() => this.giveUp(`after ${wait} s`), 1000 * wait);
+    try {
+      // A wrong address is reported. Later outages can have any length.
+      await statusOf(this.lock).catch((error: unknown) => {
+        if (!hasCode(error, "refused")) throw error;
+      });
+      for (const signal of SIGNALS) process.on(signal, this.onSignal);
+      return await this.compete(q, repeats);
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.code === "refused") throw error;
+      throw new CliError({ code: "passing", reason: error.summary });
+    } finally {
+      clearTimeout(timer);
+      for (const signal of SIGNALS) process.off(signal, this.onSignal);
+      await q.close();
+    }
   }
-}
 
-/** Returns false if the group has no process that can receive the signal. */
-function signalGroup(group: number, name: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(-group, name);
-  } catch {
-    return false;
+  private async compete(q: Quorate, repeats: boolean): Promise<ExitStatus> {
+    const { delay, ttl, value = "", shared = false, try: ifFree = false } = this.flags;
+    const { signal } = this.stopping;
+    const options: LockOptions = { delay, value, shared, ifFree, signal, ...(ttl && { ttl }) };
+    for (;;) {
+      try {
+        return await q.lock(this.lock.name, (held) => this.hold(held), options);
+      } catch (error) {
+        if (!hasCode(error, "lost", "unavailable")) throw error;
+        if (this.job !== undefined && !repeats) return EXIT.lockLost;
+        if (ifFree) throw error;
+      }
+      await pause(RETRY_MS, { signal });
+    }
+  }
+
+  /** Runs the command, and ends it when the lock is lost. */
+  private async hold({ token, signal }: Lock): Promise<ExitStatus> {
+    const { shared = false, delay, leaveBackground = false } = this.flags;
+    const sequencer = sequencerOf(this.lock, shared, token);
+    const report = (text: string): void => this.terminal.complain(`quorate: ${text}`);
+    const killMs = Math.min(KILL_MS, 500 * delay);
+    const job = new Job({ env: { QUORATE_SEQUENCER: sequencer }, killMs, leaveBackground, report });
+    this.job = job;
+    const onLoss = (): void => {
+      job.end();
+      report(`the lock ${sequencer} is lost`);
+    };
+    signal.addEventListener("abort", onLoss, { once: true });
+    try {
+      // The status of the command is passed on, whatever it is.
+      return (await job.run(this.command)) as ExitStatus;
+    } finally {
+      signal.removeEventListener("abort", onLoss);
+    }
+  }
+
+  private readonly onSignal = (signal: NodeJS.Signals): void => {
+    if (signal === "SIGUSR1" || signal === "SIGUSR2") return this.job?.forward(signal);
+    this.giveUp(`at ${signal}`);
+    this.job?.stop(signal === "SIGINT" ? signal : "SIGTERM");
+  };
+
+  private giveUp(when: string): void {
+    this.stopping.abort(new QuorateError("busy", `stopped waiting for ${this.lock.name} ${when}`));
   }
 }

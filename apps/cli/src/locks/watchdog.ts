@@ -4,33 +4,49 @@
  */
 
 import { spawn } from "node:child_process";
+import { fileURLToPath } from "node:url";
 
-/** A line releases the command; the end of the pipe without one ends it. */
+import { Descendants } from "./descendants.ts";
+
+export interface Watchdog {
+  /** Passes the identity of the command's process. */
+  readonly watch: (identity: string) => void;
+  readonly stop: () => void;
+}
+
+/** An empty line ends the watchdog. At the end of the pipe without one it runs {@link endJob}. */
 const SCRIPT = `
-read -r line && exit
-kill -s TERM -- "$1" || exit
-left=$2
-while [ $((left -= 1)) -ge 0 ]; do
-  sleep 1
-  kill -s 0 -- "$1" || exit
+trap '' TERM
+root=
+while read -r line; do
+  [ -n "$line" ] || exit
+  root=$line
 done
-kill -s KILL -- "$1"`;
+exec "$@" "$root"`;
 
 /**
- * Starts a watchdog. Has no effect on systems without `/bin/sh`.
- *
- * @param target - The id of a process, or the negative id of a group of processes.
+ * Has no effect on systems without `/bin/sh`.
  * @param killMs - Time from SIGTERM to SIGKILL.
- * @returns A function that stops the watchdog.
  */
-export function startWatchdog(target: number, killMs: number): () => void {
-  const seconds = String(Math.ceil(killMs / 1000));
+export function startWatchdog(mark: string, killMs: number): Watchdog {
+  const quorate = fileURLToPath(new URL("../../bin/quorate.mjs", import.meta.url));
+  const end = [process.execPath, quorate, "lock", "end-job", mark, String(killMs)];
   // In a group of its own, so that signals to the group of this process do not reach it.
-  const shell = spawn("/bin/sh", ["-c", SCRIPT, "quorate-watchdog", String(target), seconds], {
+  const shell = spawn("/bin/sh", ["-c", SCRIPT, "quorate-watchdog", ...end], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   });
   shell.on("error", () => {});
   shell.stdin.on("error", () => {});
-  return () => shell.stdin.end("\n");
+  return {
+    watch: (identity) => void (identity === "" || shell.stdin.write(`${identity}\n`)),
+    stop: () => void shell.stdin.end("\n"),
+  };
+}
+
+export async function endJob(mark: string, killMs: number, root: string): Promise<void> {
+  const processes = new Descendants(mark, root);
+  processes.signal("SIGTERM");
+  processes.killAfter(killMs);
+  await processes.ended();
 }

@@ -90,10 +90,3 @@ export async function locate(
   const endpoints = Buffer.from(file.contents).toString("utf8").trim();
   return { path, flags: { ...flags, endpoints } };
 }
-
-/** The directory of locks that are not given as a path. */
-export const LOCKS = "/locks";
-
-export function lockPath(name: string): string {
-  return name.startsWith("/") ? name : `${LOCKS}/${name}`;
-}

@@ -2,7 +2,7 @@
 
 import { buffer } from "node:stream/consumers";
 
-import type { Chubby, FileContents, OpenFile } from "@quorate/chubby/client";
+import { type Chubby, type FileContents, hasReason, type OpenFile } from "@quorate/chubby/client";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
@@ -60,8 +60,15 @@ export async function watch(
     let generation = -1;
     for (;;) {
       const event = new Promise<void>((resolve) => (wake = resolve));
-      file = file?.isOpen === true ? file : await cell.open(path, interest);
-      const found = await file.read();
+      let found: FileContents;
+      try {
+        file = file?.isOpen === true ? file : await cell.open(path, interest);
+        found = await file.read();
+      } catch (error) {
+        // The watch outlasts an outage of any length.
+        if (hasReason(error, "unreachable", "expired")) continue;
+        throw error;
+      }
       if (found.stat.contentGeneration !== generation) {
         print(found, flags, terminal);
         // Each value begins on a line of its own.

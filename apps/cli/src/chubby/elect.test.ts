@@ -10,7 +10,7 @@ test("a leader that loses the lock while it writes its name becomes a candidate 
   const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
   const node = new Running(t, ["serve", "--name", "n1", "--services", "chubby", ...flags]);
   const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
-  const at = ["--endpoints", endpoint];
+  const at = ["--endpoints", `chubby://${endpoint}`];
   const elect = (name: string) =>
     ask("elect", name, "--delay", "0", "--value", "me", ...at, "--", "true");
   /** Each takes the lock away once, before the next call of its name. */

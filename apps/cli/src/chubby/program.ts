@@ -1,0 +1,64 @@
+/** The command lines of `quorate file` and `quorate lock proxy`. */
+
+import { type Command, InvalidArgumentError } from "commander";
+
+import { overHttp } from "../cluster/flags.ts";
+import type { ExitStatus } from "../errors.ts";
+import type { Terminal } from "../terminal/terminal.ts";
+
+type OnEnd = (status: ExitStatus) => void;
+
+export function addProxy(lock: Command, terminal: Terminal, onEnd: OnEnd): void {
+  overHttp(
+    lock
+      .command("proxy")
+      .description("serve many clients with few connections to the cell, until Ctrl-C"),
+  )
+    .option("--listen <address>", "address for the clients", "127.0.0.1:7100")
+    .action(async (flags) => onEnd(await (await import("./daemons.ts")).proxy(flags, terminal)));
+}
+
+export function addFile(root: Command, terminal: Terminal, onEnd: OnEnd): void {
+  const file = root
+    .command("file")
+    .description("read and write the small files of Chubby")
+    .addHelpText(
+      "after",
+      `
+Examples:
+  quorate file set /config/limits '{"jobs": 4}'
+  quorate file watch /config/limits`,
+    );
+  const load = () => import("./files.ts");
+  overHttp(file.command("get <path>").description("print a file")).action(async (path, flags) =>
+    onEnd(await (await load()).get(path, flags, terminal)),
+  );
+  overHttp(
+    file.command("set <path> <contents>").description('write a file; "-" reads it from stdin'),
+  )
+    .option("--generation <number>", "only if the file has this content generation", whole)
+    .action(async (path, contents, flags) =>
+      onEnd(await (await load()).set(path, contents, flags, terminal)),
+    );
+  overHttp(
+    file.command("watch <path>").description("print a file each time it changes, until Ctrl-C"),
+  ).action(async (path, flags) => onEnd(await (await load()).watch(path, flags, terminal)));
+  overHttp(file.command("ls [directory]").description("list a directory")).action(
+    async (directory, flags) => onEnd(await (await load()).list(directory, flags, terminal)),
+  );
+  overHttp(
+    file
+      .command("mirror <path>")
+      .description("copy a file or directory to another cell, and keep the copy current"),
+  )
+    .requiredOption("--to <endpoints>", "HOST:PORT of the other cell's nodes, with commas")
+    .option("--as <path>", "where the copy is (default: the same path)")
+    .action(async (path, flags) =>
+      onEnd(await (await import("./daemons.ts")).mirror(path, flags, terminal)),
+    );
+}
+
+function whole(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("It must be a whole number.");
+}

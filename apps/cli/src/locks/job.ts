@@ -1,0 +1,80 @@
+/** A command with all processes that it starts. It stays in this process's group and session, so it can use the terminal. */
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import os from "node:os";
+
+import { EXIT } from "../errors.ts";
+import { Descendants, newMark, withMark } from "./descendants.ts";
+import { startWatchdog } from "./watchdog.ts";
+
+export interface JobOptions {
+  /** Further variables. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Time from SIGTERM to SIGKILL when the job must end. */
+  readonly killMs: number;
+  /** Whether the job ends with its command, unless it was stopped. */
+  readonly leaveBackground: boolean;
+  readonly report: (text: string) => void;
+}
+
+/** A shell ends at a signal without waiting for its children, which get this time. */
+const ORPHAN_MS = 5000;
+
+export class Job {
+  private readonly options: JobOptions;
+  private readonly mark = newMark();
+  private readonly processes = new Descendants(this.mark);
+  /** While the command itself runs. */
+  private child: ChildProcess | undefined;
+  private state: "running" | "stopping" | "ended" = "running";
+
+  constructor(options: JobOptions) {
+    this.options = options;
+  }
+
+  /** Resolves when all processes have ended, to the command's exit status as a shell reports it. */
+  async run([file = "", ...args]: readonly string[]): Promise<number> {
+    const { env, killMs, leaveBackground, report } = this.options;
+    const watchdog = startWatchdog(this.mark, killMs);
+    let status: number;
+    try {
+      this.child = withMark(this.mark, env, (options) => spawn(file, args, options));
+      watchdog.watch(this.processes.add(this.child));
+      const [code, signal] = (await once(this.child, "exit")) as [number | null, NodeJS.Signals];
+      status = code ?? 128 + os.constants.signals[signal];
+    } catch (error) {
+      report(`cannot run ${file}: ${(error as Error).message}`);
+      status = EXIT.noProgram;
+    }
+    this.child = undefined;
+    if (this.state === "stopping") this.processes.killAfter(ORPHAN_MS);
+    if (this.state === "stopping" || !leaveBackground) {
+      await this.processes.ended((pids) => {
+        report(`waiting for the processes that the command has left: ${pids.join(", ")}`);
+      });
+    }
+    this.state = "ended";
+    watchdog.stop();
+    return status;
+  }
+
+  /** Sends a signal to the command alone. */
+  forward(signal: NodeJS.Signals): void {
+    this.child?.kill(signal);
+  }
+
+  /** Asks all processes to end. The command itself may take any time. */
+  stop(signal: "SIGINT" | "SIGTERM"): void {
+    if (this.state === "ended") return;
+    this.state = "stopping";
+    this.processes.signal(signal);
+    if (this.child === undefined) this.processes.killAfter(ORPHAN_MS);
+  }
+
+  /** Ends all processes within `killMs`. */
+  end(): void {
+    this.stop("SIGTERM");
+    this.processes.killAfter(this.options.killMs);
+  }
+}

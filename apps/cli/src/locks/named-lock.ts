@@ -1,0 +1,59 @@
+/** The lock that a command line names. */
+
+import { connect, lockPath, type LockStatus, type Quorate } from "@quorate/client";
+import { HTTP } from "@quorate/server/settings";
+
+import { locate } from "../chubby/cell.ts";
+import { endpointsOf } from "../cluster/endpoints.ts";
+import { type ClientFlags, type Target, targetOf } from "../cluster/target.ts";
+import { CliError } from "../errors.ts";
+
+export interface NamedLock extends Target {
+  /** On Chubby: the path in its cell. */
+  readonly name: string;
+}
+
+/** A short command gives up after this time, and a long one if no node answers at its beginning. */
+const TIMEOUT_MS = 5000;
+
+export async function findLock(
+  name: string,
+  flags: ClientFlags,
+  isPrefix: boolean = false,
+): Promise<NamedLock> {
+  if (name === "" && !isPrefix)
+    throw new CliError({ code: "usage", reason: "the name of a lock cannot be empty" });
+  const target = targetOf(flags);
+  if (target.protocol !== "chubby") return { ...target, name };
+  const cell = await locate(lockPath(name), { ...flags, endpoints: target.url });
+  const { endpoints, tls } = endpointsOf(cell.flags, HTTP);
+  const options = { ...target.options, ...(tls && { tls }) };
+  return { ...target, endpoints, url: `chubby://${endpoints.join(",")}`, options, name: cell.path };
+}
+
+/** Runs a short command. */
+export async function withClient<T>(
+  { url, options }: Target,
+  work: (q: Quorate) => Promise<T>,
+): Promise<T> {
+  const q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
+  try {
+    return await work(q);
+  } finally {
+    await q.close();
+  }
+}
+
+/** Undefined if the lock is free. */
+export async function statusOf(lock: NamedLock): Promise<LockStatus | undefined> {
+  return (await withClient(lock, (q) => q.locks(lock.name)))[0];
+}
+
+/** The text that `quorate lock check` takes. */
+export function sequencerOf(
+  { protocol, name }: NamedLock,
+  isShared: boolean,
+  token: number,
+): string {
+  return `${isShared ? "shared" : "exclusive"}@${token}${protocol === "chubby" ? "" : "/"}${name}`;
+}

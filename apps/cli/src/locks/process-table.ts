@@ -1,0 +1,73 @@
+/** The running processes of this machine: from `/proc` on Linux, otherwise from `ps`. Empty without either. */
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+
+export interface ProcessRow {
+  readonly pid: number;
+  readonly parent: number;
+  /** Includes the time of the start, since process ids are used again. */
+  readonly identity: string;
+  /** Whether it receives the signals of a terminal's keys. */
+  readonly isForeground: boolean;
+  /** Whether it has the mark as a variable or as an open file. */
+  readonly isMarked: boolean;
+}
+
+/** Above the descriptors that shell scripts use. */
+export const MARK_DESCRIPTOR = 19;
+
+export function processTable(mark: string): readonly ProcessRow[] {
+  if (!fs.existsSync("/proc/self/stat")) return fromPs(mark);
+  return fs
+    .readdirSync("/proc")
+    .flatMap((name) => (/^\d+$/.test(name) ? fromProc(name, mark) : []));
+}
+
+function fromProc(pid: string, mark: string): readonly ProcessRow[] {
+  const read = (name: string): string =>
+    orEmpty(() => fs.readFileSync(`/proc/${pid}/${name}`, "latin1"));
+  const stat = read("stat");
+  // proc(5): these fields follow the program's name, which can contain any character.
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const { 0: state, 1: parent, 2: group, 5: foreground, 19: start } = fields;
+  if (stat === "" || state === "Z") return [];
+  const file = orEmpty(() => fs.readlinkSync(`/proc/${pid}/fd/${MARK_DESCRIPTOR}`));
+  const isMarked = file.includes(mark) || read("environ").includes(`${mark}=`);
+  return [
+    {
+      pid: Number(pid),
+      parent: Number(parent),
+      identity: `${pid}@${start}`,
+      isForeground: group === foreground,
+      isMarked,
+    },
+  ];
+}
+
+function fromPs(mark: string): readonly ProcessRow[] {
+  const columns = ["pid", "ppid", "stat", "lstart", "command"].flatMap((name) => [
+    "-o",
+    `${name}=`,
+  ]);
+  const options = { encoding: "latin1", maxBuffer: Infinity, env: { LC_ALL: "C" } } as const;
+  // `e` appends the environment to the command.
+  const text = orEmpty(() => execFileSync("/bin/ps", ["axeww", ...columns], options));
+  const lines = text.matchAll(/^ *(\d+) +(\d+) +([^Z ]\S*) +(.{24})(.*)$/gm);
+  return Array.from(lines, ([, pid, parent, state = "", start, command = ""]) => ({
+    pid: Number(pid),
+    parent: Number(parent),
+    identity: `${pid}@${start}`,
+    isForeground: state.includes("+"),
+    isMarked: command.includes(`${mark}=`),
+  }));
+}
+
+/** The process may have ended, or may belong to another user. */
+function orEmpty(read: () => string): string {
+  try {
+    return read();
+  } catch {
+    return "";
+  }
+}
