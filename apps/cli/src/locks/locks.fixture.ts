@@ -6,7 +6,6 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { addressIn, Running } from "../harness.fixture.ts";
 
-
 export async function startNode(t: TestContext) {
   const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
   const node = new Running(t, [
