@@ -51,7 +51,7 @@ export async function serve(
     const read = (): CompleteSettings => {
       return nodeSettings({ flags, environment: process.env, file, presets });
     };
-    await run(read, parent, terminal, onServing);
+    await runNode(read, parent, terminal, { onServing });
     return EXIT.fine;
   } catch (error) {
     const reason = reasonOf(error);
@@ -68,16 +68,28 @@ export async function serve(
   }
 }
 
-/** @param read - Reads the settings, with the files that they name. Also called while the node runs. */
-async function run(
+interface NodeHooks {
+  readonly onServing?: (addresses: Addresses) => void;
+  /** A group has a leader. */
+  readonly onLeader?: () => void;
+  /** Stops the node, like a signal. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Runs one start of a node.
+ * @param read - Reads the settings, with the files that they name. Also called while the node runs.
+ * @throws as {@link serve}
+ */
+export async function runNode(
   read: () => CompleteSettings,
   parent: ParentChannel,
   terminal: Terminal,
-  onServing: (addresses: Addresses) => void,
+  { onServing, onLeader, signal }: NodeHooks,
 ): Promise<void> {
   let end: (end: End) => void = () => {};
   const ended = new Promise<End>((resolve) => (end = resolve));
-  const release = onStopRequest(parent, (graceMs) => end({ graceMs }));
+  const release = onStopRequest(parent, signal, (graceMs) => end({ graceMs }));
   let node: RunningNode | undefined;
   let settings: CompleteSettings | undefined;
   const renew = (): void => renewCertificates(node, read, terminal);
@@ -99,7 +111,10 @@ async function run(
     else collectLater();
     node = new RunningNode({
       settings,
-      onLeader: (leadership) => void parent.send({ type: "leader", ...leadership }),
+      onLeader: (leadership) => {
+        void parent.send({ type: "leader", ...leadership });
+        if (leadership.leader !== null) onLeader?.();
+      },
       onListening: (addresses) => void parent.send({ type: "listening", addresses }),
       onFatal: (error) => end({ error }),
     });
@@ -107,7 +122,7 @@ async function run(
     void parent.send({ type: "serving", addresses, isReplicated: node.isReplicated });
     const ports = Object.entries(addresses).map((entry) => entry.join(" "));
     terminal.write(`${name} serves ${ports.join(", ")}\n`);
-    onServing(addresses);
+    onServing?.(addresses);
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);
     // A removed node leaves the gossip of the members, like a stopped one.
@@ -155,7 +170,11 @@ export function isRecoverable(error: unknown): boolean {
 }
 
 /** Calls `stop` on signals and when the parent exits. Returns a function that removes the handlers. */
-function onStopRequest(parent: ParentChannel, stop: (graceMs: number) => void): () => void {
+function onStopRequest(
+  parent: ParentChannel,
+  signal: AbortSignal | undefined,
+  stop: (graceMs: number) => void,
+): () => void {
   const onTerminate = (): void => stop(GRACE_MS);
   // Ctrl-C sends SIGINT to all processes of a terminal. If there is a parent, it decides when to stop.
   const onInterrupt = (): void => {
@@ -164,7 +183,9 @@ function onStopRequest(parent: ParentChannel, stop: (graceMs: number) => void): 
   process.on("SIGTERM", onTerminate);
   process.on("SIGINT", onInterrupt);
   parent.onClose(onTerminate);
+  signal?.addEventListener("abort", onTerminate);
   return () => {
+    signal?.removeEventListener("abort", onTerminate);
     process.off("SIGTERM", onTerminate);
     process.off("SIGINT", onInterrupt);
   };

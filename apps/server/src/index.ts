@@ -7,8 +7,13 @@ export {
   type Restored,
   type RestoreOptions,
 } from "./backup/continued-cluster.ts";
-export { hasNodeData } from "./backup/directory-swap.ts";
-export { saveCluster, type SavedCluster } from "./members/saved-cluster.ts";
+export { hasNodeData, refuseIncomplete } from "./backup/directory-swap.ts";
+export {
+  forgetCluster,
+  readSavedCluster,
+  saveCluster,
+  type SavedCluster,
+} from "./members/saved-cluster.ts";
 export {
   type Addresses,
   type Leadership,

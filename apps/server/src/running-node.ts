@@ -3,9 +3,15 @@
  * damaged directory), and stops in one that lets running calls finish.
  */
 
-import { type Group, type GroupOptions, Node } from "@quorate/host";
+import { type Group, type GroupOptions, mutualTls, Node } from "@quorate/host";
 import { HttpPort, upgradeRouter } from "@quorate/http";
-import { type Address, formatAddress, parseAddress, RenewableTls } from "@quorate/net";
+import {
+  type Address,
+  formatAddress,
+  parseAddress,
+  type PortTls,
+  RenewableTls,
+} from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { type Operation, pause, type PreparedService, type Service } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -83,7 +89,7 @@ export class RunningNode {
   /** To the http ports of the other nodes. */
   private readonly request: RequestOptions;
   private readonly rules: OperatorRules;
-  private http: HttpPort | undefined;
+  private readonly http: HttpPort[] = [];
 
   constructor(options: RunningNodeOptions) {
     const { settings } = options;
@@ -98,7 +104,7 @@ export class RunningNode {
     this.options = options;
     this.clientTls = settings.clientTls;
     this.tls = this.clientTls && new RenewableTls(portTls(this.clientTls));
-    const ownTls = () => requestTls(this.clientTls);
+    const ownTls = () => settings.hostTls ?? requestTls(this.clientTls);
     this.request = {
       timeoutMs: HTTP_TIMEOUT_MS,
       get tls() {
@@ -116,7 +122,7 @@ export class RunningNode {
       clusterToken: settings.clusterToken,
       dataDir: settings.dataDir,
       disk: options.disk,
-      tls: settings.peerTls,
+      tls: settings.hostTls ?? settings.peerTls,
       logger: this.logger,
       onEvent: (event) => this.history.note(event),
       onFatal: (error) => {
@@ -128,6 +134,7 @@ export class RunningNode {
     this.members = new ClusterMembers({
       self: name,
       groups: () => this.node.groups,
+      reconfigure: (group, changes) => this.services.get(group)?.reconfigure?.(changes),
       isHealthy: () => this.reporter.reason === "",
       configured: cluster,
       announced: (member) => this.node.announced.ports.get(member),
@@ -193,6 +200,7 @@ export class RunningNode {
    * certificate is revoked. Whether there is TLS, and for which clients, does not change.
    */
   renewCertificates({ clientTls, peerTls }: Pick<CompleteSettings, "clientTls" | "peerTls">): void {
+    if (clientTls === undefined && peerTls === undefined) return;
     if (this.clientTls !== undefined && clientTls !== undefined) {
       this.clientTls = clientTls;
       this.tls?.renew(portTls(clientTls));
@@ -227,7 +235,7 @@ export class RunningNode {
       try {
         await this.node.stop({ graceMs });
       } finally {
-        await this.http?.close();
+        await Promise.all(this.http.map((port) => port.close()));
       }
     }
   }
@@ -266,7 +274,8 @@ export class RunningNode {
           log: { electionMs, heartbeatMs },
           replica: { checkpointBytes },
         },
-        peersUseTls: settings.peerTls !== undefined,
+        requestTls: () => this.request.tls,
+        peersUseTls: (settings.hostTls ?? settings.peerTls) !== undefined,
         version: version(),
         // They were resolved with the table of that service.
         settingsOf: (other) => settings.ofService.get(other.name) as never,
@@ -304,7 +313,7 @@ export class RunningNode {
       const own = this.members.list().filter((member) => member.name === name);
       return [host, ...hostNames, ...own.map((member) => member.host)];
     };
-    this.http = new HttpPort({
+    const options = {
       requestMs: REQUEST_MS,
       handler: routes({
         reporter: this.reporter,
@@ -323,11 +332,19 @@ export class RunningNode {
           [...this.services.values()].flatMap(({ upgrades = new Map() }) => Array.from(upgrades)),
         hostNames: names,
       }),
-      tls: this.tls,
       limits: { connections: HTTP_CONNECTIONS },
       warnings: this.node.warnings,
-    });
-    return this.http.listen({ host, port: portOf(HTTP) });
+    };
+    const listen = (address: Address, tls?: PortTls): Promise<Address> => {
+      const port = new HttpPort({ ...options, tls });
+      this.http.push(port);
+      return port.listen(address);
+    };
+    const { hostTls, localHttpPort } = settings;
+    if (localHttpPort !== undefined) {
+      this.bound.set("local-http", await listen({ host: "127.0.0.1", port: localHttpPort }));
+    }
+    return listen({ host, port: portOf(HTTP) }, hostTls ? mutualTls(hostTls) : this.tls);
   }
 
   /** Announces the ports that other members cannot derive from this node's peer address. */

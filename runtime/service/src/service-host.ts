@@ -1,5 +1,8 @@
 /** The interface between a node and a service that runs on it. */
 
+import type { SecureContextOptions } from "node:tls";
+
+import type { MembershipChange } from "@quorate/consensus";
 import type { ChangeMembers, GroupOptions, Node } from "@quorate/host";
 import type { AcceptUpgrade, Route } from "@quorate/http";
 import type { Address, OperatorDenial, PortTls } from "@quorate/net";
@@ -42,6 +45,8 @@ export interface ServiceHost {
   readonly dataDir: string;
   /** Options for the group that replicates the service's state. */
   readonly group: Pick<GroupOptions<unknown>, "id" | "name" | "engine" | "log" | "replica">;
+  /** For requests to the HTTP ports of other nodes; undefined if they are unencrypted. */
+  readonly requestTls: () => SecureContextOptions | undefined;
   readonly peersUseTls: boolean;
   /** The release of Quorate. */
   readonly version: string;
@@ -69,6 +74,11 @@ export interface PreparedService {
    * service never listened.
    */
   readonly close: (graceMs: number) => Promise<void>;
+  /**
+   * Replaces `Group.reconfigure` of the service's group, if its state lists the members, too.
+   * @throws HostError as that method
+   */
+  readonly reconfigure?: (changes: readonly MembershipChange[]) => Promise<void>;
   /** For etcd's list of members: where clients reach this node, if not at its address for peers. */
   readonly clientUrls?: readonly string[];
   /** Metrics of the service for the node's status. */

@@ -1,10 +1,13 @@
-export { adminRoutes } from "./gateway/admin-routes.ts";
-export { heldLocks } from "./gateway/held-locks.ts";
-export { type ServerSettings, ZooKeeperServer } from "./gateway/server.ts";
 export { readDataDirectory } from "./migration/data-directory.ts";
 export { writeSnapshotFile } from "./migration/snapshot-file.ts";
-export { LOG_SETTINGS } from "./log-settings.ts";
-export { EnsembleServer } from "./compat/ensemble-server.ts";
+export {
+  otherEnsemble,
+  type Place,
+  queryPlace,
+  type Retained,
+  savedPlace,
+} from "./compat/place.ts";
+export { translate } from "./compat/translate.ts";
+export type { FromZooConfig } from "./prepare.ts";
 export { ZooConfigError } from "./compat/config-error.ts";
 export { readZooConfig, type ZooConfig } from "./compat/zoo-config.ts";
-export { ZooKeeperStore } from "./state/store.ts";

@@ -1,58 +1,109 @@
 /** The ZooKeeper service on a node: the replicated tree and its client port. */
 
-import { readFileSync } from "node:fs";
-
-import { isLoopback } from "@quorate/net";
+import { type Address, isLoopback } from "@quorate/net";
 import type { PreparedService, ServiceHost } from "@quorate/service";
 
+import { ConfiguredPorts } from "./compat/configured-ports.ts";
+import { withZooConfig } from "./compat/translate.ts";
+import type { ZooConfig } from "./compat/zoo-config.ts";
+import { type ConfiguredServer, serversIn } from "./ensemble/configured-servers.ts";
+import { Ensemble } from "./ensemble/ensemble.ts";
+import { serverId } from "./ensemble/member-names.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
 import { heldLocks } from "./gateway/held-locks.ts";
+import { type ServerSettings, serverSettings } from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
 import { LOG_SETTINGS } from "./log-settings.ts";
 import type { ZooKeeperSettings } from "./settings.ts";
 import { ZooKeeperStore } from "./state/store.ts";
 
+/** What `quorate zookeeper` adds to the settings. */
+export interface FromZooConfig {
+  /** For its ports, servers and key stores. */
+  readonly zooConfig: ZooConfig;
+  /** Receives the servers in `/zookeeper/config` after each change. */
+  readonly onServers: (servers: readonly ConfiguredServer[]) => void;
+}
+
 export function prepare(
   host: ServiceHost,
-  { zookeeperSuperFile }: ZooKeeperSettings,
+  settings: ZooKeeperSettings & Partial<FromZooConfig>,
 ): PreparedService {
-  const { node, tls, listenAt } = host;
+  const { zooConfig } = settings;
   const store = new ZooKeeperStore();
-  const log = { ...LOG_SETTINGS, ...host.group.log };
-  const group = node.replicate({ ...host.group, log, machine: store });
-  const superDigest =
-    zookeeperSuperFile === "" ? "" : readFileSync(zookeeperSuperFile, "utf8").trim();
-  const settings = {
-    superDigest,
-    warnings: node.warnings,
-    logger: host.logger,
-    dataDir: host.dataDir,
-    dataLogDir: host.dataDir,
-    log: () => node.metrics.log,
-    links: () => node.metrics.traffic?.links,
-  };
-  const server = new ZooKeeperServer(node.name, group, store, settings);
-  server.observe(node.metrics.registry);
+  const log = { ...LOG_SETTINGS, ...host.group.log, hierarchy: zooConfig?.groups?.hierarchy };
+  const group = host.node.replicate({ ...host.group, log, machine: store });
+  const ensemble = new Ensemble(host, group, store, {
+    allowsReconfig: settings.zookeeperReconfig,
+    servers: zooConfig?.servers,
+    groupLines: zooConfig?.groups?.lines ?? [],
+    onChange: (configuration) => {
+      ports?.follow(configuration);
+      settings.onServers?.(serversIn(configuration));
+    },
+  });
+  const own = settingsOn(host, settings, ensemble);
+  const server = new ZooKeeperServer(group, store, zooConfig ? withZooConfig(own, zooConfig) : own);
+  const ports: ConfiguredPorts | undefined =
+    zooConfig && new ConfiguredPorts(zooConfig, host, server);
+  server.observe(host.node.metrics.registry);
   return {
     listen: async () => {
-      const plain = listenAt("zookeeper");
-      if (tls === undefined) return { zookeeper: await server.listen(plain) };
-      // With certificates, unencrypted clients are accepted from this machine only.
-      const host = isLoopback(plain.host) ? plain.host : "127.0.0.1";
-      const zookeeper = await server.listen({ ...plain, host });
-      return { zookeeper, "zookeeper-tls": await server.listen(listenAt("zookeeper-tls"), tls) };
+      const bound = await (ports?.listen() ?? listen(host, server));
+      ensemble.start();
+      return bound;
     },
-    close: (graceMs) => server.close(graceMs),
+    close: async (graceMs) => {
+      ensemble.close();
+      await ports?.close();
+      await server.close(graceMs);
+    },
+    reconfigure: (changes) => ensemble.change(changes),
     locks: () => heldLocks(store.tree),
     stats: () => {
       const { tree, sessions } = store;
       const clients = server.view.clients.size;
       return { nodes: tree.size, bytes: tree.bytes, sessions: sessions.size, clients };
     },
-    routes: adminRoutes(server),
+    // A `zoo.cfg` decides whether there is an AdminServer, and where.
+    routes: zooConfig ? new Map() : adminRoutes(server),
   };
 }
 
 export function machine(): ZooKeeperStore {
   return new ZooKeeperStore();
+}
+
+function settingsOn(
+  { node, logger, dataDir }: ServiceHost,
+  settings: ZooKeeperSettings,
+  ensemble: Ensemble,
+): ServerSettings {
+  return {
+    ...serverSettings(node.name, settings),
+    warnings: node.warnings,
+    logger,
+    dataDir,
+    dataLogDir: dataDir,
+    described: {
+      maxClientCnxns: settings.zookeeperMaxConnectionsPerAddress,
+      serverId: serverId(node.name) ?? 0,
+    },
+    log: () => node.metrics.log,
+    links: () => node.metrics.traffic?.links,
+    isMember: () => ensemble.isMember,
+    reconfigure: (change, by) => ensemble.reconfigure(change, by),
+  };
+}
+
+async function listen(
+  { listenAt, tls }: ServiceHost,
+  server: ZooKeeperServer,
+): Promise<Record<string, Address>> {
+  const plain = listenAt("zookeeper");
+  if (tls === undefined) return { zookeeper: await server.listen(plain) };
+  // With certificates, unencrypted clients are accepted from this machine only.
+  const host = isLoopback(plain.host) ? plain.host : "127.0.0.1";
+  const zookeeper = await server.listen({ ...plain, host });
+  return { zookeeper, "zookeeper-tls": await server.listen(listenAt("zookeeper-tls"), tls) };
 }

@@ -1,9 +1,115 @@
-import { file, type SettingTable } from "@quorate/service/settings";
+import {
+  file,
+  oneOf,
+  type Setting,
+  type SettingTable,
+  toggle,
+  wholeNumber,
+} from "@quorate/service/settings";
 
 export interface ZooKeeperSettings {
+  readonly zookeeperTickMs: number;
+  readonly zookeeperMinSessionMs: number;
+  readonly zookeeperMaxSessionMs: number;
+  readonly zookeeperLocalSessions: "off" | "on" | "upgraded";
+  readonly zookeeperReadOnly: "off" | "on";
+  readonly zookeeperContainerMs: number;
+  readonly zookeeperMaxConnections: number;
+  readonly zookeeperMaxConnectionsPerAddress: number;
+  readonly zookeeperMaxOutstanding: number;
+  readonly zookeeperMaxPacketBytes: number;
+  readonly zookeeperEnforceQuotas: boolean;
+  readonly zookeeperWords: readonly string[];
+  readonly zookeeperReconfig: boolean;
   readonly zookeeperSuperFile: string;
+  readonly zookeeperSuperUsers: readonly string[];
+  readonly zookeeperJaasFile: string;
+  readonly zookeeperRequiredSchemes: readonly string[];
+  readonly zookeeperSkipAcl: boolean;
 }
 
+/** A packet becomes a command of the log, which has at most 16 MiB, with up to 64 KiB about its client. */
+export const MAX_PACKET_BYTES: number = (16 << 20) - (64 << 10);
+const MAX_INT = 2 ** 31 - 1;
+
 export const settings: SettingTable<ZooKeeperSettings> = {
+  zookeeperTickMs: time(
+    "ZooKeeper's tick; after one without a leader, connections are closed",
+    2000,
+    1,
+  ),
+  zookeeperMinSessionMs: time("shortest timeout of a ZooKeeper session; 0 for 2 ticks", 0),
+  zookeeperMaxSessionMs: time("longest timeout of a ZooKeeper session; 0 for 20 ticks", 0),
+  zookeeperLocalSessions: {
+    argument: "<mode>",
+    description: "keep sessions at their server only; upgraded: until their first ephemeral node",
+    fallback: "off",
+    ...oneOf(["off", "on", "upgraded"]),
+  },
+  zookeeperReadOnly: {
+    argument: "<mode>",
+    description: "serve reads without a leader, to ZooKeeper clients that accept this",
+    fallback: "on",
+    ...oneOf(["off", "on"]),
+  },
+  zookeeperContainerMs: time("time until an empty container node is deleted", 86_400_000),
+  zookeeperMaxConnections: limit("connections of all ZooKeeper clients", 10_000),
+  zookeeperMaxConnectionsPerAddress: limit("ZooKeeper connections from one address", 5000),
+  zookeeperMaxOutstanding: limit("requests of all ZooKeeper clients that wait for the log", 1000),
+  zookeeperMaxPacketBytes: {
+    argument: "<bytes>",
+    description: "largest request of a ZooKeeper client",
+    fallback: 0xfffff,
+    ...wholeNumber("a whole number of bytes", 1, MAX_PACKET_BYTES),
+  },
+  zookeeperEnforceQuotas: toggle("reject writes beyond the hard quotas in /zookeeper/quota"),
+  zookeeperWords: {
+    ...list("allowed four-letter words", "words such as ruok,cons, or *", /^([a-z]{4}|\*)$/),
+    fallback: ["conf", "envi", "isro", "mntr", "ruok", "srvr", "stat"],
+  },
+  zookeeperReconfig: toggle("let ZooKeeper's reconfig change the members of the cluster"),
   zookeeperSuperFile: file("identity of ZooKeeper's administrator, as super:DIGEST"),
+  zookeeperSuperUsers: list(
+    "further administrators of ZooKeeper",
+    "sasl:USER or x509:SUBJECT, separated by semicolons",
+    /^(sasl|x509):/,
+    ";",
+  ),
+  zookeeperJaasFile: file("ZooKeeper's SASL users, in the section Server of a JAAS file"),
+  zookeeperRequiredSchemes: list(
+    "reject ZooKeeper clients without an identity of one of these schemes",
+    "some of sasl,digest,x509,ip",
+    /^(sasl|digest|x509|ip)$/,
+  ),
+  zookeeperSkipAcl: toggle("give every ZooKeeper client all permissions"),
 };
+
+function time(description: string, fallback: number, least: number = 0): Setting<number> {
+  const kind = wholeNumber("a whole number of milliseconds", least, MAX_INT);
+  return { argument: "<ms>", description, fallback, ...kind };
+}
+
+function limit(what: string, fallback: number): Setting<number> {
+  const description = `maximum number of ${what}; 0 for any`;
+  return {
+    argument: "<count>",
+    description,
+    fallback,
+    ...wholeNumber("a whole number", 0, MAX_INT),
+  };
+}
+
+/** A text with separators, or an array in the configuration file. */
+function list(
+  description: string,
+  allowed: string,
+  item: RegExp,
+  separator: string = ",",
+): Setting<readonly string[]> {
+  const parse = (given: unknown) => {
+    const items: readonly unknown[] = Array.isArray(given) ? given : String(given).split(separator);
+    const value = items.map((each) => String(each).trim());
+    return value.every((each) => item.test(each)) ? { value } : { reason: "" };
+  };
+  return { argument: "<list>", description, allowed, fallback: [], parse };
+}

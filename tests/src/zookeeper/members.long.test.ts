@@ -80,16 +80,24 @@ async function holds(t: TestContext, ensemble: Ensemble, id: number, path: strin
 async function waitsToJoin(ensemble: Ensemble, id: number): Promise<void> {
   await until(`server ${id} waits to join`, async () => {
     // A member without a leader has the same answers to the words.
-    assert.equal((await fetch(`http://${ensemble.host}:${3880 + id}/ensemble`)).status, 503);
+    assert.deepEqual((await statusAt(ensemble, id)).groups[0]!.voters, []);
     assert.match(await ensemble.word(id, "srvr"), /not currently serving/);
     return (await ensemble.word(id, "ruok")) === "imok";
   });
 }
 
-/** The addresses of the log's members, by name. */
+async function statusAt(ensemble: Ensemble, id: number) {
+  const response = await fetch(`http://${ensemble.host}:${3880 + id}/status`);
+  return (await response.json()) as {
+    members: { name: string; peer: string }[];
+    groups: { voters: string[] }[];
+  };
+}
+
+/** The addresses of the log's members, by name. A server that waits to be added lists itself, too. */
 async function membersAt(ensemble: Ensemble, id: number): Promise<Record<string, string>> {
-  const response = await fetch(`http://${ensemble.host}:${3880 + id}/ensemble`);
-  return ((await response.json()) as { members: Record<string, string> }).members;
+  const { members } = await statusAt(ensemble, id);
+  return Object.fromEntries(members.map(({ name, peer }) => [name, peer]));
 }
 
 /**
@@ -248,7 +256,7 @@ test("a server that waits to be added finds the members that replace those of it
     () => {},
   );
   await until("server 5 has the new members", async () => {
-    return Object.keys(await membersAt(ensemble, 5)).join() === "4";
+    return Object.keys(await membersAt(ensemble, 5)).join() === "4,5";
   });
   const second = await connectAdministrator(t, ensemble, 4);
   assert.equal((await reconfigure(second, { joining: `server.5=${ensemble.member(5)}` }))[0], 0);

@@ -67,9 +67,9 @@ test("servers with a login serve, survive the loss of the leader, and answer onl
   const valid = readZooConfig(path.join(ensemble.directory, "1.cfg")).quorumTls!;
   const election = 3880 + survivor;
   const member = tls.connect({ ...valid, host, port: election });
-  member.write("GET /ensemble HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+  member.write("GET /status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
   assert.match(await text(member), /founders/);
-  await assert.rejects(fetch(`http://${host}:${election}/ensemble`));
+  await assert.rejects(fetch(`http://${host}:${election}/status`));
 
   const certified = { ...authority.issue({ names: [host] }), rejectUnauthorized: false };
   const strangers: readonly tls.ConnectionOptions[] = [

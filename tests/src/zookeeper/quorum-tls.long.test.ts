@@ -83,12 +83,12 @@ test("servers with sslQuorum serve, survive the loss of the leader, and add a se
 
   const ask = (identity?: Identity): Promise<string> => {
     const socket = tls.connect({ host, port: 3884, ca: authority.pem, ...identity });
-    socket.write("GET /ensemble HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    socket.write("GET /status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
     return text(socket).catch(() => "");
   };
   assert.match(await ask(valid), /founders/);
   assert.equal(await ask(), "");
-  await assert.rejects(fetch(`http://${host}:3884/ensemble`));
+  await assert.rejects(fetch(`http://${host}:3884/status`));
 });
 
 test("a certificate of another authority is rejected, also without hostnameVerification", async (t) => {

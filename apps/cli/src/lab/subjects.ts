@@ -3,7 +3,9 @@
 import type { Subject } from "@quorate/lab";
 import { catalogue, subjectNamed } from "@quorate/specs";
 
-const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([]);
+const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
+  ["zookeeper", () => import("@quorate/zookeeper/simulation")],
+]);
 
 export const SUBJECT_NAMES: readonly string[] = [
   ...catalogue.map(({ name }) => name),

@@ -5,12 +5,9 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 
 import { MalformedInput } from "@quorate/kernel";
-import { reasonOf } from "@quorate/server/settings";
 import {
-  EnsembleServer,
   readDataDirectory,
   readZooConfig,
   writeSnapshotFile,
@@ -19,17 +16,14 @@ import {
 } from "@quorate/zookeeper";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
-import { collectLater } from "../garbage.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { runServer } from "./run.ts";
 
 export interface AdminFlags {
   readonly admin: string;
   readonly auth: string;
   readonly logDir?: string;
 }
-
-/** Interval between attempts of a server to join an ensemble, in milliseconds. */
-const REJOIN_MS = 500;
 
 /** Runs a server until it is stopped or fails. */
 export async function serve(
@@ -42,39 +36,20 @@ export async function serve(
     terminal.complain(`${file}: these keys have no effect: ${config.ignored.join(", ")}`);
   }
   for (const warning of config.warnings) terminal.complain(`${file}: ${warning}`);
-  collectLater();
-  const signalled = new Promise<undefined>((resolve) => {
-    for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const) {
-      process.once(signal, () => resolve(undefined));
-    }
-  });
-  let server: EnsembleServer | undefined;
-  for (;;) {
-    let fail: (error: unknown) => void = () => {};
-    const failed = new Promise<unknown>((resolve) => (fail = resolve));
-    server = await EnsembleServer.create(config, fail, server);
-    // A server that joins an ensemble may wait for long.
-    announce(server, config, terminal).catch(fail);
-    const error = await Promise.race([signalled, failed]);
-    await server.stop();
-    if (error === undefined) return EXIT.fine;
-    terminal.complain(`the server has stopped itself: ${reasonOf(error)}`);
-    // As in ZooKeeper, such a server keeps running until it is added.
-    if (!server.mayJoin(error)) return EXIT.failed;
-    await pause(REJOIN_MS);
-  }
+  const stop = new AbortController();
+  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const)
+    process.once(signal, () => stop.abort());
+  await runServer(config, terminal, stop.signal).catch(rethrow);
+  return EXIT.fine;
 }
 
-async function announce(
-  server: EnsembleServer,
-  { id }: ZooConfig,
-  terminal: Terminal,
-): Promise<void> {
-  const { host, port } = await server.start();
-  terminal.write(`ZooKeeper server ${id} serves ${host}:${port}\n`);
+function rethrow(error: unknown): never {
+  throw error instanceof ZooConfigError
+    ? new CliError({ code: "usage", reason: error.message })
+    : error;
 }
 
-function configOf(file: string, properties: readonly string[]): ReturnType<typeof readZooConfig> {
+function configOf(file: string, properties: readonly string[]): ZooConfig {
   const pairs = properties.map((property): [string, string] => {
     const [key = "", ...value] = property.split("=");
     return [key, value.join("=")];
@@ -82,9 +57,7 @@ function configOf(file: string, properties: readonly string[]): ReturnType<typeo
   try {
     return readZooConfig(file, new Map(pairs));
   } catch (error) {
-    if (error instanceof ZooConfigError)
-      throw new CliError({ code: "usage", reason: error.message });
-    throw error;
+    return rethrow(error);
   }
 }
 

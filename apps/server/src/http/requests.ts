@@ -4,6 +4,7 @@ import http from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 
+import type { HostTls } from "@quorate/host";
 import { operatorHeaders } from "@quorate/http";
 import { checkServerIdentity, CLOSED_WITHOUT_ANSWER, tlsFault } from "@quorate/net";
 import { reasonOf } from "@quorate/service/settings";
@@ -23,7 +24,7 @@ export interface RequestOptions {
   /** From the first sent byte to the last received one. */
   readonly timeoutMs: number;
   /** Present if the nodes serve HTTPS. */
-  readonly tls?: RequestTls | undefined;
+  readonly tls?: RequestTls | HostTls | undefined;
   /** The file with the operator token, if not the default one. */
   readonly tokenFile?: string | undefined;
 }
@@ -199,7 +200,7 @@ function begin(
   const request =
     tls === undefined
       ? http.request(url, options, onResponse)
-      : https.request(url, { ...options, ...tls, checkServerIdentity }, onResponse);
+      : https.request(url, { ...options, checkServerIdentity, ...tls }, onResponse);
   // A machine that is down does not answer at all. Nothing was sent to it.
   const late = setTimeout(() => {
     const error = new Error(`no connection within ${CONNECT_MS} ms`);

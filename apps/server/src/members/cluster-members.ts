@@ -32,6 +32,11 @@ type AnyGroup = Pick<Group<unknown>, "name" | "status" | "members" | "reconfigur
 export interface ClusterMembersOptions {
   readonly self: string;
   readonly groups: () => readonly AnyGroup[];
+  /** Changes a group through its service; returns undefined if the service leaves that to the group. */
+  readonly reconfigure?: (
+    group: string,
+    changes: readonly MembershipChange[],
+  ) => Promise<void> | undefined;
   /** Whether this node can serve. */
   readonly isHealthy: () => boolean;
   /** The members by configuration: for those without an address in the log, and until the log lists any. */
@@ -138,7 +143,7 @@ export class ClusterMembers {
       try {
         const danger = await this.prepare(group, changes);
         if (danger !== undefined) return danger;
-        await group.reconfigure(changes);
+        await (this.options.reconfigure?.(group.name, changes) ?? group.reconfigure(changes));
         return undefined;
       } catch (error) {
         if (!(error instanceof HostError)) throw error;

@@ -5,6 +5,7 @@
  * members are in the log; this file is only needed to reach them.
  */
 
+import { rmSync } from "node:fs";
 import path from "node:path";
 
 import type { EngineName } from "@quorate/consensus";
@@ -50,8 +51,11 @@ const schema = v.object({
 });
 
 /** Undefined if there is no such file. @throws ServerError if the file is damaged. */
-export function readSavedCluster(dataDir: string): SavedCluster | undefined {
-  return readJsonFile(path.join(dataDir, FILE), schema, "remove it and start the node with --join");
+export function readSavedCluster(
+  dataDir: string,
+  remedy: string = "remove it and start the node with --join",
+): SavedCluster | undefined {
+  return readJsonFile(path.join(dataDir, FILE), schema, remedy);
 }
 
 /** Writes the file durably. The directory must exist. */
@@ -64,4 +68,9 @@ export function saveCluster(dataDir: string, cluster: SavedCluster): void {
     services,
     consensus: [...consensus].map((pair) => pair.join("=")).join(","),
   });
+}
+
+/** For a node that the cluster has removed. */
+export function forgetCluster(dataDir: string): void {
+  rmSync(path.join(dataDir, FILE), { force: true });
 }

@@ -17,6 +17,7 @@ export interface Exposure extends Pick<
   readonly membership: "founder" | "joined" | "joining";
   readonly clientTls: ClientTls | undefined;
   readonly peerTls: PeerTls | undefined;
+  readonly hostTls?: object | undefined;
   readonly ofService: ReadonlyMap<string, object>;
 }
 
@@ -61,7 +62,7 @@ function needsPeerTls({ peerTls, membership, cluster }: Exposure): boolean {
 /** What every host that reaches the node may do, for a warning at each start. */
 export function openDoors(exposure: Exposure): readonly string[] {
   const { host, clientTls } = exposure;
-  if (isLoopback(host)) return [];
+  if (isLoopback(host) || exposure.hostTls !== undefined) return [];
   const reach = `every host that reaches ${host} can`;
   const doors: string[] = [];
   if (clientTls?.requireClientCertificate !== true) {

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 
-import { givenName, type PeerTls } from "@quorate/host";
+import { givenName, type HostTls, type PeerTls } from "@quorate/host";
 import { formatAddress, isLoopback } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -45,6 +45,12 @@ export interface CompleteSettings extends NodeSettings {
   readonly joinedCluster?: SavedCluster;
   readonly clientTls: ClientTls | undefined;
   readonly peerTls: PeerTls | undefined;
+  /** Mutual TLS at both the peer port and the HTTP port, in place of the two above. */
+  readonly hostTls?: HostTls | undefined;
+  /** A second HTTP port, on loopback and without TLS. */
+  readonly localHttpPort?: number | undefined;
+  /** The removed members, for the status of a node that runs before it has been added. */
+  readonly removed?: readonly string[] | undefined;
 }
 
 type ResolvedNode = Resolved<NodeSettings>;

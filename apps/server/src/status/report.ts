@@ -30,7 +30,10 @@ const LOCK_NAME_LENGTH = 200;
 export class Reporter {
   phase: Phase = "starting";
   private readonly node: Node;
-  private readonly settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept">;
+  private readonly settings: Pick<
+    CompleteSettings,
+    "clusterToken" | "founders" | "kept" | "removed"
+  >;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly rows: readonly Service[];
   private readonly services: ReadonlyMap<string, PreparedService>;
@@ -38,7 +41,7 @@ export class Reporter {
 
   constructor(
     node: Node,
-    settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept">,
+    settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept" | "removed">,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     rows: readonly Service[],
     services: ReadonlyMap<string, PreparedService>,
@@ -83,7 +86,13 @@ export class Reporter {
       founders: settings.founders.map((founder) => {
         return { name: founder.name, peer: formatAddress(founder) };
       }),
-      removed: [...new Set(node.groups.flatMap(({ log }) => log.configuration.removed))],
+      removed: [
+        ...new Set(
+          node.groups
+            .flatMap(({ log }) => log.configuration.removed)
+            .concat(settings.removed ?? []),
+        ),
+      ],
       pid: process.pid,
       healthy: reason === "",
       reason,

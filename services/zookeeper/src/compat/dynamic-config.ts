@@ -4,16 +4,19 @@
  * from its present members, and the original's server can continue with the same files.
  */
 
-import { copyFile, readFile, rename, stat, writeFile } from "node:fs/promises";
+import { copyFile, readFile } from "node:fs/promises";
 import path from "node:path";
 
-import { hasWildcards, lineOf, serversIn } from "../configured-servers.ts";
+import { replaceFile } from "@quorate/storage";
+
+import { hasWildcards, lineOf, serversIn } from "../ensemble/configured-servers.ts";
+import { logicalLines } from "./properties.ts";
 
 const POINTER = "dynamicConfigFile=";
 /** Keys that the dynamic file replaces. */
 const REPLACED = /^\s*(server\.|group|weight|peerType|dynamicConfigFile)/;
 /** The address for clients moves there, too, if the server's line has one. */
-const CLIENT_PORT = /^\s*clientPort(Address)?\s*=/;
+const CLIENT_PORT = /^\s*clientPort(Address)?[\s=:]/;
 
 /**
  * Writes both files, unless the configuration lacks the server itself: if it is removed, it keeps the members that can
@@ -29,21 +32,12 @@ export async function writeDynamicConfig(file: string, id: number, config: strin
   if (own === undefined || version === undefined || hasWildcards(servers)) return;
   const dynamic = `${path.resolve(file)}.dynamic.${version}`;
   const text = await readFile(file, "utf8");
-  const pointer = `${POINTER}${dynamic}`;
-  if (text.split(/\r?\n/).includes(pointer)) return;
-  await replaceFile(dynamic, servers.map(lineOf).toSorted().join("\n"));
+  const pointer = `${POINTER}${dynamic.replaceAll("\\", "\\\\")}`;
+  if (logicalLines(text).includes(pointer)) return;
+  replaceFile(dynamic, servers.map(lineOf).toSorted().join("\n"));
   if (!text.includes(POINTER)) await copyFile(file, `${file}.bak`);
-  const kept = text.split(/\r?\n/).filter((line) => {
+  const kept = logicalLines(text).filter((line) => {
     return !REPLACED.test(line) && !(own.client !== undefined && CLIENT_PORT.test(line));
   });
-  await replaceFile(file, `${kept.join("\n").trimEnd()}\n${pointer}\n`);
-}
-
-/** The file keeps its permissions, since `zoo.cfg` can contain passwords. */
-async function replaceFile(file: string, text: string): Promise<void> {
-  const aside = `${file}.tmp`;
-  const known = await stat(file).catch(() => undefined);
-  const mode = known === undefined ? 0o666 : known.mode & 0o777;
-  await writeFile(aside, text, { flush: true, mode });
-  await rename(aside, file);
+  replaceFile(file, `${kept.join("\n").trimEnd()}\n${pointer}\n`);
 }

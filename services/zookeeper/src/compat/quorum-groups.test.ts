@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { parseServer } from "../configured-servers.ts";
+import { parseServer } from "../ensemble/configured-servers.ts";
 import { type QuorumGroups, readQuorumGroups } from "./quorum-groups.ts";
 import { Settings } from "./settings.ts";
 

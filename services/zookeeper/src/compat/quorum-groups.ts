@@ -2,7 +2,7 @@
 
 import type { Hierarchy } from "@quorate/consensus";
 
-import type { ConfiguredServer } from "../configured-servers.ts";
+import type { ConfiguredServer } from "../ensemble/configured-servers.ts";
 import { ZooConfigError } from "./config-error.ts";
 import type { Settings } from "./settings.ts";
 

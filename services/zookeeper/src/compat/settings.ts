@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 
 import { ZooConfigError } from "./config-error.ts";
+import { entryOf, logicalLines } from "./properties.ts";
 
 /** Records which keys have been read. */
 export class Settings {
@@ -41,6 +42,11 @@ export class Settings {
     throw new ZooConfigError(`${this.file}: ${key} must be a whole number, not "${text}"`);
   }
 
+  /** @throws ZooConfigError */
+  optionalNumber(key: string): number | undefined {
+    return this.has(key) ? this.number(key, 0) : undefined;
+  }
+
   /** The entries with matching keys. */
   matching(keys: RegExp): readonly [string, string][] {
     const found = [...this.entries].filter(([key]) => keys.test(key));
@@ -49,7 +55,7 @@ export class Settings {
   }
 }
 
-/** Lines `key=value`. @throws ZooConfigError */
+/** @throws ZooConfigError */
 export function readEntries(file: string): Map<string, string> {
   let text: string;
   try {
@@ -57,12 +63,9 @@ export function readEntries(file: string): Map<string, string> {
   } catch (error) {
     throw new ZooConfigError(`cannot read ${file}: ${(error as Error).message}`);
   }
-  const entries = new Map<string, string>();
-  for (const line of text.split(/\r?\n/)) {
-    const trimmed = line.trim();
-    const equals = trimmed.indexOf("=");
-    if (trimmed.startsWith("#") || equals < 0) continue;
-    entries.set(trimmed.slice(0, equals).trim(), trimmed.slice(equals + 1).trim());
-  }
-  return entries;
+  return new Map(
+    logicalLines(text)
+      .map(entryOf)
+      .filter(([key]) => key !== ""),
+  );
 }

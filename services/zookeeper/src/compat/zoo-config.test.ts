@@ -192,3 +192,21 @@ test("-1 selects the default limits of session timeouts", (t) => {
   );
   assert.deepEqual([config.minSessionMs, config.maxSessionMs], [4000, 40_000]);
 });
+
+test("all forms of Java's properties are read", (t) => {
+  const text = String.raw`dataDir: DIR
+! A comment does not continue: \
+tickTime 500
+server.1: a:2888:3888
+server.2=b\:2888\:3888
+server.3 = \u0063:2888:\
+    3888
+superUser=a\\
+znode.container.checkIntervalMs:700`;
+  const { servers, tickMs, superUsers, containerMs, ignored } = readZooConfig(configure(t, text));
+  assert.deepEqual(
+    servers.map(({ host, electionPort }) => `${host} ${electionPort}`),
+    ["a 3888", "b 3888", "c 3888"],
+  );
+  assert.deepEqual([tickMs, [...superUsers], containerMs, ignored], [500, ["sasl:a\\"], 700, []]);
+});

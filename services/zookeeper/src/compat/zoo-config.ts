@@ -7,15 +7,18 @@ import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import type { TlsOptions } from "node:tls";
 
-import { type EngineName, isEngineName, REPLICA_DEFAULTS } from "@quorate/consensus";
+import { type EngineName, isEngineName } from "@quorate/consensus";
 import type { HostTls } from "@quorate/host";
 import type { Address } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 
-import { type ConfiguredServer, hasValidAddresses, parseServer } from "../configured-servers.ts";
-import { ORIGIN_BYTES } from "../gateway/replicated-tree.ts";
+import {
+  type ConfiguredServer,
+  hasValidAddresses,
+  parseServer,
+} from "../ensemble/configured-servers.ts";
+import { MAX_PACKET_BYTES } from "../settings.ts";
 import { ZooConfigError } from "./config-error.ts";
-import { parseJaasUsers } from "./jaas.ts";
 import { readStores } from "./key-stores.ts";
 import { type QuorumGroups, readQuorumGroups } from "./quorum-groups.ts";
 import { quorumLoginWarnings, readQuorumLogin } from "./quorum-login.ts";
@@ -65,8 +68,12 @@ export interface ZooConfig {
   readonly requiredSchemes: ReadonlySet<string>;
   readonly skipsAcl: boolean;
   readonly maxPacketBytes: number;
-  /** Passwords of SASL users, by name. */
-  readonly users: ReadonlyMap<string, string>;
+  /** The file with the SASL users, if it exists. */
+  readonly jaasFile: string | undefined;
+  /** Time until an empty container is deleted, if the file sets one. */
+  readonly containerMs: number | undefined;
+  /** A further HTTP port of the node, on loopback and without TLS. */
+  readonly localHttpPort: number | undefined;
   /** The AdminServer, unless it is disabled. */
   readonly admin: Address | undefined;
   /** The path of its list of commands. */
@@ -83,9 +90,6 @@ export interface ZooConfig {
   /** Settings with a stricter effect than in ZooKeeper. */
   readonly warnings: readonly string[];
 }
-
-/** A packet becomes a command of the log, with fields about its client. */
-const MAX_PACKET_BYTES = REPLICA_DEFAULTS.commandBytes - ORIGIN_BYTES;
 
 /** ZooKeeper's keys without an effect. docs/guides/zookeeper.md has the reasons. */
 const SUPERFLUOUS = new Set([
@@ -150,6 +154,8 @@ export function readZooConfig(
     quorumTls: readQuorumLogin(settings) ?? readQuorumTls(settings),
     warnings: quorumLoginWarnings(settings),
     maxPacketBytes: settings.number("jute.maxbuffer", 0xfffff),
+    containerMs: settings.optionalNumber("znode.container.checkIntervalMs"),
+    localHttpPort: settings.optionalNumber("quorate.localHttpPort"),
     logLevel: readLogLevel(settings.text("root.logger")),
     ...readIdentities(settings),
     ...readPorts(settings, servers.find((server) => server.id === id)?.client),
@@ -189,7 +195,7 @@ function readPorts(
 /** How clients authenticate themselves, and whether they have to. */
 function readIdentities(
   settings: Settings,
-): Pick<ZooConfig, "superDigest" | "superUsers" | "users" | "requiredSchemes" | "skipsAcl"> {
+): Pick<ZooConfig, "superDigest" | "superUsers" | "jaasFile" | "requiredSchemes" | "skipsAcl"> {
   const jaas = settings.text("java.security.auth.login.config");
   const subject = settings.text("X509AuthenticationProvider.superUser");
   const superUsers = settings.matching(/^superUser(\..+)?$/).map(([, user]) => `sasl:${user}`);
@@ -202,7 +208,7 @@ function readIdentities(
   return {
     superDigest: settings.text("DigestAuthenticationProvider.superDigest"),
     superUsers: new Set(subject === "" ? superUsers : [...superUsers, `x509:${subject}`]),
-    users: existsSync(jaas) ? parseJaasUsers(readFileSync(jaas, "utf8")) : new Map(),
+    jaasFile: existsSync(jaas) ? jaas : undefined,
     requiredSchemes: new Set(required),
     skipsAcl: settings.text("skipACL") === "yes",
   };

@@ -37,7 +37,7 @@ const CONFIG =
 
 test("commands report the ensemble as /zookeeper/config names it", async (t) => {
   const { server, store, group } = await serve(t);
-  group.report({ voters: ["1", "2.3"], leader: "2.3" });
+  group.report({ voters: ["1", "2+3"], leader: "2+3" });
   assert.equal(run(server, "leader")["leader_id"], undefined);
   assert.deepEqual(run(server, "zabstate")["zabstate"], "");
   const { zxid } = new TestClient(store).serve({ type: "configure", config: CONFIG });
@@ -56,7 +56,7 @@ test("commands report the ensemble as /zookeeper/config names it", async (t) => 
     client_address: "b:3",
     learner_type: "participant",
   });
-  assert.deepEqual(run({ view: { ...server.view, name: "2.3" } }, "zabstate"), {
+  assert.deepEqual(run({ view: { ...server.view, name: "2+3" } }, "zabstate"), {
     command: "zabstate",
     error: null,
     myid: 2,
@@ -143,7 +143,7 @@ test("the statistics contain the sizes of replies, and list connections with TLS
 
 test("an observer reports the size of the quorum and the server that it follows", async (t) => {
   const { server, group } = await serve(t);
-  group.report({ role: "follower", leader: "2.3", voters: ["1", "2.3"], learners: ["n1"] });
+  group.report({ role: "follower", leader: "2+3", voters: ["1", "2+3"], learners: ["n1"] });
   const { quorum_size: size, observer_master_id: master } = run(server, "monitor");
   assert.deepEqual([size, master], [2, 2]);
 });

@@ -5,7 +5,8 @@
 
 import { type Address, formatAddress } from "@quorate/net";
 
-import { type ConfiguredServer, serversIn } from "../configured-servers.ts";
+import { type ConfiguredServer, serversIn } from "../ensemble/configured-servers.ts";
+import { serverId } from "../ensemble/member-names.ts";
 import type { Range } from "../distribution.ts";
 import type { Connection } from "./connection.ts";
 import { stats } from "./stats.ts";
@@ -159,7 +160,7 @@ function dump({ store: { sessions, tree } }: ServerView): Readonly<Record<string
 
 /** The server with this name in `/zookeeper/config`, which a cluster without a `zoo.cfg` does not have. */
 function configured({ store }: ServerView, name = ""): ConfiguredServer | undefined {
-  const id = Number.parseInt(name, 10);
+  const id = serverId(name);
   return serversIn(store.configuration).find((server) => server.id === id);
 }
 

@@ -12,6 +12,7 @@ import type { StoreResult } from "../state/results.ts";
 import { ZooKeeperStore } from "../state/store.ts";
 import { Read } from "./opcodes.ts";
 import { ConnectionClosed, RawClient } from "./server.fixture.ts";
+import { serverSettings } from "./server-settings.ts";
 import { ZooKeeperServer } from "./server.ts";
 
 const LARGE = 1 << 19;
@@ -65,7 +66,8 @@ suite("the ZooKeeper gateway passes the suite for gateways", () => {
   const cases = gatewayConformance<StoreResult, ZooKeeperStore>({
     createMachine: () => new ZooKeeperStore(),
     start: async ({ group, machine, timeoutMs, clock }) => {
-      const server = new ZooKeeperServer("n1", group, machine, {
+      const server = new ZooKeeperServer(group, machine, {
+        ...serverSettings("n1"),
         requestMs: timeoutMs,
         requestClock: clock,
       });

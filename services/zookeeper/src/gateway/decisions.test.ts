@@ -11,9 +11,9 @@ import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 
 import { read, sync, watchTree } from "../client/requests.ts";
-import { lineOf, parseServer } from "../configured-servers.ts";
+import { lineOf, parseServer } from "../ensemble/configured-servers.ts";
 import type { JuteWriter } from "../wire/writer.ts";
-import { serversAfter } from "../compat/requested-servers.ts";
+import { serversAfter } from "../ensemble/requested-servers.ts";
 import { Permission } from "../state/acl.ts";
 import { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";

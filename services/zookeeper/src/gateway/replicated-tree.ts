@@ -43,13 +43,13 @@ export interface CallLimits {
   /** Memory of the tree at which writes are refused that add data, in bytes. */
   readonly treeBytes: number;
   /** Logs rejected and failed connections. */
-  readonly warnings: PeerWarnings | undefined;
+  readonly warnings: Pick<PeerWarnings, "warn"> | undefined;
   /** Receives the lines of {@link Trace}. */
   readonly logger: TraceLog | undefined;
 }
 
 /** Space for the fields before a client's record in the log, identities included. */
-export const ORIGIN_BYTES = 65_536;
+const ORIGIN_BYTES = 65_536;
 /** Half of the commands that a replica queues before it rejects others, which ends connections. */
 const PENDING_BYTES = 32 << 20;
 /** Approximate memory of a node besides its path and data, as measured with a million nodes. */

@@ -7,7 +7,7 @@ import { Code } from "../state/errors.ts";
 import { create, type Operation, remove, setData } from "../state/requests.fixture.ts";
 import { NOTIFICATION_XID, Read, RECONFIG } from "./opcodes.ts";
 import { RawClient, type Reply, serve } from "./server.fixture.ts";
-import type { ServerSettings } from "./server.ts";
+import type { ServerSettings } from "./server-settings.ts";
 
 const EPHEMERAL = 1;
 

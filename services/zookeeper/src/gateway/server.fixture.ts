@@ -9,7 +9,8 @@ import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import type { StoreResult } from "../state/results.ts";
 import { ZooKeeperStore } from "../state/store.ts";
-import { type ServerSettings, ZooKeeperServer } from "./server.ts";
+import { type ServerSettings, serverSettings } from "./server-settings.ts";
+import { ZooKeeperServer } from "./server.ts";
 
 export interface Served {
   readonly server: ZooKeeperServer;
@@ -24,7 +25,7 @@ export async function serve(
 ): Promise<Served> {
   const store = new ZooKeeperStore();
   const group = await TestGroup.start(t, store);
-  const server = new ZooKeeperServer("n1", group.group, store, settings);
+  const server = new ZooKeeperServer(group.group, store, { ...serverSettings("n1"), ...settings });
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());
   group.settle();

@@ -3,11 +3,8 @@
  * sends writes to the replicated log.
  */
 
-import { randomBytes } from "node:crypto";
 import { TLSSocket } from "node:tls";
-import { getHeapStatistics } from "node:v8";
 
-import { systemClock } from "@quorate/service";
 import { OneAtATime } from "@quorate/kernel";
 import {
   type Address,
@@ -15,81 +12,24 @@ import {
   type Incoming,
   openFilesLimit,
   Port,
-  type PortLimits,
   type PortTls,
 } from "@quorate/net";
 import type { Registry } from "prom-client";
 
 import { exportTree, importTree } from "../migration/transfer.ts";
 import type { FullRecord } from "../state/data-tree.ts";
-import { Code } from "../state/errors.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import { connectionIdentities } from "./credentials.ts";
 import { diskUse } from "./disk-use.ts";
 import { Elections } from "./elections.ts";
-import { Gateway, type GatewaySettings } from "./gateway.ts";
+import { Gateway } from "./gateway.ts";
 import { registerMetrics } from "./metrics.ts";
-import { ObserverTraffic, type PeerLink } from "./observer-traffic.ts";
+import { ObserverTraffic } from "./observer-traffic.ts";
 import { type Packet, readPacket } from "./packets.ts";
 import type { ReplicatedTree, TreeGroup } from "./replicated-tree.ts";
-import type { Configuration, LogCounts, Role, ServerView } from "./view.ts";
+import type { ServerSettings } from "./server-settings.ts";
+import type { Configuration, Role, ServerView } from "./view.ts";
 import { answerWord } from "./words.ts";
-
-export interface ServerSettings extends GatewaySettings {
-  /** Limits of each client port. */
-  readonly limits: Partial<PortLimits>;
-  /** Maximum number of requests of one connection that wait for the log. */
-  readonly maxPending: number;
-  /** If more requests of all connections wait for the log, each connection has at most one more. */
-  readonly maxOutstanding: number;
-  /** Allowed four-letter words; `*` for all. */
-  readonly words: ReadonlySet<string>;
-  /** Where the replicated state is stored; `""` if that is not known. */
-  readonly dataDir: string;
-  readonly dataLogDir: string;
-  /** Further settings that `conf` prints. */
-  readonly described: Configuration;
-  /** Until this is true, the server only answers four-letter words. */
-  readonly isMember: () => boolean;
-  /** The log below the group, for metrics. */
-  readonly log: () => LogCounts | undefined;
-  /** Connections to the other servers, by name. */
-  readonly links: () => ReadonlyMap<string, PeerLink> | undefined;
-}
-
-const DEFAULT_SETTINGS: Omit<ServerSettings, "server"> = {
-  clock: systemClock,
-  randomBytes,
-  tickMs: 2000,
-  minSessionMs: 4000,
-  maxSessionMs: 40_000,
-  maxPacketBytes: 0xfffff,
-  // The rest is for requests, snapshots and watches. NODE_OPTIONS=--max-old-space-size=MB changes the limit.
-  treeBytes: getHeapStatistics().heap_size_limit / 2,
-  requestMs: 10_000,
-  maxPending: 1000,
-  maxOutstanding: 1000,
-  limits: {},
-  warnings: undefined,
-  logger: undefined,
-  containerMs: 24 * 60 * 60 * 1000,
-  words: new Set(["conf", "envi", "isro", "mntr", "ruok", "srvr", "stat"]),
-  superDigest: "",
-  superUsers: new Set(),
-  users: new Map(),
-  requiredSchemes: new Set(),
-  skipsAcl: false,
-  reconfigure: () => Promise.resolve(Code.reconfigDisabled),
-  allowsReadOnly: true,
-  localSessions: "off",
-  enforcesQuotas: false,
-  dataDir: "",
-  dataLogDir: "",
-  described: {},
-  isMember: () => true,
-  log: () => undefined,
-  links: () => undefined,
-};
 
 export class ZooKeeperServer {
   private readonly gateway: Gateway;
@@ -106,14 +46,8 @@ export class ZooKeeperServer {
   private address: Address = { host: "", port: 0 };
   private readonly imports = new OneAtATime();
 
-  /** @param name - The name of this node in the group. */
-  constructor(
-    name: string,
-    group: TreeGroup,
-    store: ZooKeeperStore,
-    settings: Partial<ServerSettings> = {},
-  ) {
-    this.settings = { ...DEFAULT_SETTINGS, ...settings, server: name };
+  constructor(group: TreeGroup, store: ZooKeeperStore, settings: ServerSettings) {
+    this.settings = settings;
     this.group = group;
     this.gateway = new Gateway(group, store, this.settings);
     this.tree = this.gateway.tree;

@@ -50,7 +50,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   sessions: Sessions = new Sessions();
   /** Whether `/zookeeper/config` names the members. */
   get isConfigured(): boolean {
-    return this.configuration !== "";
+    return this.configuration.startsWith("server.");
   }
 
   /** The data of `/zookeeper/config`. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { lineOf, parseServer } from "../configured-servers.ts";
+import { lineOf, parseServer } from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
 import { hasOtherAddresses, serversAfter } from "./requested-servers.ts";
 

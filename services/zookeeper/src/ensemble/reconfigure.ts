@@ -1,12 +1,13 @@
 /** A client's `reconfig`: checks it, writes `/zookeeper/config`, and waits until the leader has changed the members. */
 
+import type { RequestOptions } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { type Group, HostError, type HostTls } from "@quorate/host";
+import { type Group, HostError } from "@quorate/host";
 import type { NodeId } from "@quorate/kernel";
 import type { Address } from "@quorate/net";
 
-import { type ConfiguredServer, hasWildcards, lineOf, serversIn } from "../configured-servers.ts";
+import { type ConfiguredServer, hasWildcards, lineOf, serversIn } from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
 import { type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { encodeServerCommand } from "../state/commands.ts";
@@ -15,7 +16,7 @@ import type { StoreResult } from "../state/results.ts";
 import { CONFIG_NODE, type ZooKeeperStore } from "../state/store.ts";
 import { addressesToLog, missingChanges } from "./member-changes.ts";
 import { memberName } from "./member-names.ts";
-import { isRunning } from "./membership.ts";
+import { isRunning } from "./election-port.ts";
 import { serversAfter } from "./requested-servers.ts";
 
 /** The server that has received the request. */
@@ -23,7 +24,7 @@ export interface LocalServer {
   readonly id: number;
   readonly group: Group<StoreResult>;
   readonly store: ZooKeeperStore;
-  readonly tls: HostTls | undefined;
+  readonly tls: RequestOptions | undefined;
   /** The addresses at which it connects to the members, by name. */
   readonly peers: ReadonlyMap<NodeId, Address>;
 }
@@ -54,14 +55,27 @@ export async function reconfigure(
   if (participants.length === 0) return Code.badArguments;
   const running = await runningOf(local, participants);
   if (running.length <= participants.length / 2) return Code.newConfigNoQuorum;
+  const code = await writeServers(local, servers, version, running);
+  return code === Code.badVersion && change.version === -1 ? Code.reconfigInProgress : code;
+}
+
+/**
+ * Replaces the configuration with this `version`, and waits as {@link changed} does.
+ * @throws as {@link reconfigure}
+ */
+export async function writeServers(
+  local: LocalServer,
+  servers: readonly ConfiguredServer[],
+  version: number,
+  running: readonly number[],
+): Promise<Code> {
   if (!(await logAddresses(local, servers))) return Code.reconfigInProgress;
   const config = servers.map(lineOf).join("\n");
-  const { code } = await group.execute(
+  const { code } = await local.group.execute(
     encodeServerCommand({ type: "reconfigure", config, version }),
   );
-  if (code !== Code.ok) return change.version === -1 ? Code.reconfigInProgress : code;
-  await changed(local, running);
-  return Code.ok;
+  if (code === Code.ok) await changed(local, running);
+  return code;
 }
 
 /** The numbers of the servers that are running. A member uses its present address until its restart. */

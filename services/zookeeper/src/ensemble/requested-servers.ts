@@ -7,7 +7,7 @@ import {
   lineOf,
   parseLines,
   serversIn,
-} from "../configured-servers.ts";
+} from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
 
 /**

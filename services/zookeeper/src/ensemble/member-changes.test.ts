@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { Configuration } from "@quorate/consensus";
 
-import { serversIn } from "../configured-servers.ts";
+import { serversIn } from "./configured-servers.ts";
 import { addressesToLog, missingChanges, nextChanges } from "./member-changes.ts";
 
 /** Each of `lines` is a number, optionally with `:observer`. */
@@ -18,18 +18,18 @@ function log(fields: Partial<Configuration> = {}): Configuration {
 
 test("new servers are added and catch up before others are removed", () => {
   const servers = listed("3", "4", "5");
-  const all = ["1", "2", "3", "4", "5.2"];
+  const all = ["1", "2", "3", "4", "5+2"];
   assert.deepEqual(nextChanges(servers, log({ removed: ["5"] }), all), [
     { type: "add", node: "4", as: "voter", address: "h4:1" },
-    { type: "add", node: "5.2", as: "voter", address: "h5:1" },
+    { type: "add", node: "5+2", as: "voter", address: "h5:1" },
   ]);
-  const catchingUp = log({ voters: ["1", "2", "3", "4"], learners: ["5.2"], promotable: ["5.2"] });
+  const catchingUp = log({ voters: ["1", "2", "3", "4"], learners: ["5+2"], promotable: ["5+2"] });
   assert.deepEqual(nextChanges(servers, catchingUp, all), []);
   const removals = ["1", "2"].map((node) => ({ type: "remove", node }));
   assert.deepEqual(nextChanges(servers, log({ voters: all }), all), removals);
   // A new server that does not answer delays nothing.
   assert.deepEqual(nextChanges(servers, catchingUp, ["1", "2", "3", "4"]), removals);
-  assert.deepEqual(missingChanges(servers, log({ voters: ["3", "4", "5.2"] })), []);
+  assert.deepEqual(missingChanges(servers, log({ voters: ["3", "4", "5+2"] })), []);
 });
 
 test("no server loses its vote unless a majority of the listed participants answers", () => {

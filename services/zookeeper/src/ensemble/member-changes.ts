@@ -6,7 +6,7 @@
 import { type Configuration, members, type MembershipChange, traitsOf } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
-import { type ConfiguredServer, hasWildcards, peerAddressOf } from "../configured-servers.ts";
+import { type ConfiguredServer, hasWildcards, peerAddressOf } from "./configured-servers.ts";
 import { memberName, nextName } from "./member-names.ts";
 
 /** All changes that are still necessary. The log itself promotes a new participant when it has caught up. */
@@ -72,7 +72,7 @@ function changesOf(
   const node = memberName(id, members(configuration));
   if (node === undefined) {
     const as = isObserver ? "learner" : "voter";
-    return [{ type: "add", node: nextName(id, removed), as, address }];
+    return [{ type: "add", node: nextName(id, removed, voters[0]), as, address }];
   }
   const changes: MembershipChange[] = [];
   // While a founder has no address in the log, each server uses the one in its own `zoo.cfg`.

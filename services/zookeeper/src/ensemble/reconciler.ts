@@ -6,7 +6,7 @@
 import type { NodeId } from "@quorate/kernel";
 import { type Group, HostError } from "@quorate/host";
 
-import { serversIn } from "../configured-servers.ts";
+import { serversIn } from "./configured-servers.ts";
 import type { StoreResult } from "../state/results.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import { missingChanges, nextChanges } from "./member-changes.ts";

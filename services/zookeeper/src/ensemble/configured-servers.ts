@@ -2,7 +2,7 @@
 
 import { type Address, formatAddress, parseAddress } from "@quorate/net";
 
-import { ZooConfigError } from "./compat/config-error.ts";
+import { ZooConfigError } from "../compat/config-error.ts";
 
 export interface ConfiguredServer {
   readonly id: number;

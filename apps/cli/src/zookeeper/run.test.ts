@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { Server } from "node:net";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+import { setImmediate } from "node:timers/promises";
+
+import { Group } from "@quorate/host";
+import { readZooConfig } from "@quorate/zookeeper";
+
+import type { Terminal } from "../terminal/terminal.ts";
+import { runServer } from "./run.ts";
+
+function prepare(t: TestContext, ...lines: readonly string[]) {
+  const dataDir = mkdtempSync(path.join(tmpdir(), "quorate-ensemble-"));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  const file = path.join(dataDir, "zoo.cfg");
+  const usual = [
+    "clientPort=0",
+    "clientPortAddress=localhost",
+    "admin.serverPort=0",
+    "root.logger=OFF",
+  ];
+  writeFileSync(file, [`dataDir=${dataDir}`, ...usual, ...lines].join("\n"));
+  writeFileSync(path.join(dataDir, "myid"), "1");
+  const run = (stop: AbortController) => {
+    // A server that is not removed uses no other method.
+    return runServer(
+      readZooConfig(file),
+      { write: (_text: string) => {} } as Terminal,
+      stop.signal,
+    );
+  };
+  return { dataDir, run };
+}
+
+test("a server that is stopped while it opens any port leaves none open, and releases its data directory", async (t) => {
+  const { run } = prepare(t);
+  const listen = t.mock.method(Server.prototype, "listen");
+  // The ports for HTTP, peers, clients and the AdminServer.
+  for (let opened = 1; opened <= 4; opened++) {
+    listen.mock.resetCalls();
+    const stop = new AbortController();
+    const running = run(stop);
+    while (listen.mock.callCount() < opened) await Promise.race([running, setImmediate()]);
+    stop.abort();
+    await running;
+    assert.ok(listen.mock.calls.every((call) => !(call.this as Server).listening));
+  }
+});
+
+test("a leader that is stopped before it has written /zookeeper/config leaves no timer", async (t) => {
+  const { run } = prepare(t, "server.1=127.0.0.1:0:0");
+  const timers = () => process.getActiveResourcesInfo().filter((type) => type === "Timeout").length;
+  const before = timers();
+  const stop = new AbortController();
+  t.mock.method(Group.prototype, "read", async () => {
+    stop.abort();
+    await running;
+    throw new Error("stopped");
+  });
+  const running = run(stop);
+  await running;
+  await setImmediate();
+  assert.equal(timers(), before);
+});
+
+test("a damaged file of the cluster is reported with the remedy", async (t) => {
+  const { dataDir, run } = prepare(t);
+  mkdirSync(path.join(dataDir, "quorate"));
+  writeFileSync(path.join(dataDir, "quorate", "cluster.json"), "{");
+  await assert.rejects(
+    run(new AbortController()),
+    /cluster\.json .*delete it and start again while the other/,
+  );
+});

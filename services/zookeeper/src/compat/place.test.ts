@@ -1,0 +1,121 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { HttpPort } from "@quorate/http";
+
+import { type Place, queryPlace, savedPlace } from "./place.ts";
+import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
+
+const HOST = "127.0.0.1";
+const listed = (...ids: number[]) =>
+  ids.map((id) => ({ name: `${id}`, peer: `${HOST}:${9 + id}` }));
+const foundersOf = ({ founders }: Place): string => founders.map(({ name }) => name).join();
+
+/** The election port of a server with this status. */
+async function answering(t: TestContext, status: object): Promise<number> {
+  const port = new HttpPort({
+    handler: (_request, response) => void response.end(JSON.stringify(status)),
+  });
+  t.after(() => port.close());
+  return (await port.listen({ host: HOST, port: 0 })).port;
+}
+
+/** Server 3 of an ensemble with these election ports. */
+function configure(t: TestContext, electionPorts: readonly number[]): ZooConfig {
+  const dataDir = mkdtempSync(path.join(tmpdir(), "quorate-membership-"));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  writeFileSync(path.join(dataDir, "myid"), "3");
+  const servers = [...electionPorts, 1].map(
+    (port, i) => `server.${i + 1}=${HOST}:${i + 10}:${port}`,
+  );
+  const file = path.join(dataDir, "zoo.cfg");
+  writeFileSync(file, [`dataDir=${dataDir}`, ...servers].join("\n"));
+  return readZooConfig(file);
+}
+
+/** As of a server that was down while server 3 was removed. */
+const outdated = {
+  name: "1",
+  reason: "",
+  clusterToken: "restored",
+  founders: listed(1, 2),
+  members: listed(1, 2),
+  removed: [],
+  groups: [{ lastIndex: 5 }],
+};
+const current = { ...outdated, removed: ["3"] };
+const withoutLog = { ...current, groups: [{ lastIndex: 0 }] };
+
+async function placeAmong(t: TestContext, first: object, second: object = {}): Promise<Place> {
+  return queryPlace(configure(t, [await answering(t, first), await answering(t, second)]));
+}
+
+test("a server that joins takes its name from the member with the latest configuration", async (t) => {
+  const place = await placeAmong(t, outdated, current);
+  assert.deepEqual([place.name, foundersOf(place), place.clusterToken], ["3+2", "1,2", "restored"]);
+  assert.deepEqual(
+    place.members.map(({ name, port }) => `${name} ${port}`),
+    ["1 10", "2 11", "3+2 12"],
+  );
+});
+
+test("a server that joins connects to the host that has answered, not to 0.0.0.0", async (t) => {
+  const { members } = await placeAmong(t, {
+    ...current,
+    members: [{ name: "1", peer: "0.0.0.0:10" }],
+  });
+  assert.deepEqual(members[0], { name: "1", host: HOST, port: 10 });
+});
+
+test("a removal makes a configuration the later one, although the number of names is the same", async (t) => {
+  assert.equal(
+    (await placeAmong(t, { ...outdated, members: listed(1, 2, 3) }, current)).name,
+    "3+2",
+  );
+});
+
+test("a server founds no ensemble if it, or a server that waits to be added, has found one", async (t) => {
+  const place = await placeAmong(t, { ...withoutLog, name: "4" });
+  assert.equal(foundersOf(place), "1,2");
+  const alone = await queryPlace(configure(t, [1, 1]), { servers: [], source: place.source });
+  assert.equal(foundersOf(alone), "1,2");
+});
+
+test("founders that another server only assumes do not count", async (t) => {
+  const founding = await placeAmong(t, withoutLog, withoutLog);
+  assert.deepEqual([foundersOf(founding), founding.source], ["1,2,3", undefined]);
+  const observer = {
+    ...withoutLog,
+    name: "9",
+    founders: listed(1, 2, 4),
+    members: listed(1, 2, 4),
+  };
+  assert.equal(foundersOf(await placeAmong(t, observer, outdated)), "1,2");
+});
+
+test("a place is final only when its directory has the saved cluster", async (t) => {
+  const config = configure(t, [1, 1]);
+  const place = await queryPlace(config);
+  mkdirSync(place.dataDir);
+  assert.equal(
+    savedPlace(config, () => undefined),
+    undefined,
+  );
+  assert.deepEqual(
+    savedPlace(config, () => place),
+    { ...place, isSaved: true },
+  );
+});
+
+test("a server refuses the data of another number, such as that of a single server", async (t) => {
+  const config = configure(t, [1, 1]);
+  const single = await queryPlace({ ...config, id: 1, servers: [] });
+  mkdirSync(single.dataDir);
+  assert.throws(
+    () => savedPlace(config, () => single),
+    /has the data of server 1, not of server 3/,
+  );
+});

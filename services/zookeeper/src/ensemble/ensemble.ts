@@ -1,0 +1,189 @@
+/**
+ * The members of the cluster in `/zookeeper/config`. That node lists them if the cluster has a `zoo.cfg` with servers,
+ * or allows `reconfig`. Each change of the members is then a write of that node, which the {@link Reconciler} follows.
+ */
+
+import type { MembershipChange } from "@quorate/consensus";
+import { type Group, HostError, memberAddress } from "@quorate/host";
+import { parseAddress } from "@quorate/net";
+import type { Member, ServiceHost } from "@quorate/service";
+import { reasonOf, ServerError } from "@quorate/service/settings";
+
+import type { Reconfiguration } from "../gateway/connection.ts";
+import type { Identity } from "../state/acl.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import { Code } from "../state/errors.ts";
+import type { StoreResult } from "../state/results.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
+import { type ConfiguredServer, lineOf, serversIn } from "./configured-servers.ts";
+import { isNumberedLike, serverId } from "./member-names.ts";
+import { serversWith } from "./operator-changes.ts";
+import { Reconciler } from "./reconciler.ts";
+import { type LocalServer, reconfigure, writeServers } from "./reconfigure.ts";
+import { hasOtherAddresses } from "./requested-servers.ts";
+
+interface EnsembleOptions {
+  readonly allowsReconfig: boolean;
+  /** The servers in `zoo.cfg`; undefined without that file. */
+  readonly servers: readonly ConfiguredServer[] | undefined;
+  /** Its lines `group.N` and `weight.N`. */
+  readonly groupLines: readonly string[];
+  /** Receives the data of `/zookeeper/config` after each change. */
+  readonly onChange: (configuration: string) => void;
+}
+
+const RETRY_MS = 500;
+
+export class Ensemble {
+  private readonly host: ServiceHost;
+  private readonly group: Group<StoreResult>;
+  private readonly store: ZooKeeperStore;
+  private readonly options: EnsembleOptions;
+  private readonly reconciler: Reconciler;
+  /** Whether the settings want the members in `/zookeeper/config`. */
+  private readonly isListing: boolean;
+  /** Undefined unless the ensemble has been started and not closed. */
+  private stopListening: (() => void) | undefined;
+  private retry: NodeJS.Timeout | undefined;
+  /** The data at the last call of `onChange`. */
+  private latest = "";
+
+  constructor(
+    host: ServiceHost,
+    group: Group<StoreResult>,
+    store: ZooKeeperStore,
+    options: EnsembleOptions,
+  ) {
+    this.host = host;
+    this.group = group;
+    this.store = store;
+    this.options = options;
+    this.reconciler = new Reconciler(host.node.name, group, store);
+    this.isListing =
+      options.servers === undefined ? options.allowsReconfig : options.servers.length > 0;
+  }
+
+  /** False until the cluster has added this node. */
+  get isMember(): boolean {
+    return this.group.log.configuration.voters.length > 0;
+  }
+
+  /** Call it once the node runs. @throws ServerError if `reconfig` cannot work in this cluster */
+  start(): void {
+    const { node, logger } = this.host;
+    const areNumbered = this.members.every(({ name }) => isNumberedLike(name, node.name));
+    if (this.isListing && (node.groups.length > 1 || !areNumbered)) {
+      const reason =
+        "--zookeeper-reconfig needs a cluster without other replicated services, and names that differ only in a number at their end, such as n1 and n2";
+      throw new ServerError({ code: "settings", reason });
+    }
+    if (!this.isMember && this.options.servers !== undefined) {
+      logger.info("this server waits until a reconfiguration adds it to the ensemble");
+    }
+    this.stopListening = this.group.listen(({ type }) => this.onOutput(type));
+    this.onOutput("role");
+  }
+
+  /** A client's `reconfig`. If this rejects, the gateway closes the client's connection. */
+  async reconfigure(change: Reconfiguration, by: readonly Identity[]): Promise<Code> {
+    if (!this.options.allowsReconfig || !this.isListing) return Code.reconfigDisabled;
+    try {
+      await this.group.read("linearizable");
+      if (!this.store.isConfigured) await this.configure();
+      return await reconfigure(this.local, change, by);
+    } catch (error) {
+      this.host.logger.warn(
+        `a reconfig has no reply, and its connection is closed: ${reasonOf(error)}`,
+      );
+      throw error;
+    }
+  }
+
+  /** An operator's changes. @throws HostError as `Group.reconfigure` */
+  async change(changes: readonly MembershipChange[]): Promise<void> {
+    const { group, store } = this;
+    if (!this.isListing && !store.isConfigured) return void (await group.reconfigure(changes));
+    if (this.options.groupLines.length > 0) {
+      throw new HostError({
+        code: "configuration",
+        reason: "the members of an ensemble with group.N cannot change",
+      });
+    }
+    await group.read("linearizable");
+    const busy = new HostError({ code: "changeRefused", problem: "pending", node: undefined });
+    if (!store.isConfigured) throw busy;
+    const names = group.members.map(({ node }) => node);
+    let servers = serversIn(store.configuration);
+    for (const change of changes) servers = serversWith(servers, change, names);
+    if ((await writeServers(this.local, servers, store.configurationVersion, [])) !== Code.ok)
+      throw busy;
+  }
+
+  close(): void {
+    this.stopListening?.();
+    this.stopListening = undefined;
+    this.reconciler.close();
+    clearTimeout(this.retry);
+  }
+
+  private onOutput(type: string): void {
+    if (type === "role") this.onRole();
+    if (!this.isListing) return;
+    const { configuration } = this.store;
+    if (configuration !== this.latest) this.options.onChange(configuration);
+    else if (type === "applied") return;
+    this.latest = configuration;
+    this.reconciler.run().catch((error: unknown) => this.host.node.abort(error));
+  }
+
+  private onRole(): void {
+    clearTimeout(this.retry);
+    if (!this.group.isLeader) return;
+    this.configure().catch(() => {
+      if (this.stopListening !== undefined) this.retry = setTimeout(() => this.onRole(), RETRY_MS);
+    });
+  }
+
+  /** Writes the first list or new addresses of `zoo.cfg`, or deletes a list that would become outdated. */
+  private async configure(): Promise<void> {
+    const { group, store, isListing } = this;
+    const { allowsReconfig, servers, groupLines } = this.options;
+    await group.read("linearizable");
+    // After a client's change the addresses in `zoo.cfg` may be the old ones.
+    const hasMoved = !allowsReconfig && hasOtherAddresses(store.configuration, servers ?? []);
+    if (store.isConfigured === isListing && !hasMoved) return;
+    const listed = isListing
+      ? (servers ?? this.members.map((member) => this.serverOf(member)))
+      : [];
+    const config = [...listed.map(lineOf), ...groupLines].join("\n");
+    const version = store.configurationVersion;
+    await group.execute(encodeServerCommand({ type: "reconfigure", config, version }));
+  }
+
+  /** @throws Error until the member has announced ports that the system has chosen */
+  private serverOf(member: Member): ConfiguredServer {
+    const { name, host } = member;
+    const portOf = (port: string): number =>
+      parseAddress(this.host.addressOf(member, port))?.port ?? 0;
+    const [peerPort, electionPort] = [portOf("peer"), portOf("http")];
+    if (peerPort === 0 || electionPort === 0) throw new Error(`the ports of ${name} are unknown`);
+    const isObserver = this.group.members.some(
+      ({ node, part }) => node === name && part === "learner",
+    );
+    return { id: serverId(name)!, host, peerPort, electionPort, isObserver, client: undefined };
+  }
+
+  /** The members of the log, at the addresses that this node connects to. */
+  private get members(): readonly Member[] {
+    return this.group.members.map(({ node: name, address }) => {
+      const configured = this.host.members.find((member) => member.name === name);
+      return { name, host: "", port: 0, ...(memberAddress(address) ?? configured) };
+    });
+  }
+
+  private get local(): LocalServer {
+    const { host, group, store } = this;
+    const peers = new Map(this.members.map((member) => [member.name, member]));
+    return { id: serverId(host.node.name)!, group, store, tls: host.requestTls(), peers };
+  }
+}

@@ -1,0 +1,52 @@
+/** The changes of `quorate members`, as changes of the lines in `/zookeeper/config`. */
+
+import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
+import { HostError, memberAddress } from "@quorate/host";
+import type { NodeId } from "@quorate/kernel";
+
+import type { ConfiguredServer } from "./configured-servers.ts";
+import { isNumberedLike, serverId } from "./member-names.ts";
+
+/**
+ * All servers after a change, by number.
+ * @param members - Those of the log.
+ * @throws HostError if the change is impossible
+ */
+export function serversWith(
+  servers: readonly ConfiguredServer[],
+  change: MembershipChange,
+  members: readonly NodeId[],
+): readonly ConfiguredServer[] {
+  const like = members[0]!;
+  if (!("node" in change) || !isNumberedLike(change.node, like)) {
+    const reason = `ZooKeeper's servers have numbers: use a name like ${like}`;
+    throw new HostError({ code: "configuration", reason });
+  }
+  const { node, type } = change;
+  const refusal = (problem: ChangeProblem) =>
+    new HostError({ code: "changeRefused", problem, node });
+  const id = serverId(node)!;
+  const present = servers.find((server) => server.id === id);
+  const others = servers.filter((server) => server !== present);
+  const sorted = (server: ConfiguredServer) => [...others, server].toSorted((a, b) => a.id - b.id);
+  if (change.type === "add") {
+    if (present !== undefined) throw refusal("alreadyMember");
+    const isObserver = change.as === "learner";
+    return sorted({ ...moved(servers[0]!, change.address), id, isObserver, client: undefined });
+  }
+  // The node has checked the quorum for exactly this name.
+  if (present === undefined || !members.includes(node)) throw refusal("unknownMember");
+  if (type === "remove") return others;
+  if (change.type === "describe") return sorted(moved(present, change.address));
+  if (present.isObserver === (type === "demote")) throw refusal("wrongRole");
+  return sorted({ ...present, isObserver: type === "demote" });
+}
+
+/** The election port keeps its distance from the peer port. */
+function moved(server: ConfiguredServer, address: string | undefined): ConfiguredServer {
+  const { host, port: peerPort } = memberAddress(address) ?? { ...server, port: server.peerPort };
+  const electionPort = peerPort + server.electionPort - server.peerPort;
+  if (electionPort > 0 && electionPort < 65_536) return { ...server, host, peerPort, electionPort };
+  const reason = `the election port of ${address} would be ${electionPort}: choose another peer port`;
+  throw new HostError({ code: "configuration", reason });
+}

@@ -1,0 +1,103 @@
+/** All that a client port needs: the service's settings, the files that they name, and parts of the node. */
+
+import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { getHeapStatistics } from "node:v8";
+
+import type { PeerWarnings, PortLimits } from "@quorate/net";
+import { systemClock } from "@quorate/service";
+import { defaultsOf, reasonOf, ServerError } from "@quorate/service/settings";
+
+import { parseJaasUsers } from "../compat/jaas.ts";
+import { settings as table, type ZooKeeperSettings } from "../settings.ts";
+import { Code } from "../state/errors.ts";
+import type { GatewaySettings } from "./gateway.ts";
+import type { PeerLink } from "./observer-traffic.ts";
+import type { Configuration, LogCounts } from "./view.ts";
+
+export interface ServerSettings extends GatewaySettings {
+  readonly warnings: PeerWarnings | undefined;
+  /** Limits of each client port. */
+  readonly limits: Partial<PortLimits>;
+  /** Maximum number of requests of one connection that wait for the log. */
+  readonly maxPending: number;
+  /** If more requests of all connections wait for the log, each connection has at most one more. */
+  readonly maxOutstanding: number;
+  /** Allowed four-letter words; `*` for all. */
+  readonly words: ReadonlySet<string>;
+  /** Where the replicated state is stored; `""` if that is not known. */
+  readonly dataDir: string;
+  readonly dataLogDir: string;
+  /** Further settings that `conf` prints. */
+  readonly described: Configuration;
+  /** Until this is true, the server only answers four-letter words. */
+  readonly isMember: () => boolean;
+  /** The log below the group, for metrics. */
+  readonly log: () => LogCounts | undefined;
+  /** Connections to the other servers, by name. */
+  readonly links: () => ReadonlyMap<string, PeerLink> | undefined;
+}
+
+/**
+ * The settings of a server, still without the parts of its node.
+ * @param server - Its name in the group.
+ * @throws ServerError if settings contradict each other, or a file is unusable
+ */
+export function serverSettings(
+  server: string,
+  given: ZooKeeperSettings = defaultsOf(table),
+): ServerSettings {
+  return {
+    server,
+    ...sessionTimes(given),
+    localSessions: given.zookeeperLocalSessions,
+    allowsReadOnly: given.zookeeperReadOnly === "on",
+    containerMs: given.zookeeperContainerMs,
+    limits: {
+      connections: given.zookeeperMaxConnections || Infinity,
+      connectionsPerAddress: given.zookeeperMaxConnectionsPerAddress || Infinity,
+    },
+    maxOutstanding: given.zookeeperMaxOutstanding || Infinity,
+    maxPacketBytes: given.zookeeperMaxPacketBytes,
+    enforcesQuotas: given.zookeeperEnforceQuotas,
+    words: new Set(given.zookeeperWords),
+    superDigest: read("--zookeeper-super-file", given.zookeeperSuperFile, (text) => text.trim()),
+    superUsers: new Set(given.zookeeperSuperUsers),
+    users: read("--zookeeper-jaas-file", given.zookeeperJaasFile, parseJaasUsers),
+    requiredSchemes: new Set(given.zookeeperRequiredSchemes),
+    skipsAcl: given.zookeeperSkipAcl,
+    // The rest is for requests, snapshots and watches. NODE_OPTIONS=--max-old-space-size=MB changes the limit.
+    treeBytes: getHeapStatistics().heap_size_limit / 2,
+    requestMs: 10_000,
+    maxPending: 1000,
+    clock: systemClock,
+    randomBytes,
+    warnings: undefined,
+    logger: undefined,
+    reconfigure: () => Promise.resolve(Code.reconfigDisabled),
+    dataDir: "",
+    dataLogDir: "",
+    described: {},
+    isMember: () => true,
+    log: () => undefined,
+    links: () => undefined,
+  };
+}
+
+function sessionTimes(given: ZooKeeperSettings) {
+  const tickMs = given.zookeeperTickMs;
+  const minSessionMs = given.zookeeperMinSessionMs || 2 * tickMs;
+  const maxSessionMs = given.zookeeperMaxSessionMs || 20 * tickMs;
+  if (minSessionMs <= maxSessionMs) return { tickMs, minSessionMs, maxSessionMs };
+  const reason = `the shortest timeout of a ZooKeeper session, ${minSessionMs} ms, is above the longest, ${maxSessionMs} ms`;
+  throw new ServerError({ code: "settings", reason });
+}
+
+/** No file counts as an empty one. */
+function read<T>(flag: string, file: string, parse: (text: string) => T): T {
+  try {
+    return parse(file === "" ? "" : readFileSync(file, "utf8"));
+  } catch (error) {
+    throw new ServerError({ code: "settings", reason: `${flag}: ${reasonOf(error)}` }, error);
+  }
+}

@@ -1,0 +1,76 @@
+/** Bugs that the service has had. Each is planted by replacing one method of a production object. */
+
+import type { Bug, GatewayHost } from "@quorate/simulation";
+
+import type { Connection } from "../gateway/connection.ts";
+import type { Gateway } from "../gateway/gateway.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
+
+interface PlantedBug extends Bug {
+  /** Called before the gateway is created. */
+  readonly inHost?: (host: GatewayHost<ZooKeeperStore>) => void;
+  readonly inGateway?: (gateway: Gateway) => void;
+  readonly inConnection?: (connection: Connection, gateway: Gateway) => void;
+}
+
+export const BUGS: readonly PlantedBug[] = [
+  {
+    name: "answers-after-batch",
+    sentence: "a read is served before the next write of its session is applied (replica-S13)",
+    breaks: ["fifo-order"],
+    scenarios: ["calm"],
+    inHost({ group }) {
+      const submit = group.submit.bind(group);
+      const answers: (() => void)[] = [];
+      group.submit = (command, onResponse) =>
+        submit(command, (response) => answers.push(() => onResponse(response)));
+      group.listen(() => {
+        for (const answer of answers.splice(0)) answer();
+      });
+    },
+  },
+  {
+    name: "write-overtakes-sync",
+    sentence: "a write waits for the reads behind an earlier sync of its session",
+    breaks: ["fifo-order"],
+    scenarios: ["swarm"],
+    inConnection(connection) {
+      const order = connection["order"];
+      order.barrier = (request) => void order["pending"].push(request);
+    },
+  },
+  {
+    name: "snapshot-keeps-connections",
+    sentence: "a snapshot fires no watches, so it closes all connections at once",
+    breaks: ["no-lost-watch", "event-before-data"],
+    settings: { checkpointBytes: 2000 },
+    scenarios: ["swarm"],
+    inHost({ group }) {
+      const listen = group.listen.bind(group);
+      group.listen = (listener) =>
+        listen((output) => output.type === "restored" || listener(output));
+    },
+  },
+  {
+    name: "timeout-keeps-later-writes",
+    sentence: "no write is executed after an earlier one of its connection was given up",
+    breaks: ["fifo-order"],
+    settings: { requestMs: 300 },
+    scenarios: ["swarm"],
+    inGateway({ tree }) {
+      tree["calls"].expireAll = () => {};
+    },
+  },
+  {
+    name: "read-only-server-is-behind",
+    sentence: "a server without a leader refuses a client that has seen a later zxid",
+    breaks: ["monotonic-reads", "no-false-event"],
+    scenarios: ["swarm"],
+    inConnection(connection, { tree }) {
+      const connect = connection.connect.bind(connection);
+      // The bytes from 4 to 12 are the client's last zxid.
+      connection.connect = (packet, done) =>
+        connect(tree.isCutOff ? packet.slice().fill(0, 4, 12) : packet, done);
+    },
+  },
+];

@@ -1,0 +1,219 @@
+/**
+ * A client with one session, which behaves like Java's: it pipelines requests, pings, moves to another server if its own
+ * is silent, and sets its watches again there. Like Curator, it then repeats the writes that have no reply.
+ */
+
+import type { NodeId, Random } from "@quorate/kernel";
+import type { Link } from "@quorate/simulation";
+
+import {
+  create,
+  EPHEMERAL,
+  type Operation,
+  read,
+  remove,
+  setData,
+  sync,
+} from "../client/requests.ts";
+import { NO_PASSWORD } from "../gateway/handshake.ts";
+import { CLOSE, NOTIFICATION_XID, PING_XID, Read } from "../gateway/opcodes.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+import { type History, PATHS, type Run, type Write } from "./history.ts";
+import { type Request, SessionChecker } from "./session-checker.ts";
+
+const WRITES = ["create", "createEphemeral", "setData", "setData", "delete"] as const;
+const READS = ["exists", "getData", "getChildren2"] as const;
+const MAX_PENDING = 24;
+const NO_RECORD = new Uint8Array(0);
+const out = new JuteWriter();
+
+export class Client {
+  /** 0 until the first handshake is answered. */
+  session = 0;
+  /** The session has ended, or the client has crashed. */
+  isGone = false;
+  /** The latest zxid that a `sync` was sent at and answered for. */
+  syncedZxid = 0;
+  private readonly run: Run;
+  private readonly history: History;
+  private readonly nextXid: () => number;
+  private password = NO_PASSWORD;
+  private checker: SessionChecker | undefined;
+  private link: Link<Uint8Array> | undefined;
+  private mode: "connecting" | "connected" | "readOnly" = "connecting";
+  /** Requests without a reply, which are those of the last connection until the next one is open. */
+  private readonly pending: Request[] = [];
+  private lastWrite: Write | undefined;
+  private receivedAt = 0;
+
+  constructor(run: Run, history: History, nextXid: () => number) {
+    this.run = run;
+    this.history = history;
+    this.nextXid = nextXid;
+  }
+
+  /** Does something at random. @param node - For a new connection. */
+  act(random: Random, node: NodeId): void {
+    if (!this.isReady(node, random.chance(1, 2))) return;
+    const choice = random.below(200);
+    if (choice === 0) this.crash();
+    else if (choice === 1)
+      this.request({ xid: this.nextXid(), type: "close" }, { op: CLOSE, record: NO_RECORD });
+    else if (choice < 8) this.disconnect();
+    else if (choice < 50) this.ping();
+    else for (let left = 1 + random.below(4); left > 0; left--) this.anyRequest(random);
+  }
+
+  /** Catches up, so that all events that are due must arrive. */
+  settle(random: Random, node: NodeId): void {
+    if (this.mode === "readOnly") this.disconnect();
+    if (!this.isReady(node, false)) return;
+    this.sync();
+    this.write({ type: "setData", path: pick(random, PATHS), version: -1 });
+  }
+
+  /** Connects if necessary. Returns whether requests can be sent. */
+  private isReady(node: NodeId, acceptsReadOnly: boolean): boolean {
+    const timeoutMs = this.run.settings["sessionMs"]!;
+    if (this.run.now - this.receivedAt > (2 * timeoutMs) / 3) this.disconnect();
+    if (this.link !== undefined)
+      return this.mode !== "connecting" && this.pending.length < MAX_PENDING;
+    this.receivedAt = this.run.now;
+    this.link = this.run.connect(node, {
+      onMessage: (packet) => this.onPacket(packet),
+      onClose: () => this.disconnect(),
+    });
+    const lastZxid = this.checker?.lastZxid ?? 0;
+    out.int(0);
+    out.long(lastZxid);
+    out.int(timeoutMs);
+    out.long(this.session);
+    out.binary(this.password);
+    out.boolean(acceptsReadOnly && lastZxid > 0);
+    this.flush();
+    return false;
+  }
+
+  private anyRequest(random: Random): void {
+    const choice = random.below(10);
+    if (choice === 0) return this.sync();
+    if (choice < 5) {
+      const version = random.chance(1, 4) ? random.below(3) : -1;
+      return this.write({ type: pick(random, WRITES), path: pick(random, PATHS), version });
+    }
+    const type = pick(random, READS);
+    const path = type === "getChildren2" ? "/" : pick(random, PATHS);
+    const isWatched = random.chance(1, 2);
+    this.request({ xid: this.nextXid(), type, path, isWatched }, read(type, path, isWatched));
+  }
+
+  private write({ type, path, version }: Pick<Write, "type" | "path" | "version">): void {
+    const write = { xid: this.nextXid(), type, path, version, previous: this.lastWrite };
+    this.lastWrite = write;
+    this.history.writes.set(write.xid, write);
+    this.request(write, operationOf(write));
+  }
+
+  private sync(): void {
+    this.request({ xid: this.nextXid(), type: "sync", committed: this.history.zxid }, sync("/"));
+  }
+
+  private ping(): void {
+    out.int(PING_XID);
+    out.int(Read.ping);
+    this.flush();
+  }
+
+  private request(request: Request, { op, record }: Operation): void {
+    this.pending.push(request);
+    out.int(request.xid);
+    out.int(op);
+    out.raw(record);
+    if ("previous" in request) out.int(request.xid);
+    this.flush();
+  }
+
+  private flush(): void {
+    this.link!.send(new Uint8Array(out.take()));
+  }
+
+  private onPacket(packet: Uint8Array): void {
+    this.receivedAt = this.run.now;
+    const body = new JuteReader(packet, 4);
+    if (this.mode === "connecting") return this.onHandshake(body);
+    const checker = this.checker!;
+    const reply = { xid: body.int(), zxid: body.long(), code: body.int(), body };
+    if (reply.xid === PING_XID) return checker.onPing(reply.zxid);
+    if (reply.xid === NOTIFICATION_XID) {
+      const [type] = [body.int(), body.int()];
+      return checker.onEvent(type, body.text());
+    }
+    const request = this.pending.shift()!;
+    checker.onReply(request, reply, this.pending, this.mode === "readOnly");
+    if (request.type === "sync" && this.mode === "connected") this.syncedZxid = request.committed;
+    if (request.type === "close") this.crash();
+  }
+
+  private onHandshake(body: JuteReader): void {
+    const [, , session, password, isReadOnly] = [
+      body.int(),
+      body.int(),
+      body.long(),
+      body.binary(),
+      body.boolean(),
+    ];
+    if (this.session !== 0 && session !== this.session) {
+      // A server without a leader has given it a session of its own.
+      if (isReadOnly) return this.disconnect();
+      if (!this.history.hasEnded(this.session))
+        this.run.violated(
+          "ephemerals",
+          `session ${this.session} exists, but is reported as expired`,
+        );
+      return this.crash();
+    }
+    if (this.session !== 0) this.run.mark(isReadOnly ? "read-only" : "resumed");
+    this.session = session;
+    this.password = password!;
+    this.mode = isReadOnly ? "readOnly" : "connected";
+    this.checker ??= new SessionChecker(this.run, this.history, session);
+    const unanswered = this.pending.splice(0).filter((request) => "previous" in request);
+    this.setWatches(this.checker);
+    for (const write of unanswered) this.write(write);
+  }
+
+  private setWatches({ lastZxid, watches }: SessionChecker): void {
+    out.long(lastZxid);
+    for (const kind of ["data", "exist", "children"]) {
+      const paths = [...watches.keys()].filter((path) => watches.get(path)!.kind === kind);
+      out.vector(paths, (writer, path) => writer.text(path));
+    }
+    this.request(
+      { xid: this.nextXid(), type: "setWatches" },
+      { op: Read.setWatches, record: new Uint8Array(out.take()) },
+    );
+  }
+
+  private disconnect(): void {
+    this.link?.close();
+    this.link = undefined;
+    this.mode = "connecting";
+    this.lastWrite = undefined;
+  }
+
+  private crash(): void {
+    this.disconnect();
+    this.isGone = true;
+  }
+}
+
+function operationOf({ xid, type, path, version }: Write): Operation {
+  if (type === "delete") return remove(path, version);
+  if (type === "setData") return setData(path, `${xid}`, version);
+  return create(path, { data: `${xid}`, flags: type === "create" ? 0 : EPHEMERAL });
+}
+
+function pick<T>(random: Random, items: readonly T[]): T {
+  return items[random.below(items.length)]!;
+}

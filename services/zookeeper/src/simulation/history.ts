@@ -1,0 +1,168 @@
+/**
+ * The committed changes of a run, replayed on a model of the tree: a few nodes below the root. It has the state after
+ * each zxid, with which replicas and replies are compared.
+ */
+
+import type { Applied } from "@quorate/consensus";
+import type { ServiceRun } from "@quorate/simulation";
+
+import { decodeServerCommand, LoggedRequest, REQUEST } from "../state/commands.ts";
+import { Code } from "../state/errors.ts";
+import type { StoreResult } from "../state/results.ts";
+import { CLOSE_SESSION, ZooKeeperStore } from "../state/store.ts";
+import { JuteReader } from "../wire/reader.ts";
+
+export type Run = ServiceRun<ZooKeeperStore, Uint8Array, Uint8Array>;
+
+export const PATHS: readonly string[] = ["/a", "/b", "/c"];
+
+interface ModelNode {
+  readonly data: string;
+  readonly version: number;
+  /** The session of an ephemeral node, or 0. */
+  readonly owner: number;
+}
+
+export type State = ReadonlyMap<string, ModelNode>;
+
+export interface Write {
+  /** Increases with each request of the run. It is the new data, and follows the record, where servers ignore it. */
+  readonly xid: number;
+  readonly type: "create" | "createEphemeral" | "setData" | "delete";
+  readonly path: string;
+  /** -1 for any. */
+  readonly version: number;
+  /** The write before it on the same connection. */
+  readonly previous: Write | undefined;
+  outcome?: { readonly zxid: number; readonly code: number };
+}
+
+interface ModelSession {
+  /** The latest request that has taken effect. */
+  latestXid: number;
+  endZxid: number;
+}
+
+export class History {
+  readonly writes: Map<number, Write> = new Map();
+  readonly sessions: Map<number, ModelSession> = new Map();
+  private readonly run: Run;
+  private readonly firstZxid = new ZooKeeperStore().zxid;
+  private readonly states: State[] = [new Map()];
+
+  constructor(run: Run) {
+    this.run = run;
+  }
+
+  /** The latest zxid that any replica has applied. */
+  get zxid(): number {
+    return this.firstZxid + this.states.length - 1;
+  }
+
+  at(zxid: number): State {
+    return this.states[zxid - this.firstZxid]!;
+  }
+
+  hasEnded(session: number, zxid: number = this.zxid): boolean {
+    return this.sessions.get(session)!.endZxid <= zxid;
+  }
+
+  /** A replica has applied a command. The first one extends the history. */
+  onApplied(store: ZooKeeperStore, command: Uint8Array, result: StoreResult): void {
+    if (store.zxid > this.zxid) {
+      if (command[0] === REQUEST) this.onRequest(command, result);
+      else this.onServerCommand(store, command, result);
+      while (this.zxid < store.zxid) this.states.push(this.at(this.zxid));
+    }
+    for (const path of PATHS) {
+      const row = store.tree.find(path);
+      const data = row === undefined ? undefined : store.tree.nodes.dataAt(row);
+      const expected = this.at(store.zxid).get(path);
+      if (data === expected?.data) continue;
+      const owner = row === undefined ? expected!.owner : store.tree.stat(row).ephemeralOwner;
+      this.run.violated(
+        owner === 0 ? "linearizable-writes" : "ephemerals",
+        `${path} is ${data} instead of ${expected?.data} at zxid ${store.zxid}`,
+      );
+    }
+  }
+
+  private onRequest(command: Uint8Array, { zxid, code }: StoreResult): void {
+    const { session: id, op } = new LoggedRequest(command);
+    if (op === CLOSE_SESSION) return code === Code.ok ? this.end(id) : undefined;
+    const { run } = this;
+    const write = this.writes.get(new JuteReader(command, command.length - 4).int())!;
+    const { xid, previous } = write;
+    if (write.outcome !== undefined)
+      run.violated("linearizable-writes", `write ${xid} is executed twice`);
+    write.outcome = { zxid, code };
+    if (code === Code.sessionMoved) return run.mark("moved");
+    const expected = this.hasEnded(id) ? Code.sessionExpired : this.execute(write, id);
+    if (code !== expected)
+      run.violated(
+        "linearizable-writes",
+        `write ${xid} has the code ${code} instead of ${expected}`,
+      );
+    if (code === Code.sessionExpired) return;
+    const session = this.sessions.get(id)!;
+    if (previous !== undefined && previous.outcome === undefined) {
+      run.violated(
+        "fifo-order",
+        `write ${xid} is executed without write ${previous.xid} before it`,
+      );
+    }
+    if (xid < session.latestXid)
+      run.violated("fifo-order", `write ${xid} is executed after request ${session.latestXid}`);
+    session.latestXid = xid;
+  }
+
+  private execute({ xid, type, path, version }: Write, session: number): Code {
+    const state = new Map(this.at(this.zxid));
+    const node = state.get(path);
+    const data = `${xid}`;
+    if (type === "create" || type === "createEphemeral") {
+      if (node !== undefined) return Code.nodeExists;
+      state.set(path, { data, version: 0, owner: type === "create" ? 0 : session });
+    } else if (node === undefined) return Code.noNode;
+    else if (version !== -1 && version !== node.version) return Code.badVersion;
+    else if (type === "delete") state.delete(path);
+    else state.set(path, { ...node, data, version: node.version + 1 });
+    this.states.push(state);
+    return Code.ok;
+  }
+
+  private onServerCommand(
+    store: ZooKeeperStore,
+    bytes: Uint8Array,
+    { session }: StoreResult,
+  ): void {
+    const command = decodeServerCommand(bytes);
+    if (command.type === "open")
+      this.sessions.set(session!.id, { latestXid: 0, endZxid: Infinity });
+    // Each session that ends takes one zxid, in this order.
+    const candidates =
+      command.type === "expire" ? command.sessions.map(({ id }) => id) : this.sessions.keys();
+    for (const id of candidates) {
+      if (this.hasEnded(id) || store.sessions.get(id) !== undefined) continue;
+      this.run.mark("expired");
+      this.end(id);
+    }
+  }
+
+  private end(session: number): void {
+    this.states.push(new Map([...this.at(this.zxid)].filter(([, { owner }]) => owner !== session)));
+    this.sessions.get(session)!.endZxid = this.zxid;
+  }
+}
+
+/** The production store, which reports each command to the history. */
+export function observedStore(history: History): ZooKeeperStore {
+  const store = new ZooKeeperStore();
+  const apply = store.apply.bind(store);
+  store.apply = (command: Uint8Array, at: Applied) => {
+    const result = apply(command, at);
+    history.onApplied(store, command, result);
+    return result;
+  };
+  return store;
+}

@@ -1,0 +1,169 @@
+/** A `zoo.cfg` and `quorate serve` start the same node: each has the operations and the settings of the other. */
+
+import assert from "node:assert/strict";
+import { rmSync, writeFileSync } from "node:fs";
+import net from "node:net";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { test, type TestContext } from "node:test";
+
+import { Cluster } from "@quorate/testkit/cluster";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { run } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
+
+import {
+  create,
+  operation,
+  type Operation,
+  read,
+  remove,
+} from "../../../services/zookeeper/dist/client/requests.js";
+import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
+
+const SERVERS = [1, 2, 3];
+const CONTAINER = 4;
+const RECONFIG = 16;
+const NO_NODE = -101;
+
+async function quorate(...args: readonly string[]): Promise<string> {
+  const { status, stdout, stderr } = await run(process.execPath, [COMMAND, ...args], "", 60_000);
+  assert.equal(status, 0, stdout + stderr);
+  return stdout;
+}
+
+function prepare(t: TestContext): Ensemble {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  return ensemble;
+}
+
+/** Resolves to the code of the reply. */
+async function ask(
+  t: TestContext,
+  host: string,
+  port: number,
+  { op, record }: Operation,
+): Promise<number> {
+  const client = await until("a session", () => RawClient.connect(t, port, { host }));
+  return (await client.request(op, record)).code;
+}
+
+test("an ensemble from zoo.cfg has a status and metrics, and continues from its backup", async (t) => {
+  const ensemble = prepare(t);
+  const { host, directory } = ensemble;
+  await ensemble.start();
+  const endpoints = `--endpoints=${host}:3881`;
+  assert.equal(await ask(t, host, ensemble.port(1), create("/kept")), 0);
+  assert.match(await until("a healthy status", () => quorate("status", endpoints)), /zookeeper/);
+  assert.match(await (await fetch(`http://${host}:3882/metrics`)).text(), /^znode_count /m);
+  assert.equal(
+    (await fetch(`http://${host}:3882/commands`)).status,
+    404,
+    "the AdminServer is disabled",
+  );
+  const backup = path.join(directory, "backup");
+  await quorate("backup", backup, endpoints);
+
+  await Promise.all(SERVERS.map((id) => ensemble.kill(id)));
+  const cluster = SERVERS.map((id) => `${id}=${host}:${2880 + id}`).join();
+  for (const id of SERVERS) {
+    const dataDir = path.join(directory, `${id}`, "quorate");
+    rmSync(dataDir, { recursive: true });
+    await quorate(
+      "restore",
+      backup,
+      `--name=${id}`,
+      `--cluster=${cluster}`,
+      `--data-dir=${dataDir}`,
+    );
+    ensemble.launch(id);
+  }
+  await ensemble.serves();
+  assert.equal(await ask(t, host, ensemble.port(3), read("exists", "/kept")), 0);
+});
+
+test("quorate members replaces a lost disk, without reconfigEnabled and with a login between servers", async (t) => {
+  const ensemble = prepare(t);
+  const { host, directory } = ensemble;
+  const jaas = path.join(directory, "jaas");
+  writeFileSync(
+    jaas,
+    'QuorumServer { user_zk="p"; }; QuorumLearner { username="zk" password="p"; };',
+  );
+  await ensemble.start(
+    "quorum.auth.enableSasl=true",
+    `java.security.auth.login.config=${jaas}`,
+    "quorate.localHttpPort=0",
+  );
+  const local = await until(
+    "the local port",
+    () => /local-http ([\d.:]+)/.exec(ensemble.log(1))?.[1],
+  );
+  const endpoints = `--endpoints=${local}`;
+  assert.equal(await ask(t, host, ensemble.port(1), create("/kept")), 0);
+  await ensemble.kill(3);
+  rmSync(path.join(directory, "3", "quorate"), { recursive: true });
+  await until("the removal", () => quorate("members", "remove", "3", endpoints));
+  assert.doesNotMatch(await ensemble.word(1, "conf"), /server\.3/);
+  await until("a warning", () =>
+    ensemble.log(1).includes("lists the servers 1, 2, 3, but the members are 1, 2"),
+  );
+  await assert.rejects(
+    quorate("members", "add", "n3", `--address=${host}:2883`, endpoints),
+    /use a name like 1/,
+  );
+
+  await quorate("members", "add", "3", `--address=${host}:2883`, endpoints);
+  assert.ok(
+    (await ensemble.word(1, "conf")).includes(`server.3=${ensemble.member(3)}:participant`),
+  );
+  ensemble.launch(3);
+  await ensemble.serves();
+  assert.equal(await ask(t, host, ensemble.port(3), read("exists", "/kept")), 0);
+});
+
+test("quorate serve has ZooKeeper's settings, and reconfig", async (t) => {
+  const settings = [
+    "words=conf,cons",
+    "max-session-ms=7000",
+    "container-ms=0",
+    "reconfig",
+    "skip-acl",
+  ];
+  const cluster = new Cluster({
+    services: "zookeeper",
+    flags: settings.map((each) => `--zookeeper-${each}`),
+  });
+  t.after(() => cluster.stop());
+  for (const name of cluster.names) cluster.launch(name);
+  const [host, port] = [cluster.host, cluster.base("n1") + 3];
+  const word = (name: string): Promise<string> => {
+    const socket = net.connect(port, host);
+    socket.write(name);
+    return text(socket);
+  };
+  for (const each of [create("/c", { flags: CONTAINER }), create("/c/a"), remove("/c/a")]) {
+    assert.equal(await ask(t, host, port, each), 0);
+  }
+  assert.match(await word("cons"), /to=7000/);
+  assert.match(await word("conf"), /^serverId=1$/m);
+  await until(
+    "the container is deleted",
+    async () => (await ask(t, host, port, read("exists", "/c"))) === NO_NODE,
+  );
+
+  const leaving = operation(RECONFIG, (out) => {
+    for (const list of ["", "3", ""]) out.text(list);
+    out.long(-1);
+  });
+  await until("the reconfig", async () => (await ask(t, host, port, leaving)) === 0);
+  const { members } = (await (await fetch(`http://${cluster.http("n1")}/status`)).json()) as {
+    members: { name: string }[];
+  };
+  assert.deepEqual(
+    members.map(({ name }) => name),
+    ["n1", "n2"],
+  );
+});
