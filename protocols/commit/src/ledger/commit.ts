@@ -200,22 +200,29 @@ export class Commit {
     const open = new Map(this.attempt.branches);
     if (outcome === "committed") open.delete(this.decider ?? "");
     if (open.size === 0) return [];
-    const { prepares } = this;
-    const tasks = Array.from(open, function* ([name, begun]): Task<void> {
-      try {
-        const branch = yield* wait(begun);
-        // A rollback that overtakes the prepare would have no effect.
-        yield* orElse(wait(prepares.get(name)), undefined);
-        yield* wait(branch.settle(outcome));
-        open.delete(name);
-      } catch {
-        abandon(begun);
-      }
-    });
+    const tasks = Array.from(open.keys(), (name) => this.settleBranch(name, outcome, open));
     yield* orElse(withDeadline(this.driver.timers, this.deadlineOf("settle"), together(tasks)), []);
     // These may still wait for a connection, or their databases for a standby.
     for (const branch of open.values()) abandon(branch);
     return [...open.keys()];
+  }
+
+  /** Removes the branch from `open` once it has ended. */
+  private *settleBranch(
+    name: string,
+    outcome: Outcome,
+    open: Map<string, Reply<ResourceBranch>>,
+  ): Task<void> {
+    const begun = open.get(name)!;
+    try {
+      const branch = yield* wait(begun);
+      // A rollback that overtakes the prepare would have no effect.
+      yield* orElse(wait(this.prepares.get(name)), undefined);
+      yield* wait(branch.settle(outcome));
+      open.delete(name);
+    } catch {
+      abandon(begun);
+    }
   }
 
   private *recordAbort(): Task<void> {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { outcomeAt } from "./decider.ts";
+import type { Outcome } from "../outcome.ts";
+import { outcomeAt, resolveOutcome } from "./decider.ts";
 import { inspectAtDecider } from "./inspection/decider-inspection.ts";
 import { branchId } from "./names.ts";
 import { DAY_MS, failure, resultNow, TestNode } from "./node.fixture.ts";
@@ -33,8 +34,20 @@ test("a visible commit is not the outcome until a write has reached the replica"
     committed: (txs) => Future.of(new Set(txs)),
     decide: () => failure("no replica"),
   };
-  const { node, participants, tx } = decidedAt(restarted, HOUR_MS);
-  assert.match(String(resultNow(start(outcomeAt(participants, tx, node)))), /no replica/);
+  for (const timeoutMs of [HOUR_MS, -DAY_MS]) {
+    const { node, participants, tx } = decidedAt(restarted, timeoutMs);
+    assert.match(String(resultNow(start(outcomeAt(participants, tx, node)))), /no replica/);
+  }
+});
+
+test("a missing row is no abort if a day has passed during the request", () => {
+  const answer = new Future<Outcome>();
+  const { node, participants, tx } = decidedAt({ decide: () => answer }, -1);
+  const ofRecovery = start(outcomeAt(participants, tx, node));
+  const ofClient = start(resolveOutcome({ participants, timers: node }, tx, node.nowMs, 1000));
+  node.nowMs += DAY_MS;
+  answer.resolve("aborted");
+  assert.deepEqual([resultNow(ofRecovery), resultNow(ofClient)], [undefined, "forgotten"]);
 });
 
 test("an old transaction is shown as forgotten only if its database has answered", () => {

@@ -25,13 +25,15 @@ export function* outcomeAt(
 ): Task<Outcome | undefined> {
   const branch = parseBranchId(tx)!;
   const decider = yield* wait(participants.get(branch.participant));
-  if (isOver && !mayBeForgotten(tx, clock.nowMs)) return yield* wait(decider?.decide?.(branch.tx));
-  const isCommitted = (yield* wait(decider?.committed([branch.tx])))?.has(branch.tx) === true;
-  // The client or an administrator may have aborted the transaction before its deadline.
-  const isDecided = isCommitted || (yield* wait(decider?.isRefused?.(branch.tx))) === true;
-  if (mayBeForgotten(tx, clock.nowMs)) return isCommitted ? "committed" : undefined;
+  if (decider === undefined) return undefined;
+  const isDue =
+    (isOver && !mayBeForgotten(tx, clock.nowMs)) ||
+    (yield* wait(decider.committed([branch.tx]))).has(branch.tx) ||
+    // The client or an administrator may have aborted the transaction before its deadline.
+    (!mayBeForgotten(tx, clock.nowMs) && (yield* wait(decider.isRefused?.(branch.tx))) === true);
   // After a restart a database shows rows that its synchronous replica lacks. `decide` waits for the replica.
-  return isDecided ? yield* wait(decider?.decide?.(branch.tx)) : undefined;
+  const outcome = isDue ? yield* wait(decider.decide?.(branch.tx)) : undefined;
+  return outcome === "aborted" && mayBeForgotten(tx, clock.nowMs) ? undefined : outcome;
 }
 
 /**
@@ -51,11 +53,16 @@ export function* resolveOutcome(
 ): Task<Outcome | "forgotten"> {
   const { tx: id, participant: name } = parseBranchId(tx)!;
   if (mayBeForgotten(tx, nowMs)) return "forgotten";
+  const aheadMs = nowMs - timers.wallMs();
   for (;;) {
     try {
       const decider = yield* wait(participants.get(name));
       if (decider?.decide === undefined) throw new Error(`there is no database ${name}`);
-      return yield* withDeadline(timers, deadlineMs, wait(decider.decide(id)));
+      const outcome = yield* withDeadline(timers, deadlineMs, wait(decider.decide(id)));
+      // The machine may have been suspended since the first check.
+      return outcome === "aborted" && mayBeForgotten(tx, timers.wallMs() + aheadMs)
+        ? "forgotten"
+        : outcome;
     } catch (error) {
       const reason = `the outcome of ${tx} is not known yet: ${messageOf(error)}`;
       if (timers.now() >= deadlineMs) throw new Error(reason, { cause: error });

@@ -1,6 +1,14 @@
-export type { LedgerCommand, LedgerResult } from "./commands.ts";
-export { Commit, type DecidedAnswer, type Ending, nameAt } from "./commit.ts";
+export type { AbortReason, LedgerCommand, LedgerResult, TxState } from "./commands.ts";
 export {
+  type Attempt,
+  Commit,
+  type CommitDriver,
+  type DecidedAnswer,
+  type Ending,
+  nameAt,
+} from "./commit.ts";
+export {
+  type CommitAnswer,
   type CommitRequest,
   Coordinator,
   type Executed,
@@ -15,13 +23,19 @@ export {
   branchId,
   MAX_TIMEOUT_MS,
   mayBeForgotten,
+  parseBranchId,
   parseTxId,
   PARTICIPANT_NAME,
   txIdOf,
   txOfBranch,
 } from "./names.ts";
 export { PARTICIPANT_TYPES, type ParticipantType, type Registration } from "./records.ts";
-export { RECOVERY_DEFAULTS, type RecoveryEvent } from "./recovery/options.ts";
+export {
+  RECOVERY_DEFAULTS,
+  type RecoveryEvent,
+  type RecoveryOptions,
+  type RecoveryTimes,
+} from "./recovery/options.ts";
 export { Recovery } from "./recovery/recovery.ts";
 export {
   ANSWER_MS,
@@ -31,7 +45,8 @@ export {
   noAnswerWithin,
   type Resource,
   type ResourceBranch,
+  type Resources,
 } from "./resource.ts";
 export { STEP_MS } from "./retained-keys.ts";
-export { Future, messageOf, type Reply, start, type Task } from "./task.ts";
-export { Timeout, type Timers } from "./timers.ts";
+export { Future, messageOf, orElse, type Reply, start, type Task, wait } from "./task.ts";
+export { sleep, Timeout, type Timers, withDeadline } from "./timers.ts";

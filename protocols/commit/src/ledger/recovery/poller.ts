@@ -6,8 +6,8 @@
 import type { Outcome, TxId } from "../../outcome.ts";
 import type { BranchReport } from "../commands.ts";
 import { KEYSPACE } from "../ledger.ts";
-import { parseTxId } from "../names.ts";
-import { committedAt, type Recoverable, type Resource } from "../resource.ts";
+import { mayBeForgotten, parseTxId } from "../names.ts";
+import { committedAt, type Recoverable, type Resource, type Resources } from "../resource.ts";
 import { messageOf, orElse, type Task, together, wait } from "../task.ts";
 import { withDeadline } from "../timers.ts";
 import { DeciderQueries } from "./decider-queries.ts";
@@ -19,13 +19,17 @@ import type { RecoveryOptions } from "./options.ts";
 const BATCH = 1000;
 /** Marker rows are kept for a day. */
 const MARKER_MS = 86_400_000;
+/** A list of prepared branches counts as current for this time. */
+const CURRENT_MS = 600_000;
 
 export class Poller {
+  /** The last list of prepared branches, and the time of its request by the clock of the ledger. */
+  private listing: { readonly txs: ReadonlySet<TxId>; readonly atMs: number } | undefined;
   /**
    * Transactions that were prepared there at the last listing, and that the ledger had not committed. Also those of
    * earlier listings that need a check of their marker row.
    */
-  undecided: ReadonlySet<TxId> = new Set();
+  private undecided: ReadonlySet<TxId> = new Set();
   /**
    * Committed transactions with neither a prepared branch nor a marker row there. If the next poll finds neither, the
    * outcome was heuristic.
@@ -45,6 +49,16 @@ export class Poller {
     return Object.assign(new Poller(this.name, this.options), this);
   }
 
+  /** Whether a branch here may need a decision of the database `decider` that is old enough for removal. */
+  mayNeedOldDecision(decider: string): boolean {
+    const { listing } = this;
+    const { nowMs } = this.options.coordinator;
+    if (listing === undefined || listing.atMs + CURRENT_MS < nowMs) return true;
+    return [...listing.txs].some(
+      (tx) => parseTxId(tx)!.decider === decider && mayBeForgotten(tx, nowMs),
+    );
+  }
+
   /** Lists the prepared branches, ends those with a known outcome, and confirms those that have ended. */
   *poll(): Task<void> {
     const { coordinator, participants, graceMs } = this.options;
@@ -56,8 +70,10 @@ export class Poller {
     // Key spaces have no marker rows.
     const marked = ledger.participants.get(this.name)?.type === "keyspace" ? undefined : opened;
 
-    const decided = pendingAt(ledger, this.name, coordinator.nowMs - graceMs);
+    const atMs = coordinator.nowMs;
+    const decided = pendingAt(ledger, this.name, atMs - graceMs);
     const listed = new Set(yield* wait(participant.inDoubt(ledger.name)));
+    this.listing = { txs: listed, atMs };
     const checkFailure = marked && (yield* this.reportLost(marked, listed));
     // Another node may have recorded a decision that this one has not applied yet.
     if (listed.size > 0 && !(yield* coordinator.refresh())) return;
@@ -76,6 +92,8 @@ export class Poller {
     if (ended.length > 0) {
       // Only coordinators end branches in key spaces, always as decided.
       const committed = marked === undefined ? new Set(decided) : yield* committedAt(marked, ended);
+      // These rows may be from after a fail-over that the first check has not seen.
+      if (marked !== undefined && committed.size > 0) yield* this.reportLost(marked, new Set());
       if (!(yield* coordinator.refresh())) return;
       yield* this.confirm(marked, ended, committed);
     }
@@ -185,17 +203,14 @@ export class Poller {
     const { ledger, timers } = coordinator;
     const aborted = txs.filter((tx) => ledger.state(tx) === "aborted");
     const presumed = aborted.filter((tx) => ledger.decision(tx) === undefined);
-    const check = function* (participant: string): Task<readonly BranchReport[]> {
-      const other = yield* wait(participants.get(participant));
-      const committed = other === undefined ? [] : yield* committedAt(other, presumed);
-      return Array.from(committed, (tx) => ({ tx, participant, state: "contrary" }));
-    };
     const others =
       presumed.length === 0 ? [] : participants.names.filter((each) => each !== this.name);
     // An unreachable participant must not keep the locks of the others.
     const endMs = timers.now() + checkMs;
     const answers = yield* together(
-      others.map((each) => orElse(withDeadline(timers, endMs, check(each)), [])),
+      others.map((each) =>
+        orElse(withDeadline(timers, endMs, contraryAt(participants, each, presumed)), []),
+      ),
     );
     const reports = answers.flat();
     yield* this.report(reports);
@@ -231,8 +246,8 @@ export class Poller {
     }
   }
 
-  /** Removes old marker rows. A row of an aborted transaction means that an administrator committed the branch. */
-  *sweep(): Task<void> {
+  /** Removes old marker rows while `isSafe`. A row of an aborted transaction means that an administrator committed the branch. */
+  *sweep(isSafe: () => boolean): Task<void> {
     const { coordinator, participants } = this.options;
     const { ledger } = coordinator;
     const participant = yield* wait(participants.get(this.name));
@@ -245,7 +260,19 @@ export class Poller {
       );
       // The ledger has a record of the contrary ones now.
       finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));
+      if (!isSafe()) return;
       yield* wait(participant.forget(finished, MARKER_MS));
     }
   }
+}
+
+/** Reports of those `aborted` transactions that a participant has committed. */
+function* contraryAt(
+  participants: Resources,
+  participant: string,
+  aborted: readonly TxId[],
+): Task<readonly BranchReport[]> {
+  const other = yield* wait(participants.get(participant));
+  const committed = other === undefined ? [] : yield* committedAt(other, aborted);
+  return Array.from(committed, (tx) => ({ tx, participant, state: "contrary" }));
 }

@@ -116,6 +116,25 @@ test("a database keeps an old decision until a prepared branch has followed it",
   assert.deepEqual([stock.prepared.size, orders.sweeps > 0], [0, true]);
 });
 
+test("a leader without a quorum removes no decision that a prepared branch needs", () => {
+  const [node, orders] = [new TestNode(), deciding()];
+  node.recover({ orders, stock: following(node.newTx("1", -2 * DAY_MS)) });
+  node.hasQuorum = false;
+  node.pass(SWEEPS_MS);
+  assert.equal(orders.sweeps, 0);
+});
+
+test("after a suspension, decisions are kept until each participant has listed its branches again", () => {
+  const [node, orders] = [new TestNode(), deciding()];
+  const stock: Partial<Resource> = {};
+  node.recover({ orders, stock });
+  node.pass(55_000);
+  stock.inDoubt = () => new Future();
+  node.nowMs += DAY_MS;
+  node.pass(10_000);
+  assert.equal(orders.sweeps, 0);
+});
+
 for (const isReplica of [false, true]) {
   const fact = isReplica ? "stays prepared on a replica" : "follows its decision on a primary";
   test(`while marker rows cannot be read, a branch ${fact}`, () => {
@@ -142,6 +161,22 @@ test("a lost commit is reported although a prepared branch cannot be ended", () 
     node.events.map(({ type }) => type),
     ["heuristic", "unreachable"],
   );
+});
+
+test("a fail-over in the middle of a poll does not hide a lost commit behind a later one", () => {
+  const node = new TestNode();
+  const [lost, later] = [node.newTx("1"), node.newTx("2")];
+  let rows = [lost];
+  const committed = (txs: readonly TxId[]) => {
+    if (txs.includes(later)) rows = [later];
+    return allCommitted(txs.filter((tx) => rows.includes(tx)));
+  };
+  node.recover({ stock: { committed } });
+  confirmAtStock(node, lost);
+  node.pass(1000);
+  commitAtStock(node, later);
+  node.pass(10_000);
+  assert.deepEqual(node.events, [{ type: "heuristic", participant: "stock", tx: lost }]);
 });
 
 test("failing polls keep only the ended transactions that may have a heuristic outcome", () => {

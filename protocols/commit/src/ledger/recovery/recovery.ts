@@ -5,9 +5,7 @@
  * This file schedules the polls of all participants. `poller.ts` has the steps of one.
  */
 
-import type { TxId } from "../../outcome.ts";
 import { KEYSPACE } from "../ledger.ts";
-import { mayBeForgotten, parseTxId } from "../names.ts";
 import { STEP_MS } from "../retained-keys.ts";
 import { messageOf, start, type Task } from "../task.ts";
 import { Timeout, type Timers, withDeadline } from "../timers.ts";
@@ -30,8 +28,6 @@ interface PollState {
 }
 
 export class Recovery {
-  /** The last error of each unreachable participant, by its name. */
-  readonly problems: Map<string, string> = new Map();
   private readonly options: RecoveryOptions;
   private readonly polls = new Map<string, PollState>();
   private readonly timers: Timers;
@@ -50,21 +46,15 @@ export class Recovery {
     return this.polls.get(name)?.isUp;
   }
 
-  /** Starts the polls that are due. The driver calls it four times in each polling interval. */
+  /** Starts the polls that are due. The driver calls it several times in each polling interval. */
   tick(): void {
     const { coordinator, participants } = this.options;
-    if (!coordinator.isLeader) {
-      this.problems.clear();
-      return this.polls.clear();
-    }
+    if (!coordinator.isLeader) return this.polls.clear();
     if (coordinator.ledger.name === "") return this.nameLedger();
     this.recordTime();
     const keyspaces = Array.from(coordinator.keyspaces.keys(), (name) => KEYSPACE + name);
     const names = [...participants.names, ...keyspaces];
-    // The error of an unregistered participant would prevent the removal of marker rows.
-    for (const byName of [this.problems, this.polls]) {
-      for (const name of byName.keys()) if (!names.includes(name)) byName.delete(name);
-    }
+    for (const name of this.polls.keys()) if (!names.includes(name)) this.polls.delete(name);
     for (const name of names) {
       const poll = this.polls.get(name) ?? this.newPollState(name);
       this.polls.set(name, poll);
@@ -104,13 +94,11 @@ export class Recovery {
       yield* withDeadline(this.timers, this.timers.now() + pollMs, this.pollOnce(name, poll));
       if (poll.failures > 0) onEvent({ type: "reachable", participant: name });
       poll.failures = 0;
-      this.problems.delete(name);
     } catch (error) {
       const isLate = error instanceof Timeout;
       if (isLate) poll.poller = poll.poller.successor();
       const reason = isLate ? `${name} does not answer` : messageOf(error);
       if (poll.failures++ === 0) onEvent({ type: "unreachable", participant: name, reason });
-      this.problems.set(name, reason);
     }
     poll.busy = false;
     poll.isUp = poll.failures === 0;
@@ -123,20 +111,15 @@ export class Recovery {
     yield* poller.poll();
     if (this.timers.now() < poll.sweptMs + this.options.sweepMs || !this.maySweep(name)) return;
     poll.sweptMs = this.timers.now();
-    yield* poller.sweep();
+    yield* poller.sweep(() => this.maySweep(name));
   }
 
   /** Whether no prepared branch can need a decision of the database that is old enough for removal. */
   protected maySweep(decider: string): boolean {
-    const { coordinator, participants } = this.options;
-    const isNeeded = (tx: TxId): boolean =>
-      parseTxId(tx)!.decider === decider && mayBeForgotten(tx, coordinator.nowMs);
-    return (
-      this.problems.size === 0 &&
-      participants.names.every(
-        (name) => ![...(this.polls.get(name)?.poller.undecided ?? [])].some(isNeeded),
-      )
-    );
+    return this.options.participants.names.every((name) => {
+      const poll = this.polls.get(name);
+      return poll?.failures === 0 && !poll.poller.mayNeedOldDecision(decider);
+    });
   }
 
   private newPollState(name: string): PollState {
