@@ -89,6 +89,7 @@ const LAYERS = {
     "services/etcd",
     "services/ethereum",
     "services/serf",
+    "services/transactions",
     "services/zookeeper",
     "apps/server",
     "runtime/client",

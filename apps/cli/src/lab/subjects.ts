@@ -4,6 +4,7 @@ import type { Subject } from "@quorate/lab";
 import { catalogue, subjectNamed } from "@quorate/specs";
 
 const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
+  ["transactions", () => import("@quorate/transactions/simulation")],
   ["zookeeper", () => import("@quorate/zookeeper/simulation")],
 ]);
 

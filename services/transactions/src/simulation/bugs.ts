@@ -1,0 +1,249 @@
+/** Planted bugs of the transaction manager. It once had each of them; the comment names the commit that repaired it. */
+
+import type { Outcome, TxId } from "@quorate/commit";
+import {
+  type AbortReason,
+  type Attempt,
+  Commit,
+  type CommitAnswer,
+  type CommitDriver,
+  Coordinator,
+  Future,
+  Ledger,
+  type LedgerCommand,
+  type LedgerResult,
+  MAX_TIMEOUT_MS,
+  outcomeAt,
+  Recovery,
+  type RecoveryOptions,
+  type Resource,
+  start,
+  type Task,
+  type Timers,
+  wait,
+} from "@quorate/commit/ledger";
+import type { Bug } from "@quorate/simulation";
+
+/** The code that a run simulates. */
+export interface Code {
+  readonly Ledger: typeof Ledger;
+  readonly Coordinator: typeof Coordinator<unknown>;
+  readonly Recovery: typeof Recovery;
+  readonly Commit: typeof Commit;
+  readonly outcomeAt: typeof outcomeAt;
+  /** Changes the requests to a database. */
+  readonly resource: (database: Resource) => Resource;
+}
+
+const PRODUCTION: Code = {
+  Ledger,
+  Coordinator,
+  Recovery,
+  Commit,
+  outcomeAt,
+  resource: (database) => database,
+};
+
+/** 77a4eed8 */
+class CommitsEachAttempt extends Ledger {
+  protected override commit(command: Extract<LedgerCommand, { type: "commit" }>): LedgerResult {
+    const result = super.commit(command);
+    return result.type === "committed" ? { ...result, attempt: command.attempt } : result;
+  }
+}
+
+/** 77a4eed8 */
+class RollsBackFirst extends Coordinator {
+  protected override *prepare(
+    tx: TxId,
+    attempt: string,
+    works: ReadonlyMap<string, unknown>,
+  ): Task<CommitAnswer | undefined> {
+    const refusal = yield* super.prepare(tx, attempt, works);
+    if (refusal !== undefined)
+      for (const each of this.keyspaces.values()) each.settle(tx, "aborted", "");
+    return refusal;
+  }
+}
+
+/** 274bd55f */
+class ForgetsRefusal extends Ledger {
+  protected override refuse(tx: TxId, reason: AbortReason, by: string = ""): LedgerResult {
+    return reason === "foreign" ? { type: "aborted", reason, by } : super.refuse(tx, reason, by);
+  }
+}
+
+/** 3a54cdea */
+class DropsKeys extends Ledger {
+  override committedWith(key: string): TxId | undefined {
+    return this.decision(super.committedWith(key) ?? "")?.tx;
+  }
+}
+
+/** bb23d842 */
+class TrustsConfirmations extends Ledger {
+  override latestConfirmedAt(): undefined {
+    return undefined;
+  }
+}
+
+/** 9bc67471 */
+class AnswersForOthers extends Coordinator {
+  override whyForeign(): string {
+    return "";
+  }
+}
+
+/** 9e65fc88 */
+class SweepsDecisions extends Recovery {
+  protected override maySweep(): boolean {
+    return true;
+  }
+}
+
+/** 990db6d9 */
+class StopsAtFirstError extends Recovery {
+  constructor(options: RecoveryOptions) {
+    super({ ...options, isTemporary: () => true });
+  }
+}
+
+/** 23fadabe and f0c17361 */
+class WaitsForLostReply extends Recovery {
+  constructor(options: RecoveryOptions) {
+    super({ ...options, pollMs: MAX_TIMEOUT_MS });
+  }
+}
+
+/** c3198eda */
+class AbortsAfterError extends Commit {
+  protected override resolve(): Task<Outcome> {
+    return wait(Future.of<Outcome>("aborted"));
+  }
+}
+
+/** 3d3528b0 */
+class AddsTimeouts extends Commit {
+  private readonly timers: Timers;
+
+  constructor(attempt: Attempt, driver: CommitDriver) {
+    super(attempt, driver);
+    this.timers = driver.timers;
+  }
+
+  protected override deadlineOf(step: string): number {
+    return this.timers.now() + (step === "resolve" ? 10_000 : 5000);
+  }
+}
+
+/** 479085e8 */
+function followsVisibleCommit(database: Resource): Resource {
+  const decide = function* (tx: TxId): Task<Outcome> {
+    return (yield* wait(database.committed([tx]))).has(tx)
+      ? "committed"
+      : yield* wait(database.decide!(tx));
+  };
+  return { ...database, decide: (tx) => start(decide(tx)) };
+}
+
+/** 1e1c699f */
+const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) =>
+  outcomeAt(participants, tx, { nowMs: 0 }, isOver);
+
+const SPLIT = ["atomic-commitment", "true-outcome"];
+
+const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code> })[] = [
+  {
+    name: "commits-each-attempt",
+    sentence: "a key space commits only the attempt that the ledger has recorded",
+    breaks: SPLIT,
+    code: { Ledger: CommitsEachAttempt },
+  },
+  {
+    name: "rolls-back-before-abort",
+    sentence: "a coordinator records an abort before it rolls back",
+    breaks: SPLIT,
+    code: { Coordinator: RollsBackFirst },
+  },
+  {
+    name: "forgets-refusal",
+    sentence: "a commit that was refused for a deadline too far ahead stays aborted",
+    breaks: SPLIT,
+    code: { Ledger: ForgetsRefusal },
+  },
+  {
+    name: "clock-step-drops-keys",
+    sentence: "idempotency keys outlast a step of the clock",
+    breaks: ["idempotency"],
+    code: { Ledger: DropsKeys },
+  },
+  {
+    name: "trusts-confirmations",
+    sentence: "recovery reports confirmed commits that a fail-over has lost",
+    breaks: ["liveness"],
+    settings: { asynchronous: 1 },
+    code: { Ledger: TrustsConfirmations },
+  },
+  {
+    name: "answers-for-other-cluster",
+    sentence: "a cluster reports no outcome for the transactions of another",
+    breaks: ["true-outcome"],
+    code: { Coordinator: AnswersForOthers },
+  },
+  {
+    name: "sweeps-needed-decision",
+    sentence: "a database keeps its decisions while a branch may need them",
+    breaks: ["liveness"],
+    code: { Recovery: SweepsDecisions },
+  },
+  {
+    name: "stops-at-first-error",
+    sentence: "a branch that cannot be ended does not stop the recovery of others",
+    breaks: ["liveness"],
+    code: { Recovery: StopsAtFirstError },
+  },
+  {
+    name: "waits-for-lost-reply",
+    sentence: "recovery gives up a request without an answer",
+    breaks: ["liveness"],
+    code: { Recovery: WaitsForLostReply },
+  },
+  {
+    name: "aborts-after-error",
+    sentence: "an error during a commit in one phase leaves its outcome unknown",
+    breaks: SPLIT,
+    code: { Commit: AbortsAfterError },
+  },
+  {
+    name: "adds-timeouts",
+    sentence: "the last steps of a commit share 5 s after its time limit",
+    breaks: ["time-limit"],
+    code: { Commit: AddsTimeouts },
+  },
+  {
+    name: "follows-visible-commit",
+    sentence: "branches follow the commit of a database only after its standby has it",
+    breaks: SPLIT,
+    code: { resource: followsVisibleCommit },
+  },
+  {
+    name: "aborts-forgotten",
+    sentence: "a missing marker row proves an abort only for a day",
+    breaks: ["true-outcome"],
+    code: { outcomeAt: ignoresAge },
+  },
+];
+
+export const BUGS: readonly Bug[] = PLANTED.map(({ name, sentence, breaks, settings }) => {
+  return {
+    name,
+    sentence,
+    breaks,
+    settings: { asynchronous: 0, pauseMs: 300, ...settings },
+    scenarios: ["calm", "partitions"],
+  };
+});
+
+export function codeWith(bug: string | undefined): Code {
+  return { ...PRODUCTION, ...PLANTED.find(({ name }) => name === bug)?.code };
+}

@@ -1,0 +1,98 @@
+/**
+ * Checks atomic commitment. Each end of a branch and each answer to a client states an outcome, and all statements about
+ * one transaction must agree. The checker does not read the ledger.
+ */
+
+import type { Outcome, TxId } from "@quorate/commit";
+import { parseBranchId } from "@quorate/commit/ledger";
+import type { Guarantee } from "@quorate/simulation";
+
+import type { Run } from "./messages.ts";
+
+export const GUARANTEES: readonly Guarantee[] = [
+  {
+    name: "atomic-commitment",
+    sentence: "a transaction commits once at each of its participants, or at none",
+  },
+  {
+    name: "true-outcome",
+    sentence: "an outcome that a client or an operator receives is that of all branches",
+  },
+  { name: "idempotency", sentence: "at most one transaction commits with an idempotency key" },
+  { name: "time-limit", sentence: "a commit ends at most 5 s after its time limit" },
+  { name: "no-errors", sentence: "clients and recovery fail only because of faults" },
+];
+
+export interface Checked {
+  readonly id: TxId;
+  readonly key: string;
+  readonly participants: readonly string[];
+  /** The participants with a commit that no fault can undo. */
+  readonly durable: Set<string>;
+  /** The first statement. */
+  first?: { readonly outcome: Outcome; readonly source: string; readonly isAnswer: boolean };
+}
+
+export class Checker {
+  private readonly run: Run;
+  private readonly transactions = new Map<TxId, Checked>();
+  private readonly keys = new Map<string, TxId>();
+
+  constructor(run: Run) {
+    this.run = run;
+  }
+
+  begun(id: TxId, key: string, participants: readonly string[]): void {
+    this.transactions.set(id, { id, key, participants, durable: new Set() });
+  }
+
+  /** A client or an operator has received an outcome. */
+  answered(tx: TxId, outcome: Outcome, source: string): void {
+    this.state(tx, { outcome, source, isAnswer: true });
+  }
+
+  /** A branch has ended. */
+  ended(tx: TxId, outcome: Outcome, participant: string): void {
+    this.state(tx, { outcome, source: participant, isAnswer: false });
+  }
+
+  committedDurably(tx: TxId, participant: string): void {
+    this.ended(tx, "committed", participant);
+    const { durable } = this.get(tx);
+    if (durable.has(participant))
+      this.run.violated("atomic-commitment", `${participant} has committed ${tx} twice`);
+    durable.add(participant);
+  }
+
+  /** Also by a name with the deciding database. */
+  get(tx: TxId): Checked {
+    return this.transactions.get(tx) ?? this.transactions.get(parseBranchId(tx)!.tx)!;
+  }
+
+  /** The branches of committed transactions that have not committed. */
+  *missingBranches(): Iterable<{ readonly tx: TxId; readonly participant: string }> {
+    for (const { id: tx, first, participants, durable } of this.transactions.values()) {
+      if (first?.outcome !== "committed") continue;
+      for (const participant of participants)
+        if (!durable.has(participant)) yield { tx, participant };
+    }
+  }
+
+  private state(tx: TxId, next: Required<Checked>["first"]): void {
+    const checked = this.get(tx);
+    const { id, key, first = next } = checked;
+    checked.first = first;
+    if (first.outcome !== next.outcome) {
+      const text = `${id} is ${first.outcome} for ${first.source}, and ${next.outcome} for ${next.source}`;
+      this.run.violated(
+        first.isAnswer || next.isAnswer ? "true-outcome" : "atomic-commitment",
+        text,
+      );
+    }
+    if (key === "" || next.outcome !== "committed") return;
+    const other = this.keys.get(key) ?? id;
+    this.keys.set(key, other);
+    if (other !== id)
+      this.run.violated("idempotency", `${other} and ${id} have committed with the key ${key}`);
+  }
+}

@@ -1,0 +1,36 @@
+/** The requests to a simulated node. */
+
+import type { TxId } from "@quorate/commit";
+import type { Ledger, TxState } from "@quorate/commit/ledger";
+import type { ServiceRun } from "@quorate/simulation";
+
+export const DATABASES: readonly string[] = ["orders", "stock"];
+export const KEYS = "keys";
+
+export type Request =
+  | { readonly type: "describe" }
+  | {
+      readonly type: "commit";
+      readonly tx: TxId;
+      readonly key: string;
+      readonly participants: readonly string[];
+      readonly hasKeys: boolean;
+    }
+  /** `abort`: from a client, or `quorate tx resolve`. `show`: `quorate tx show`. */
+  | { readonly type: "abort" | "show"; readonly tx: TxId };
+
+export interface Response {
+  readonly outcome: TxState | "unknown";
+  readonly reason?: string;
+  readonly by?: string;
+  /** For `describe`, once the participants are registered. */
+  readonly cluster?: { readonly ledger: string; readonly timeMs: number };
+}
+
+export type Up =
+  | (Request & { readonly id: number })
+  /** The reply of a participant has arrived at the node. `text` is for traces. */
+  | { readonly type: "reply"; readonly id: number; readonly text: string };
+export type Down = Response & { readonly id: number };
+
+export type Run = ServiceRun<Ledger, Up, Down>;

@@ -1,0 +1,173 @@
+/** The transaction manager of a simulated node: the production coordinator and recovery, connected to the models. */
+
+import type { TxId } from "@quorate/commit";
+import {
+  type Coordinator,
+  Future,
+  inspectAtDecider,
+  type Ledger,
+  messageOf,
+  parseTxId,
+  type RecoveryTimes,
+  type Resources,
+  start,
+  type Task,
+  Timeout,
+  type TxState,
+  viewOf,
+} from "@quorate/commit/ledger";
+import { type GatewayHost, type Link, type LinkHandler, rethrow } from "@quorate/simulation";
+
+import { GroupReplica } from "../coordinator/group-replica.ts";
+import type { Code } from "./bugs.ts";
+import type { Checker } from "./checker.ts";
+import type { ModelDatabase } from "./database.ts";
+import type { ModelKeyspace } from "./keyspace.ts";
+import { DATABASES, type Down, KEYS, type Request, type Response, type Up } from "./messages.ts";
+import { type Deliver, Fault, LOST, type World } from "./world.ts";
+
+/** Shorter than in production, since a run takes seconds. */
+const TIMES: RecoveryTimes = {
+  intervalMs: 400,
+  longestIntervalMs: 1000,
+  graceMs: 200,
+  pollMs: 1500,
+  checkMs: 300,
+  sweepMs: 1000,
+};
+
+export interface Models {
+  readonly world: World;
+  readonly checker: Checker;
+  readonly databases: ReadonlyMap<string, ModelDatabase>;
+  readonly keyspace: ModelKeyspace;
+  readonly code: Code;
+}
+
+export class SimulatedNode {
+  private readonly models: Models;
+  private readonly coordinator: Coordinator;
+  private readonly participants: Resources;
+  /** Replies of participants on their way. They take a connection to the node, so that each is handled in a step of it. */
+  private readonly replies = new Map<number, () => void>();
+  private lastReply = 0;
+
+  constructor(host: GatewayHost<Ledger>, models: Models) {
+    const { world, keyspace, code } = models;
+    const { node, group, machine, clock, random } = host;
+    const wallMs = clock.wallMs.bind(clock);
+    // The group reads this clock, too.
+    clock.wallMs = () => wallMs() + world.suspendedMs;
+    const deliver: Deliver = (text, handler) => {
+      if (world.run.host(node) !== host) return;
+      this.replies.set(++this.lastReply, handler);
+      world.send(node, { type: "reply", id: this.lastReply, text });
+    };
+    this.models = models;
+    this.participants = connectAll(models, deliver);
+    this.coordinator = new code.Coordinator({
+      name: `${node}.${random.below(1 << 30)}`,
+      replica: new GroupReplica(group, machine, { clock, onError: rethrow, timeoutMs: 1000 }),
+      keyspaces: new Map([[KEYS, keyspace.connect(deliver)]]),
+      timers: clock,
+      onError: (error) => checkError(world, error),
+    });
+    const recovery = new code.Recovery({
+      ...TIMES,
+      coordinator: this.coordinator,
+      participants: this.participants,
+      ledgerName: node,
+      isTemporary: (error) => error === LOST,
+      onEvent: (event) => {
+        if (event.type === "settled") world.run.mark(`recovery-${event.outcome}`);
+        else if (event.type === "heuristic") world.run.mark(event.type);
+        else if (
+          event.type === "unreachable" &&
+          !/(connection lost|refuses|does not answer)$/.test(event.reason)
+        ) {
+          checkError(world, event.reason);
+        }
+      },
+    });
+    clock.every(TIMES.intervalMs / 2, () => recovery.tick());
+  }
+
+  accept(link: Link<Down>): LinkHandler<Up> {
+    return {
+      onMessage: (message) => {
+        const { id } = message;
+        if (message.type === "reply") {
+          this.replies.get(id)?.();
+          return void this.replies.delete(id);
+        }
+        start(this.answer(message)).then(
+          (response) => link.send({ ...response, id }),
+          (error) => checkError(this.models.world, error),
+        );
+      },
+      onClose: () => {},
+    };
+  }
+
+  private *answer(request: Request): Task<Response> {
+    const { coordinator, participants } = this;
+    if (request.type === "describe") return yield* this.describe();
+    if (request.type === "commit") {
+      const answer = yield* coordinator.commit({
+        ...request,
+        keyspaces: new Map(request.hasKeys ? [[KEYS, {}]] : []),
+      });
+      const { outcome } = answer;
+      // Also the answers that no client receives.
+      if (outcome === "committed" || outcome === "aborted")
+        this.models.checker.answered(request.tx, outcome, "a coordinator");
+      return answer;
+    }
+    const { type, tx } = request;
+    if (type === "show") return { outcome: yield* this.show(tx) };
+    if (parseTxId(tx)!.decider === undefined) return yield* coordinator.abort(tx);
+    return {
+      outcome:
+        (yield* this.models.code.outcomeAt(participants, tx, coordinator, true)) ?? "forgotten",
+    };
+  }
+
+  private *show(tx: TxId): Task<TxState> {
+    const { coordinator, participants } = this;
+    if (parseTxId(tx)!.decider === undefined) return viewOf(coordinator, tx).state;
+    return (yield* inspectAtDecider(participants, tx, coordinator)).state;
+  }
+
+  /** Registers the databases first, in a new cluster. */
+  private *describe(): Task<Response> {
+    const { coordinator } = this;
+    const { ledger } = coordinator;
+    for (const name of DATABASES.filter((each) => !ledger.participants.has(each))) {
+      const registration = { name, type: "postgres", url: "", secret: "", identity: name } as const;
+      yield* coordinator.execute({ type: "register", registration });
+    }
+    const isReady = ledger.name !== "" && ledger.participants.size === DATABASES.length;
+    return {
+      outcome: "unknown",
+      ...(isReady && { cluster: { ledger: ledger.name, timeMs: coordinator.nowMs } }),
+    };
+  }
+}
+
+/** The databases as one process reaches them. */
+export function connectAll({ databases, code }: Models, deliver: Deliver): Resources {
+  return {
+    names: DATABASES,
+    get(name) {
+      const database = databases.get(name);
+      return Future.of(database && code.resource(database.connect(deliver)));
+    },
+  };
+}
+
+/** Tasks catch the errors of participants, and so they would hide those of bugs. */
+export function checkError(world: World, error: unknown): void {
+  const cause = error instanceof Error ? (error.cause ?? error) : error;
+  if (!(cause instanceof Fault || cause instanceof Timeout))
+    world.run.violated("no-errors", messageOf(error));
+}

@@ -1,0 +1,233 @@
+/** The transactions of a run, the faults of its databases, and what must hold once the faults have ended. */
+
+import type { TxId } from "@quorate/commit";
+import {
+  branchId,
+  type Ledger,
+  mayBeForgotten,
+  parseTxId,
+  start,
+  type Task,
+  txIdOf,
+  wait,
+} from "@quorate/commit/ledger";
+import type { NodeId, Random } from "@quorate/kernel";
+import type { GatewayHost, Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
+
+import { codeWith } from "./bugs.ts";
+import { Checker } from "./checker.ts";
+import { type Plan, SimulatedClient } from "./client.ts";
+import { ModelDatabase } from "./database.ts";
+import { ModelKeyspace } from "./keyspace.ts";
+import { DATABASES, type Down, type Run, type Up } from "./messages.ts";
+import { type Models, SimulatedNode } from "./node.ts";
+import { World } from "./world.ts";
+
+/** Longer than decisions and marker rows are kept. */
+const SUSPENSION_MS = 25 * 3_600_000;
+
+export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
+  private readonly run: Run;
+  private readonly world: World;
+  private readonly checker: Checker;
+  private readonly models: Models;
+  private readonly isSynchronous: boolean;
+  /** The names under which clients can ask for outcomes. */
+  private readonly names: TxId[] = [];
+  private readonly clients: SimulatedClient[] = [];
+  /** `originMs`: the time of the ledger at the start of the run, by the last answer of a node. */
+  private cluster: { readonly ledger: string; readonly originMs: number } | undefined;
+  private nextMs = 0;
+  /** Whether the ledger has committed a transaction after the faults. */
+  private hasServed = false;
+
+  constructor(run: Run) {
+    const [world, checker] = [new World(run), new Checker(run)];
+    this.run = run;
+    this.world = world;
+    this.checker = checker;
+    this.isSynchronous = run.settings["asynchronous"] === 0;
+    const databases = new Map(
+      DATABASES.map((name) => [name, new ModelDatabase(name, world, checker, this.isSynchronous)]),
+    );
+    this.models = {
+      world,
+      checker,
+      databases,
+      keyspace: new ModelKeyspace(world, checker),
+      code: codeWith(run.bug),
+    };
+  }
+
+  machine(): Ledger {
+    return new this.models.code.Ledger();
+  }
+
+  gateway(host: GatewayHost<Ledger>): (link: Link<Down>) => LinkHandler<Up> {
+    const node = new SimulatedNode(host, this.models);
+    return (link) => node.accept(link);
+  }
+
+  operate(op: number, random: Random, node: NodeId): void {
+    const { run, world, cluster } = this;
+    if (this.hasServed || (world.hasFaults && run.now < this.nextMs)) return;
+    this.nextMs = run.now + (random.chance(1, 3) ? 0 : random.below(run.settings["pauseMs"]!));
+    world.random = random;
+    if (cluster === undefined || random.chance(1, 3)) start(this.describe(node));
+    if (cluster === undefined) return void (this.nextMs = run.now + 200);
+    if (world.fault(5)) run.after(random.below(40), () => this.disturb());
+    if (world.fault(4) && this.names.length > 0) this.inquire(op);
+    start(this.transact(this.plan(op, cluster.ledger, cluster.originMs + world.timeMs)));
+  }
+
+  missing(core: readonly NodeId[]): string | undefined {
+    this.world.hasFaults = false;
+    const leader = core
+      .map((node) => this.run.host(node))
+      .find((host) => host?.group.isLeader === true);
+    if (!this.hasServed || leader === undefined) return "no transaction has committed";
+    if (!this.clients.every(({ hasEnded }) => hasEnded)) return "a client has not ended";
+    return this.openBranch(leader.machine) ?? this.wrongReport(leader.machine);
+  }
+
+  private *describe(node: NodeId): Task<void> {
+    const { world } = this;
+    const { suspendedMs } = world;
+    const { cluster } = yield* wait(world.request(node, { type: "describe" }));
+    if (cluster === undefined || suspendedMs !== world.suspendedMs) return;
+    this.cluster = { ledger: cluster.ledger, originMs: cluster.timeMs - world.timeMs };
+  }
+
+  private plan(op: number, ledger: string, nowMs: number): Plan {
+    const { world } = this;
+    const timeoutMs = world.pick([100, 1000, 2000]);
+    // With asynchronous replication, a database can lose its own decision.
+    const isAtDatabase = this.isSynchronous && world.fault(2);
+    // A client may have its time from a node with a wrong clock, or from before the suspension.
+    const errorMs = !world.fault(15)
+      ? 0
+      : isAtDatabase
+        ? -world.suspendedMs
+        : SUSPENSION_MS + 60_000;
+    const id = txIdOf({ ledger, deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
+    const plan = {
+      id,
+      timeoutMs,
+      participants: DATABASES,
+      key: "",
+      hasKeys: false,
+      decidedBy: undefined,
+    };
+    if (!isAtDatabase) {
+      this.names.push(id);
+      return {
+        ...plan,
+        key: world.fault(3) ? `key${world.random.below(8)}` : "",
+        hasKeys: world.fault(2),
+      };
+    }
+    const decidedBy = world.pick(DATABASES);
+    this.names.push(branchId(id, decidedBy));
+    return world.fault(4) ? { ...plan, participants: [decidedBy] } : { ...plan, decidedBy };
+  }
+
+  private *transact(plan: Plan): Task<void> {
+    const { hasFaults } = this.world;
+    const client = this.newClient();
+    this.clients.push(client);
+    if (!(yield* client.transact(plan))) return;
+    this.run.served();
+    this.hasServed ||= !hasFaults;
+  }
+
+  private inquire(op: number): void {
+    const { world, checker, names } = this;
+    if (world.fault(10)) {
+      const tx = txIdOf({ ledger: "other", deadlineMs: 1 }, String(op));
+      checker.begun(tx, "", []);
+      checker.ended(tx, "committed", "another cluster");
+      return void start(this.newClient().inquire(tx, "outcome"));
+    }
+    const tx = world.pick(world.fault(2) ? names : names.slice(-2));
+    start(this.newClient().inquire(tx, world.pick(["outcome", "abort", "show"])));
+  }
+
+  private newClient(): SimulatedClient {
+    return new SimulatedClient(this.models, this.cluster!.originMs);
+  }
+
+  private disturb(): void {
+    const { run, world } = this;
+    const databases = [...this.models.databases.values()];
+    const database = world.pick(databases);
+    const someMs = (): number => world.random.below(world.pick([100, 3000]));
+    if (this.isSynchronous && world.suspendedMs === 0 && world.fault(8)) {
+      world.suspendedMs = SUSPENSION_MS;
+      // No session outlasts a day.
+      for (const each of databases) each.crash(someMs());
+    } else if (world.fault(10)) database.forbidden ??= database.prepared[0];
+    else if (world.fault(2)) database.crash(someMs());
+    else {
+      // The standby falls behind. The primary may restart meanwhile, and may fail before the standby has caught up.
+      const stallMs = 1 + world.random.below(3000);
+      database.rows.stalledUntilMs = run.now + stallMs;
+      if (world.fault(2)) run.after(world.random.below(500), () => database.crash(0));
+      run.after(stallMs - 1, () => {
+        if (!world.hasFaults || world.fault(3)) return;
+        database.crash(someMs());
+        database.rows.failOver();
+      });
+    }
+  }
+
+  /** Describes a branch that has not ended. Does what the guide leaves to an operator. */
+  private openBranch(ledger: Ledger): string | undefined {
+    const databases = [...this.models.databases.values()];
+    if (!databases.every(({ rows }) => rows.isReplicated)) return "a standby is behind";
+    const open: string[] = [];
+    for (const participant of [...databases, this.models.keyspace]) {
+      for (const tx of participant.prepared) {
+        if (databases.some(({ forbidden }) => forbidden === tx)) continue;
+        open.push(`${tx} is prepared at ${participant.name}`);
+        const { decider, deadlineMs } = parseTxId(tx)!;
+        const outcome = this.checker.get(tx).first?.outcome ?? "aborted";
+        // A branch that returns by a fail-over was not listed when its decision was removed.
+        const hasReturned = participant instanceof ModelDatabase && participant.ended.has(tx);
+        const isForgotten =
+          decider === undefined
+            ? ledger.state(tx) === "forgotten"
+            : (outcome === "aborted" || hasReturned) && mayBeForgotten(tx, ledger.timeMs);
+        if (isForgotten) participant.settle(tx, outcome);
+        // Its deadline is from a wrong clock.
+        else if (deadlineMs > ledger.timeMs + 10_000) start(this.newClient().inquire(tx, "abort"));
+      }
+    }
+    if (open.length > 0) return open[0];
+    const blocked = databases.filter(({ forbidden }) => forbidden !== undefined);
+    for (const database of blocked) database.forbidden = undefined;
+    return blocked.length === 0 ? undefined : "recovery has lacked a privilege until now";
+  }
+
+  /** Once all branches have ended, the ledger must list exactly those that a database has lost. */
+  private wrongReport(ledger: Ledger): string | undefined {
+    for (const { tx, participant } of this.checker.missingBranches()) {
+      const text = `${tx} has committed, but not at ${participant}`;
+      if (this.isSynchronous) this.run.violated("atomic-commitment", text);
+      const branch = ledger.unfinished
+        .get(tx)
+        ?.branches.find((each) => each.participant === participant);
+      if (branch?.state !== "contrary") return `${text}, and the loss is not reported`;
+    }
+    for (const { tx, outcome, branches } of ledger.unfinished.values()) {
+      for (const { participant, state } of branches) {
+        const isLost =
+          !this.isSynchronous &&
+          outcome === "committed" &&
+          !this.checker.get(tx).durable.has(participant);
+        if (state === "pending" || (state === "contrary" && !isLost))
+          return `${tx} is listed as ${state} at ${participant}`;
+      }
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,110 @@
+/** The time and the network outside the nodes, for clients and participants. */
+
+import { Future, type Reply } from "@quorate/commit/ledger";
+import { type NodeId, Random } from "@quorate/kernel";
+import type { Link } from "@quorate/simulation";
+
+import type { Request, Response, Run, Up } from "./messages.ts";
+
+/** Runs the handler of a reply in the process that has sent the request, unless that has crashed. */
+export type Deliver = (text: string, handler: () => void) => void;
+
+/** An error of a model, unlike one of the code under test. */
+export class Fault extends Error {}
+
+export const LOST: Fault = new Fault("connection lost");
+
+const LATENCY_MS = 5;
+const STALL_MS = 2000;
+
+export class World {
+  readonly run: Run;
+  /** That of the latest operation. */
+  random: Random = new Random(0);
+  hasFaults = true;
+  /** The time for which all machines were suspended. Their monotonic clocks do not count it. */
+  suspendedMs = 0;
+  private readonly links = new Map<NodeId, Link<Up>>();
+  private readonly asked = new Map<number, { node: NodeId; future: Future<Response> }>();
+  private requests = 0;
+
+  constructor(run: Run) {
+    this.run = run;
+  }
+
+  /** Milliseconds since the start of the run, by the time of day. */
+  get timeMs(): number {
+    return this.run.now + this.suspendedMs;
+  }
+
+  /** True once in `odds` calls, while there are faults. */
+  fault(odds: number): boolean {
+    return this.hasFaults && this.random.chance(1, odds);
+  }
+
+  pick<T>(values: readonly T[]): T {
+    return values[this.random.below(values.length)]!;
+  }
+
+  /** Runs `task` after the delay of a message. */
+  later(task: () => void): void {
+    this.run.after(1 + this.random.below(this.fault(60) ? STALL_MS : LATENCY_MS), task);
+  }
+
+  /**
+   * A request to a participant. The request or its reply may be lost, with or without an error, and the request may be
+   * executed after that error.
+   */
+  call<T>(deliver: Deliver, text: string, execute: () => Reply<T>): Reply<T> {
+    const future = new Future<T>();
+    const reply = (handler: () => void): void => this.later(() => deliver(text, handler));
+    const fail = (error: unknown): void => reply(() => future.reject(error));
+    if (this.fault(50)) {
+      this.run.mark("lost-reply");
+      if (!this.fault(4)) fail(LOST);
+      if (this.fault(2))
+        this.run.after(
+          this.random.below(this.fault(2) ? STALL_MS : LATENCY_MS),
+          () => void execute(),
+        );
+    } else {
+      this.later(() => execute().then((value) => reply(() => future.resolve(value)), fail));
+    }
+    return future;
+  }
+
+  /** Fails if the connection closes. */
+  request(node: NodeId, request: Request): Reply<Response> {
+    const future = new Future<Response>();
+    this.asked.set(++this.requests, { node, future });
+    this.send(node, { ...request, id: this.requests });
+    return future;
+  }
+
+  send(node: NodeId, message: Up): void {
+    if (!this.links.has(node)) this.links.set(node, this.connect(node));
+    this.links.get(node)!.send(message);
+  }
+
+  private connect(node: NodeId): Link<Up> {
+    const { asked } = this;
+    return this.run.connect(node, {
+      onMessage: (response) => {
+        asked.get(response.id)?.future.resolve(response);
+        asked.delete(response.id);
+      },
+      onClose: () => {
+        this.links.delete(node);
+        for (const [id, each] of Array.from(asked)) {
+          if (each.node === node && asked.delete(id)) each.future.reject(LOST);
+        }
+      },
+    });
+  }
+}
+
+export function refusal(fault: Fault): Reply<never> {
+  const future = new Future<never>();
+  future.reject(fault);
+  return future;
+}
