@@ -101,18 +101,18 @@ export class ServiceNode implements Process<NodeVocabulary> {
 
   /** Outputs are eager, since a socket does not wait for the disk. */
   private open(ctx: Ctx, connection: number): void {
-    let isClosed = false;
+    const link = { isClosed: false };
     const handler = this.accept({
       send: (message) => {
-        if (!isClosed) ctx.outputEagerly({ type: "data", connection, messages: [message] });
+        if (!link.isClosed) ctx.outputEagerly({ type: "data", connection, messages: [message] });
       },
       close: () => {
-        isClosed = true;
+        link.isClosed = true;
         this.connections.delete(connection);
         ctx.outputEagerly({ type: "close", connection });
       },
     });
-    if (!isClosed) this.connections.set(connection, handler);
+    if (!link.isClosed) this.connections.set(connection, handler);
   }
 }
 

@@ -56,10 +56,7 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
   // The service only gets back the machines and messages that it has created.
   const service = description as unknown as AnyService;
   const { name, version, summary, engine, bugs } = service;
-  const substitute = substitution((record: { readonly type: string }) => {
-    // The records of all engines have a type.
-    return engines[engine].placeholderOf(record) as typeof record | undefined;
-  });
+  const substitute = substitution(engines[engine].placeholderOf);
   const subject: Subject<NodeVocabulary, ServiceNode> = {
     name,
     version,
@@ -71,7 +68,7 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
     format: nodeFormat(engine, (message) => service.messageText?.(message) ?? anyText(message)),
     placeholderOf(outer) {
       if (outer.type !== "log" || outer.record.type !== "inner") return undefined;
-      const lost = substitute(outer.record.record as { readonly type: string });
+      const lost = substitute(outer.record.record);
       return (
         lost && { ...lost, record: { ...outer, record: { ...outer.record, record: lost.record } } }
       );

@@ -6,6 +6,7 @@ import { catalogue, subjectNamed } from "@quorate/specs";
 const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
   ["transactions", () => import("@quorate/transactions/simulation")],
   ["zookeeper", () => import("@quorate/zookeeper/simulation")],
+  ["etcd", () => import("@quorate/etcd/simulation")],
 ]);
 
 export const SUBJECT_NAMES: readonly string[] = [

@@ -4,16 +4,20 @@ import { Writer } from "@quorate/kernel";
 
 import { type HeaderMessage } from "../wire/header.ts";
 import { type EncodedHeader, writeIdentity } from "../wire/kv-responses.ts";
-import { type MemberList } from "./members.ts";
+
+interface Identity {
+  readonly clusterId: string;
+  readonly self: { readonly id: string };
+}
 
 export class Headers {
-  private readonly memberList: Pick<MemberList, "clusterId" | "self">;
+  private readonly memberList: Identity;
   private readonly term: () => number;
   /** The encoded identity of `memberId`. It can change when a node becomes a member. */
   private identity: Uint8Array = new Uint8Array();
   private memberId = "";
 
-  constructor(memberList: Pick<MemberList, "clusterId" | "self">, term: () => number) {
+  constructor(memberList: Identity, term: () => number) {
     this.memberList = memberList;
     this.term = term;
   }

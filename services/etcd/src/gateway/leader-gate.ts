@@ -14,6 +14,9 @@ import {
 } from "@quorate/grpc";
 import { MalformedInput } from "@quorate/kernel";
 
+/** Passes calls to the handlers of their methods. */
+export type Router = Pick<GrpcServer, "unary" | "stream">;
+
 /** A handler of a stream that the server can end. */
 export interface StreamHandler extends CallHandler {
   /** Ends the stream with `unavailable`. */
@@ -28,7 +31,7 @@ const PATIENCE = 3;
 const refused: StreamHandler = { onMessage: () => {}, onEnd: () => {}, end: () => {} };
 
 export class LeaderGate {
-  private readonly server: GrpcServer;
+  private readonly server: Router;
   private readonly hasLeader: () => boolean;
   /** Open streams that require a leader; ended ones stay until the next tick. */
   private readonly streams = new Map<ServerCall, StreamHandler>();
@@ -36,7 +39,7 @@ export class LeaderGate {
   private leaderless = 0;
 
   /** @param tickMs - A third of the time after which streams without a leader end. */
-  constructor(server: GrpcServer, hasLeader: () => boolean, tickMs: number, clock: Clock) {
+  constructor(server: Router, hasLeader: () => boolean, tickMs: number, clock: Clock) {
     this.server = server;
     this.hasLeader = hasLeader;
     this.stopWatching = clock.every(tickMs, () => this.tick());

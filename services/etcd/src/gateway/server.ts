@@ -3,7 +3,7 @@
  * and pending calls, but no data.
  */
 
-import { type Clock, type ExpiringSet, Expiry, GroupCalls, systemClock } from "@quorate/service";
+import { type Clock, systemClock } from "@quorate/service";
 import {
   type CallObserver,
   GrpcServer,
@@ -19,26 +19,22 @@ import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
 import { MAX_TXN_OPS } from "../state/check.ts";
-import { expireCommand } from "../state/commands.ts";
-import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
+import { type EtcdStore } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 import { Callers } from "./auth/callers.ts";
 import { Passwords } from "./auth/passwords.ts";
 import { type TokenOptions, tokensFor } from "./auth/token-options.ts";
 import { type Tokens } from "./auth/tokens.ts";
-import { Capacity } from "./capacity.ts";
 import { CallCounts } from "./call-counts.ts";
-import { Calls } from "./calls.ts";
+import { type CoreLimits, GatewayCore } from "./core.ts";
 import { Headers } from "./headers.ts";
 import { HttpService } from "./http.ts";
 import { JsonGateway } from "./json-gateway.ts";
 import { ETCD_METHODS, ETCD_NAMES } from "./json-methods.ts";
-import { LeaderGate } from "./leader-gate.ts";
 import { type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics.ts";
 import type { Denials } from "./operations.ts";
-import { registerServices } from "./services.ts";
-import { type WatchLimits, WatchService } from "./watch.ts";
+import { registerAdministration } from "./administration.ts";
 
 export interface EtcdServerOptions {
   readonly node: Node;
@@ -91,34 +87,22 @@ export interface EtcdServerOptions {
 
 /** Additional length of a message around its request, as in etcd. */
 const MESSAGE_OVERHEAD = 512 << 10;
-/** Additional length of a command around its request. */
-const COMMAND_OVERHEAD = 1;
-const STOPPED = "etcdserver: server stopped";
-/** Compacted history is removed in the background, for a few milliseconds at a time. */
-const SWEEP_EVERY_MS = 50;
-const SWEEP_MS = 5;
-/** Changes between two looks at the clock. */
-const SWEEP_CHANGES = 1024;
 
 export class EtcdServer {
   private readonly server: GrpcServer;
-  private readonly gate: LeaderGate;
-  private readonly calls: GroupCalls<EtcdResult>;
-  private readonly leases: Expiry<LeaseInfo>;
+  private readonly core: GatewayCore;
   private readonly health: HealthService;
-  private readonly capacity: Capacity;
-  private readonly watches: WatchService;
   private readonly metrics: GatewayMetrics;
   private readonly http: HttpService;
   private readonly tokens: Tokens;
   private readonly passwords: Passwords = new Passwords();
-  private readonly stopListening: () => void;
-  private readonly stopSweeping: () => void;
   private readonly compaction: AutoCompaction | undefined;
 
   constructor(options: EtcdServerOptions) {
     const { node, group, store, registry = node.metrics.registry } = options;
-    const { requestBytes = 3 << 19, txnOperations = MAX_TXN_OPS } = options;
+    const limits = limitsOf(options);
+    const { requestBytes, txnOperations } = limits;
+    const onError = (error: unknown): void => node.logger.error({ err: error }, "a call failed");
     const counts = new CallCounts(options.observer);
     const { warnings, turn } = node;
     this.server = new GrpcServer({
@@ -126,75 +110,52 @@ export class EtcdServer {
       turn,
       warnings,
       onHttp1: (incoming, first) => this.http.accept(incoming, first),
-      onError: (error) => node.logger.error({ err: error }, "a call failed"),
+      onError,
       observer: counts,
     });
     // Values are a third longer in base64.
-    const limits = { requestBytes: 2 * (requestBytes + MESSAGE_OVERHEAD), txnOperations };
-    const gateway = new JsonGateway(this.server, limits, counts);
-    const hasLeader = (): boolean => group.log.leader !== undefined;
-    const leaderlessMs = options.leaderlessMs ?? 3000;
-    this.gate = new LeaderGate(this.server, hasLeader, leaderlessMs / 3, systemClock);
+    const jsonLimits = { requestBytes: 2 * (requestBytes + MESSAGE_OVERHEAD), txnOperations };
+    const gateway = new JsonGateway(this.server, jsonLimits, counts);
     const token = options.clusterToken ?? "quorate";
     const memberList = memberListOf(options, token);
     const headers = new Headers(memberList, () => group.log.term);
-    this.calls = new GroupCalls(group, {
-      timeoutMs: options.requestTimeoutMs ?? 7000,
-      clock: options.requestClock ?? systemClock,
-      commandBytes: requestBytes + COMMAND_OVERHEAD,
-      onError: (error) => node.logger.error({ err: error }, "a call failed"),
-    });
-    this.leases = new Expiry(leasesOf(store), group, systemClock);
     this.tokens = tokensFor(store, options.tokens);
     const callers = new Callers(store, this.tokens);
-    const watchLimits = watchLimitsOf(options, requestBytes);
-    this.watches = new WatchService(store, callers, headers, watchLimits, systemClock);
-    const calls = new Calls(this.calls, callers);
-    this.capacity = new Capacity(options.quotaBytes ?? 2 ** 31, store, calls);
-    const { capacity } = this;
+    const clocks = { clock: systemClock, requestClock: options.requestClock };
+    const parts = { router: this.server, group, store, headers, callers, onError, ...clocks };
+    this.core = new GatewayCore(parts, limits);
+    const { capacity } = this.core;
     this.http = new HttpService({ node, group, store, registry, capacity, gateway });
-    this.stopSweeping = systemClock.every(SWEEP_EVERY_MS, () => sweep(store, systemClock));
     this.compaction =
       options.retention && new AutoCompaction(store, group, options.retention, systemClock);
-    registerServices(this.gate, {
+    registerAdministration(this.core, {
       store,
       group,
-      calls,
-      callers,
-      headers,
-      capacity,
-      leases: this.leases,
-      watches: this.watches,
       memberList,
       change: options.change ?? changeGroup(group),
       token,
       tokens: this.tokens,
       passwords: this.passwords,
       denials: options.denials ?? {},
-      responseBytes: options.responseBytes ?? 64 << 20,
-      txnOperations,
     });
     serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
     this.health = new HealthService(this.server);
-    this.metrics = this.observe(registry, options, counts, calls);
-    this.stopListening = group.listen((output) => {
-      if (output.type !== "role") this.watches.advance();
-    });
+    this.metrics = this.observe(registry, options, counts);
   }
 
   /** Whether the store exceeds its quota with the pending writes and these further bytes. */
   isFull(addedBytes: number): boolean {
-    return !this.capacity.hasRoomBeside(addedBytes);
+    return !this.core.capacity.hasRoomBeside(addedBytes);
   }
 
   /** The alarms because of which this member rejects writes: `NOSPACE`, `CORRUPT`. */
   get alarms(): readonly string[] {
-    return this.capacity.alarms;
+    return this.core.capacity.alarms;
   }
 
   /** Number of calls that wait for the group, and of watchers. */
   get load(): { readonly pending: number; readonly watchers: number } {
-    return { pending: this.calls.size, watchers: this.watches.hub.size };
+    return { pending: this.core.pending, watchers: this.core.watches.hub.size };
   }
 
   /** Bytes received from and sent to clients. */
@@ -215,14 +176,9 @@ export class EtcdServer {
   /** Rejects new calls, lets running ones finish for `graceMs`, then closes. */
   async close(graceMs: number): Promise<void> {
     this.health.set("", Health.notServing);
-    this.stopListening();
-    this.stopSweeping();
     this.compaction?.close();
-    this.watches.close(STOPPED);
-    this.gate.close();
-    this.leases.close();
     const closed = this.server.close(graceMs);
-    this.calls.close();
+    this.core.close();
     await closed;
     await this.http.close();
     this.tokens.close();
@@ -234,17 +190,16 @@ export class EtcdServer {
     registry: Registry,
     { node, group, store }: EtcdServerOptions,
     counts: CallCounts,
-    commands: Calls,
   ): GatewayMetrics {
-    const { calls, watches } = this;
+    const { calls, watches } = this.core;
     return new GatewayMetrics(registry, {
       group,
       store,
       counts,
-      quotaBytes: this.capacity.bytes,
+      quotaBytes: this.core.capacity.bytes,
       node: node.metrics,
-      pending: () => calls.size,
-      failed: () => commands.failed,
+      pending: () => this.core.pending,
+      failed: () => calls.failed,
       watching: () => {
         const { size: watchers, slow } = watches.hub;
         return { watchers, slow, streams: watches.size };
@@ -269,26 +224,17 @@ function memberListOf(options: EtcdServerOptions, token: string): MemberList {
   return new MemberList({ self: node.name, founders, token, group, urlsOf });
 }
 
-function watchLimitsOf(options: EtcdServerOptions, requestBytes: number): WatchLimits {
-  const { logger } = options.node;
+function limitsOf(options: EtcdServerOptions): CoreLimits {
+  const { requestBytes = 3 << 19 } = options;
   return {
+    requestTimeoutMs: options.requestTimeoutMs ?? 7000,
+    leaderlessMs: options.leaderlessMs ?? 3000,
+    requestBytes,
+    responseBytes: options.responseBytes ?? 64 << 20,
+    quotaBytes: options.quotaBytes ?? 2 ** 31,
+    txnOperations: options.txnOperations ?? MAX_TXN_OPS,
     fragmentBytes: requestBytes + MESSAGE_OVERHEAD,
     progressMs: options.progressMs ?? 600_000,
     watchersPerStream: options.watchersPerStream ?? 100_000,
-    onError: (error: unknown) => logger.error({ err: error }, "a watch stream failed"),
   };
-}
-
-function leasesOf(store: EtcdStore): ExpiringSet<LeaseInfo> {
-  return {
-    all: () => store.leases(),
-    has: (id) => store.lease(id) !== undefined,
-    ttlMs: ({ ttl }) => ttl * 1000,
-    expireCommand,
-  };
-}
-
-function sweep(store: EtcdStore, clock: Clock): void {
-  const end = clock.now() + SWEEP_MS;
-  while (!store.sweep(SWEEP_CHANGES) && clock.now() < end);
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { systemClock } from "@quorate/service";
+
 import { type Event } from "../state/changes.ts";
 import { requestCommand } from "../state/commands.ts";
 import { EtcdStore } from "../state/store.ts";
@@ -45,7 +47,7 @@ class FakeWatcher implements Watcher {
 
 function setUp(store = new EtcdStore()) {
   let settled = 0;
-  const hub = new WatchHub(store, () => settled++);
+  const hub = new WatchHub(store, () => settled++, systemClock);
   store.beforeCompaction = () => hub.advance();
   const apply = (kind: "put" | "deleteRange" | "compact", request: Uint8Array): void => {
     const result = store.apply(requestCommand(kind, request));

@@ -8,6 +8,8 @@
  * for them. A lagging watcher that cannot accept more is *stalled* until it is ready again.
  */
 
+import type { Clock } from "@quorate/service";
+
 import { type Changes, type Event } from "../state/changes.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { type Binary, NO_END } from "../wire/binary.ts";
@@ -58,13 +60,15 @@ export class WatchHub {
   private readonly ranges = new Set<Watcher>();
   private readonly lagging = new Set<Watcher>();
   private readonly stalled = new Set<Watcher>();
-  private round: NodeJS.Immediate | undefined;
+  private readonly clock: Clock;
+  private cancelRound: (() => void) | undefined;
   /** Number of synced watchers that request previous values. */
   private wantPrevious = 0;
   private syncedCount = 0;
 
   /** @param onSettled - Called after deliveries, when {@link hasSeenAll} may have changed. */
-  constructor(store: EtcdStore, onSettled: () => void) {
+  constructor(store: EtcdStore, onSettled: () => void, clock: Clock) {
+    this.clock = clock;
     this.store = store;
     this.onSettled = onSettled;
     this.next = store.revision + 1;
@@ -126,8 +130,8 @@ export class WatchHub {
   }
 
   close(): void {
-    if (this.round !== undefined) clearImmediate(this.round);
-    this.round = undefined;
+    this.cancelRound?.();
+    this.cancelRound = undefined;
     for (const watchers of [this.byKey, this.ranges, this.lagging, this.stalled]) watchers.clear();
     this.syncedCount = 0;
     this.wantPrevious = 0;
@@ -162,12 +166,12 @@ export class WatchHub {
   }
 
   private feedLagging(): void {
-    this.round = undefined;
+    this.cancelRound = undefined;
     let watchers = Math.min(this.lagging.size, ROUND_WATCHERS);
     let events = ROUND_EVENTS;
-    const end = performance.now() + ROUND_MS;
+    const end = this.clock.now() + ROUND_MS;
     for (const watcher of this.lagging) {
-      if (watchers-- === 0 || events <= 0 || performance.now() > end) break;
+      if (watchers-- === 0 || events <= 0 || this.clock.now() > end) break;
       // Moves the watcher to the end of the queue, so that all have a turn.
       this.lagging.delete(watcher);
       if (watcher.ready) {
@@ -207,7 +211,7 @@ export class WatchHub {
   }
 
   private scheduleRound(): void {
-    this.round ??= setImmediate(() => this.feedLagging());
+    this.cancelRound ??= this.clock.soon(() => this.feedLagging());
   }
 
   private sync(watcher: Watcher): void {

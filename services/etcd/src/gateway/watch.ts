@@ -37,7 +37,7 @@ export class WatchService implements StreamOwner {
     clock: Clock,
   ) {
     this.store = store;
-    this.hub = new WatchHub(store, () => this.onSettled());
+    this.hub = new WatchHub(store, () => this.onSettled(), clock);
     // Synced watchers receive the latest events before these are compacted.
     store.beforeCompaction = () => {
       try {

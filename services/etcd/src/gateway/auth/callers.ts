@@ -22,14 +22,14 @@ type Client = Pick<ServerCall, "metadata" | "socket">;
 
 export class Callers {
   private readonly store: EtcdStore;
-  private readonly tokens: Tokens;
+  private readonly tokens: Pick<Tokens, "callerOf">;
   /**
    * Common names of client certificates by connection. A closed connection has no certificate, but the removal of its
    * calls from a queue needs the user.
    */
   private readonly names = new WeakMap<Socket, string>();
 
-  constructor(store: EtcdStore, tokens: Tokens) {
+  constructor(store: EtcdStore, tokens: Pick<Tokens, "callerOf">) {
     this.store = store;
     this.tokens = tokens;
   }

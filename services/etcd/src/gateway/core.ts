@@ -1,0 +1,124 @@
+/**
+ * The part of the gateway that serves keys, watches, leases, locks and elections. It has no sockets and takes time from a
+ * clock, so the server and the simulator run the same code.
+ */
+
+import type { Group } from "@quorate/host";
+import { type Clock, type ExpiringSet, Expiry, GroupCalls } from "@quorate/service";
+
+import { expireCommand } from "../state/commands.ts";
+import type { EtcdResult } from "../state/results.ts";
+import type { EtcdStore, LeaseInfo } from "../state/store.ts";
+import type { Callers } from "./auth/callers.ts";
+import { Calls } from "./calls.ts";
+import { Capacity } from "./capacity.ts";
+import type { Headers } from "./headers.ts";
+import { KvService } from "./kv.ts";
+import { LeaderGate, type Router } from "./leader-gate.ts";
+import { LeaseService } from "./leases.ts";
+import { ElectionService } from "./locks/election-service.ts";
+import { LockService } from "./locks/lock-service.ts";
+import { Queue } from "./locks/queue.ts";
+import { type WatchLimits, WatchService } from "./watch.ts";
+
+export interface CoreParts {
+  readonly router: Router;
+  readonly group: Group<EtcdResult>;
+  readonly store: EtcdStore;
+  readonly headers: Headers;
+  readonly callers: Callers;
+  readonly clock: Clock;
+  /** Measures the timeout of calls instead of `clock`. */
+  readonly requestClock?: Clock | undefined;
+  /** Receives errors that have ended a call or a stream. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** Described at the options of the server. */
+export interface CoreLimits extends Omit<WatchLimits, "onError"> {
+  readonly requestTimeoutMs: number;
+  readonly leaderlessMs: number;
+  readonly requestBytes: number;
+  readonly responseBytes: number;
+  readonly quotaBytes: number;
+  readonly txnOperations: number;
+}
+
+/** Additional length of a command around its request. */
+const COMMAND_OVERHEAD = 1;
+/** Compacted history is removed in the background, for a few milliseconds at a time. */
+const SWEEP_EVERY_MS = 50;
+const SWEEP_MS = 5;
+/** Changes between two looks at the clock. */
+const SWEEP_CHANGES = 1024;
+
+export class GatewayCore {
+  readonly gate: LeaderGate;
+  readonly headers: Headers;
+  readonly calls: Calls;
+  readonly capacity: Capacity;
+  readonly watches: WatchService;
+  private readonly groupCalls: GroupCalls<EtcdResult>;
+  private readonly leases: Expiry<LeaseInfo>;
+  private readonly stopListening: () => void;
+  private readonly stopSweeping: () => void;
+
+  constructor(parts: CoreParts, limits: CoreLimits) {
+    const { router, group, store, headers, callers, clock, onError } = parts;
+    const hasLeader = (): boolean => group.log.leader !== undefined;
+    this.gate = new LeaderGate(router, hasLeader, limits.leaderlessMs / 3, clock);
+    this.headers = headers;
+    this.groupCalls = new GroupCalls(group, {
+      timeoutMs: limits.requestTimeoutMs,
+      clock: parts.requestClock ?? clock,
+      commandBytes: limits.requestBytes + COMMAND_OVERHEAD,
+      onError,
+    });
+    this.calls = new Calls(this.groupCalls, callers);
+    this.capacity = new Capacity(limits.quotaBytes, store, this.calls);
+    this.leases = new Expiry(leasesOf(store), group, clock);
+    this.watches = new WatchService(store, callers, headers, { ...limits, onError }, clock);
+
+    const { gate, calls, capacity, watches } = this;
+    const queue = new Queue(store, watches.hub, calls, capacity);
+    new KvService({ ...limits, store, calls, headers, capacity }).register(gate);
+    new LeaseService(store, this.leases, calls, headers, capacity).register(gate);
+    new LockService(store, queue, calls, headers).register(gate);
+    new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);
+    watches.register(gate);
+
+    this.stopSweeping = clock.every(SWEEP_EVERY_MS, () => sweep(store, clock));
+    this.stopListening = group.listen((output) => {
+      if (output.type !== "role") watches.advance();
+    });
+  }
+
+  /** Number of calls that wait for the group. */
+  get pending(): number {
+    return this.groupCalls.size;
+  }
+
+  /** Ends all watches and pending calls. */
+  close(): void {
+    this.stopListening();
+    this.stopSweeping();
+    this.watches.close("etcdserver: server stopped");
+    this.gate.close();
+    this.leases.close();
+    this.groupCalls.close();
+  }
+}
+
+function leasesOf(store: EtcdStore): ExpiringSet<LeaseInfo> {
+  return {
+    all: () => store.leases(),
+    has: (id) => store.lease(id) !== undefined,
+    ttlMs: ({ ttl }) => ttl * 1000,
+    expireCommand,
+  };
+}
+
+function sweep(store: EtcdStore, clock: Clock): void {
+  const end = clock.now() + SWEEP_MS;
+  while (!store.sweep(SWEEP_CHANGES) && clock.now() < end);
+}

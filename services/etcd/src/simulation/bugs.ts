@@ -1,0 +1,96 @@
+/** Planted bugs: one change each to a running gateway. Those with a commit were in this service until then. */
+
+import type { Bug, GatewayHost } from "@quorate/simulation";
+
+import type { GatewayCore } from "../gateway/core.ts";
+import { requestCommand, TAG } from "../state/commands.ts";
+import type { EtcdStore } from "../state/store.ts";
+import { txnRequestMessage } from "../wire/kv-messages.ts";
+
+interface PlantedBug extends Bug {
+  plant(host: GatewayHost<EtcdStore>, core: GatewayCore): void;
+}
+
+const scenarios = ["partitions", "swarm"];
+
+export const BUGS: readonly PlantedBug[] = [
+  {
+    name: "confirmation-skips-events",
+    sentence: "the confirmation of a watch names a revision before its unsent events (e1078ab3)",
+    breaks: ["watches"],
+    scenarios,
+    plant({ machine }, { headers }) {
+      const at = headers.at.bind(headers);
+      headers.at = () => at(machine.revision);
+    },
+  },
+  {
+    name: "compaction-overtakes-watchers",
+    sentence: "synced watchers receive events before these are compacted (9194fad6)",
+    breaks: ["watches"],
+    scenarios,
+    plant({ machine }) {
+      machine.beforeCompaction = undefined;
+    },
+  },
+  {
+    name: "cancelled-call-frees-lock",
+    sentence: "a cancelled call for a lock leaves the key that a later call has put (35f6a8d4)",
+    breaks: ["locks"],
+    scenarios,
+    plant({ group }) {
+      const submit = group.submit.bind(group);
+      group.submit = (command, onResponse) => submit(withUnguardedDeletion(command), onResponse);
+    },
+  },
+  {
+    name: "leases-age-without-leader",
+    sentence: "time without a leader does not count towards expiry (f54e801d)",
+    breaks: ["leases"],
+    scenarios: ["disturbed-elections", ...scenarios],
+    plant({ group, node }) {
+      const status = group.status.bind(group);
+      group.status = () => ({ ...status(), leader: node });
+    },
+  },
+  {
+    name: "progress-overtakes-events",
+    sentence: "a progress notification follows all events up to its revision (etcd's issue 15220)",
+    breaks: ["watches"],
+    scenarios,
+    plant(_host, { watches }) {
+      watches.hub.hasSeenAll = () => true;
+    },
+  },
+  {
+    name: "reads-locally",
+    sentence: "a read waits for the leader's commit index (Raft thesis §6.4)",
+    breaks: ["linearizability", "snapshot-reads"],
+    scenarios,
+    plant({ group }) {
+      const whenReadable = group.whenReadable.bind(group);
+      group.whenReadable = (_level, onResponse) => whenReadable("local", onResponse);
+    },
+  },
+  {
+    name: "writes-twice",
+    sentence: "a request is executed at most once (Raft thesis §6.3)",
+    breaks: ["linearizability"],
+    scenarios,
+    plant({ group }) {
+      const submit = group.submit.bind(group);
+      group.submit = (command, onResponse) => {
+        if (command[0] === TAG.put && group.log.leader === undefined) submit(command, () => {});
+        return submit(command, onResponse);
+      };
+    },
+  },
+];
+
+/** Removes the comparison from the transaction with which a call leaves the queue of a lock. */
+function withUnguardedDeletion(command: Uint8Array): Uint8Array {
+  if (command[0] !== TAG.txn) return command;
+  const txn = txnRequestMessage.decode(command, 1);
+  if (txn.success[0]?.request?.type !== "requestDeleteRange") return command;
+  return requestCommand("txn", txnRequestMessage.toBytes({ ...txn, compare: [] }));
+}

@@ -1,0 +1,108 @@
+/**
+ * The revisions of a run, as the first replica has applied them.
+ *
+ * Every response of etcd names a revision, so a check of linearizability needs no search for an order. It is enough that
+ * each revision is the model's result of one request, which this file checks, and that each response is the model's
+ * answer at a revision between the call and its end (`kv-client.ts`).
+ */
+
+import { invariant } from "@quorate/kernel";
+
+import { TAG } from "../state/commands.ts";
+import type { EtcdResult } from "../state/results.ts";
+import type { EtcdStore } from "../state/store.ts";
+import { binaryOf, NO_END } from "../wire/binary.ts";
+import { readLeaseRevoke } from "../wire/kv-codecs.ts";
+import type { EtcdRun } from "./frames.ts";
+import type { LeaseChecker } from "./lease-checker.ts";
+import {
+  changed,
+  deletions,
+  execute,
+  type Pair,
+  pairOf,
+  pairsText,
+  select,
+  type State,
+  type Transaction,
+} from "./model.ts";
+
+/** The name of the lock. Gateways write the keys below it. */
+export const LOCK = "lock";
+const ALL = { key: "\0", rangeEnd: NO_END, prevKv: false, maxEvents: Infinity, maxBytes: Infinity };
+
+export class History {
+  /** The highest revision of a compaction that a client has requested. */
+  compacted = 0;
+  /** By revision. An empty store has revision 1. */
+  private readonly states: State[] = [[], []];
+  private readonly changes: (readonly Pair[])[] = [[], []];
+  /** Requests that have not changed anything yet, by their bytes. */
+  private readonly requests = new Map<string, Transaction[]>();
+  private readonly run: EtcdRun;
+  private readonly leases: LeaseChecker;
+
+  constructor(run: EtcdRun, leases: LeaseChecker) {
+    this.run = run;
+    this.leases = leases;
+  }
+
+  get revision(): number {
+    return this.states.length - 1;
+  }
+
+  stateAt(revision: number): State {
+    invariant(revision <= this.revision, "a response names a revision that exists");
+    return this.states[revision]!;
+  }
+
+  /** The changes of a key or prefix in the revisions from `first` to `last`. */
+  changesOf(key: string, first: number, last: number): readonly Pair[] {
+    return select(this.changes.slice(first, last + 1).flat(), key);
+  }
+
+  /** A client sends a request, which may cause one revision. */
+  onRequest(bytes: Uint8Array, transaction: Transaction): void {
+    const key = binaryOf(bytes);
+    this.requests.set(key, [...(this.requests.get(key) ?? []), transaction]);
+  }
+
+  /** Any replica has applied a command. */
+  onApplied(store: EtcdStore, command: Uint8Array, result: EtcdResult): void {
+    const first = this.revision + 1;
+    if (result.type === "leaseExpire") for (const id of result.expired) this.endLease(id, true);
+    if (result.type === "leaseRevoke") {
+      this.endLease(readLeaseRevoke(command, 1, command.length).id, false);
+    }
+    if (Math.max(store.revision, this.revision) < first) return;
+    const read = store.changes({ from: first, ...ALL });
+    const actual = read.type === "compacted" ? [] : read.events.map(({ kv }) => pairOf(kv));
+    const isOfLease = command[0] === TAG.leaseExpire || command[0] === TAG.leaseRevoke;
+    if (!isOfLease) this.append(this.changesBy(command, actual));
+    const expected = pairsText(this.changes.slice(first).flat());
+    if (pairsText(actual) !== expected) {
+      const text = `revision ${first} is ${pairsText(actual)} instead of ${expected}`;
+      this.run.violated(isOfLease ? "leases" : "linearizability", text);
+    }
+    const orphan = actual.find(({ lease }) => this.leases.hasEnded(lease));
+    if (orphan) this.run.violated("leases", `${pairsText([orphan])} is put after its lease ended`);
+  }
+
+  private changesBy(command: Uint8Array, actual: readonly Pair[]): readonly Pair[] {
+    const transaction = this.requests.get(binaryOf(command, 1))?.pop();
+    if (transaction === undefined) return select(actual, `${LOCK}/`);
+    return execute(this.stateAt(this.revision), transaction, this.revision + 1).changes;
+  }
+
+  private endLease(id: string, isExpiry: boolean): void {
+    if (this.leases.hasEnded(id)) return;
+    this.leases.onEnded(id, isExpiry);
+    const pairs = this.stateAt(this.revision).filter(({ lease }) => lease === id);
+    if (pairs.length > 0) this.append(deletions(pairs, this.revision + 1));
+  }
+
+  private append(changes: readonly Pair[]): void {
+    this.states.push(changed(this.stateAt(this.revision), changes));
+    this.changes.push(changes);
+  }
+}

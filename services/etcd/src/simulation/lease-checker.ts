@@ -1,0 +1,103 @@
+/**
+ * Checks that no lease expires early. Clocks drift and jump, so the time to live must have passed on the clock of some
+ * node since the client sent the last acknowledged renewal. Only time in which that node had a leader counts.
+ */
+
+import type { NodeId } from "@quorate/kernel";
+
+import type { EtcdRun } from "./frames.ts";
+
+export const TTL_SECONDS = 3;
+/** Gateways sample whether there is a leader, so the interval in which one appears counts completely. */
+const SAMPLE_MS = 60;
+
+/** The counted milliseconds of each node. */
+type Moment = readonly number[];
+
+class NodeTime {
+  countedMs = 0;
+  private lastMs: number | undefined;
+  /** Start and end of the last long interval between two steps. */
+  private gapMs: readonly [number, number] = [0, 0];
+  /** Time until here is counted or skipped. */
+  private untilMs = 0;
+  private hadLeader = false;
+
+  onStep(nowMs: number, hasLeader: boolean): void {
+    if (this.lastMs === undefined) this.untilMs = nowMs;
+    // A pause or a jump makes the interval of a sample longer.
+    else if (nowMs - this.lastMs > SAMPLE_MS) this.gapMs = [this.lastMs, nowMs];
+    this.lastMs = nowMs;
+    if (hasLeader && !this.hadLeader) {
+      const [startMs, endMs] = this.gapMs;
+      const sinceMs = nowMs - endMs <= SAMPLE_MS ? startMs : nowMs;
+      this.untilMs = Math.max(this.untilMs, sinceMs - SAMPLE_MS);
+    }
+    if (hasLeader || this.hadLeader) {
+      this.countedMs += nowMs - this.untilMs;
+      this.untilMs = nowMs;
+    }
+    this.hadLeader = hasLeader;
+  }
+}
+
+export class LeaseChecker {
+  private readonly run: EtcdRun;
+  private readonly times: ReadonlyMap<NodeId, NodeTime>;
+  private readonly renewals = new Map<string, Moment>();
+  /** The moment of each expiry; undefined for a revoked lease. */
+  private readonly ends = new Map<string, Moment | undefined>();
+
+  constructor(run: EtcdRun) {
+    this.run = run;
+    this.times = new Map(run.nodes.map((node) => [node, new NodeTime()]));
+  }
+
+  /** The granted leases that have not ended. */
+  get live(): readonly string[] {
+    return [...this.renewals.keys()].filter((id) => !this.hasEnded(id));
+  }
+
+  hasEnded(id: string): boolean {
+    return this.ends.has(id);
+  }
+
+  onStep(node: NodeId, nowMs: number, hasLeader: boolean): void {
+    this.times.get(node)!.onStep(nowMs, hasLeader);
+  }
+
+  /** A client sends a grant or a renewal. Returns the function that checks the TTL in the response. */
+  onRenewal(id: string): (ttl: number) => void {
+    const sent = this.now();
+    const hadEnded = this.hasEnded(id);
+    return (ttl) => {
+      if (ttl === 0) return this.onNotFound(id);
+      if (hadEnded) this.run.violated("leases", `lease ${id} is renewed after its end`);
+      this.renewals.set(id, sent);
+      this.check(id);
+    };
+  }
+
+  onNotFound(id: string): void {
+    if (!this.hasEnded(id)) this.run.violated("leases", `lease ${id} exists, but is not found`);
+  }
+
+  onEnded(id: string, isExpiry: boolean): void {
+    if (isExpiry) this.run.mark("expired");
+    this.ends.set(id, isExpiry ? this.now() : undefined);
+    this.check(id);
+  }
+
+  private check(id: string): void {
+    const [renewed, expired] = [this.renewals.get(id), this.ends.get(id)];
+    if (renewed === undefined || expired === undefined) return;
+    const livedMs = Math.max(...expired.map((ms, node) => ms - renewed[node]!));
+    if (livedMs >= TTL_SECONDS * 1000) return;
+    const text = `lease ${id} of ${TTL_SECONDS} s expires after ${livedMs} ms with a leader`;
+    this.run.violated("leases", text);
+  }
+
+  private now(): Moment {
+    return Array.from(this.times.values(), ({ countedMs }) => countedMs);
+  }
+}

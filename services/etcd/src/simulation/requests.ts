@@ -1,0 +1,54 @@
+/** Converts between the model's transactions and etcd's messages. */
+
+import { bytesOf, prefixEnd } from "../wire/binary.ts";
+import { COMPARE_TARGET } from "../wire/kv.ts";
+import {
+  compareMessage,
+  deleteRangeRequestMessage,
+  putRequestMessage,
+  rangeRequestMessage,
+  type RequestOpMessage,
+  type ResponseOpMessage,
+  type TxnRequestMessage,
+} from "../wire/kv-messages.ts";
+import { type Operation, pairOf, type State, type Transaction } from "./model.ts";
+
+export function rangeOf(key: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  return { key: bytesOf(key), rangeEnd: bytesOf(key.endsWith("/") ? prefixEnd(key) : "") };
+}
+
+export function txnOf({ guard, success, failure }: Transaction): TxnRequestMessage {
+  const compare = (guard === undefined ? [] : [guard]).map(({ key, field, equals }) => {
+    const target = field === "modRevision" ? COMPARE_TARGET.mod : COMPARE_TARGET.create;
+    return compareMessage.create({
+      key: bytesOf(key),
+      target,
+      targetUnion: { type: field, value: equals },
+    });
+  });
+  return { compare, success: success.map(requestOf), failure: failure.map(requestOf) };
+}
+
+function requestOf(operation: Operation): RequestOpMessage {
+  const range = rangeOf(operation.key);
+  if (operation.type === "put") {
+    const { value, lease } = operation;
+    const put = { key: range.key, value: bytesOf(value), lease, prevKv: true };
+    return { request: { type: "requestPut", value: putRequestMessage.create(put) } };
+  }
+  if (operation.type === "get") {
+    return { request: { type: "requestRange", value: rangeRequestMessage.create(range) } };
+  }
+  const value = deleteRangeRequestMessage.create({ ...range, prevKv: true });
+  return { request: { type: "requestDeleteRange", value } };
+}
+
+export type KvResponse = NonNullable<ResponseOpMessage["response"]>["value"];
+
+/** For each operation, the pairs that it has read, replaced or deleted. */
+export function foundIn(response: KvResponse): readonly State[] {
+  if ("responses" in response)
+    return response.responses.flatMap((each) => foundIn(each.response!.value));
+  if ("prevKv" in response) return [response.prevKv === undefined ? [] : [pairOf(response.prevKv)]];
+  return [("kvs" in response ? response.kvs : response.prevKvs).map(pairOf)];
+}
