@@ -6,6 +6,7 @@ import { type MessageCodec, Status } from "@quorate/grpc";
 import {
   campaignRequest,
   campaignResponse,
+  compareMessage,
   type LeaderKey,
   leaderRequest,
   leaderResponse,
@@ -17,10 +18,14 @@ import {
   proclaimResponse,
   resignRequest,
   resignResponse,
+  txnRequestMessage,
+  txnResponseMessage,
   unlockRequest,
   unlockResponse,
 } from "../../wire/index.ts";
+import { COMPARE_TARGET } from "../../wire/kv.ts";
 import { type EtcdClient, TestCluster } from "../harness.fixture.ts";
+import { deletionOf } from "./queue.ts";
 
 let cluster: TestCluster;
 let one: EtcdClient;
@@ -176,4 +181,25 @@ test("an election has one leader, which all observers see", async () => {
   await sees("b");
   await assert.rejects(resign(one, {}), { details: '"leader" field must be provided' });
   call.cancel();
+});
+
+test("a cancelled call that was executed after its retry does not free the lock of that retry", async () => {
+  const first = await lock(one, "late");
+  const { id: lease } = await one.grant(600);
+  const retry = lock(other, "late", lease);
+  await keysBelow("late", 2);
+  // The two commands of the cancelled call: it puts the key, and deletes it after the retry has got the lock.
+  const key = `late/${lease}`;
+  const { header } = await one.put(key, "", { lease });
+  await unlock(one, first.key);
+  await retry;
+  const targetUnion = { type: "modRevision", value: header!.revision } as const;
+  const compare = [
+    compareMessage.create({ key: Buffer.from(key), target: COMPARE_TARGET.mod, targetUnion }),
+  ];
+  await one.call("KV/Txn", txnRequestMessage, txnResponseMessage, {
+    compare,
+    success: [deletionOf(key)],
+  });
+  assert.equal((await one.range(key)).kvs[0]?.lease, lease);
 });

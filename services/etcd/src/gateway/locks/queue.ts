@@ -122,12 +122,9 @@ export class Queue {
     const { key, revision } = place;
     const before = { sortOrder: SORT_ORDER.descend, maxCreateRevision: revision - 1 };
     const older = this.first(prefix, before);
-    if (older === undefined || !this.exists(place)) {
+    if (older === undefined || this.keyOf(place) === undefined) {
       // The lease may have expired, which this member need not have applied yet.
-      return this.calls.whenReadable(call, undefined, () => {
-        if (this.exists(place)) onOwner(place);
-        else call.finish(Status.unknown, "mutex: session is expired");
-      });
+      return this.calls.whenReadable(call, undefined, () => this.grant(call, place, onOwner));
     }
     const listeners: KeyListener[] = [];
     const stop = (): void => {
@@ -147,6 +144,25 @@ export class Queue {
     };
   }
 
+  /**
+   * Answers the call with the oldest key. If another call of the same lease has put the key since, that one may have been
+   * cancelled, with its deletion still on the way. So the key is put once more, which makes the deletion fail.
+   */
+  private grant(call: ServerCall, place: Place, onOwner: (place: Place) => void): void {
+    const answer = (exists: boolean): void => {
+      if (exists) onOwner(place);
+      else call.finish(Status.unknown, "mutex: session is expired");
+    };
+    const own = this.keyOf(place);
+    if (own === undefined || own.modRevision === place.putAt) return answer(own !== undefined);
+    const key = bytesOf(place.key);
+    const put = putRequestMessage.create({ key, ignoreValue: true, ignoreLease: true });
+    const command = requestCommand("txn", changeOf(key, place.revision, opOf("requestPut", put)));
+    this.calls.execute(call, command, (result) =>
+      answer(result.type === "txn" && result.succeeded),
+    );
+  }
+
   /** Deletes the key of a participant that does not wait any more, unless a later call has put it again. */
   private leave(call: ServerCall, { key, putAt }: Place): void {
     const target = COMPARE_TARGET.mod;
@@ -162,9 +178,11 @@ export class Queue {
     this.calls.execute(call, command, () => {});
   }
 
-  private exists({ key, revision }: Place): boolean {
+  private keyOf({ key, revision }: Place): KeyValue | undefined {
     const found = this.store.range({ ...ALL, key });
-    return found.type === "range" && found.kvs[0]?.createRevision === revision;
+    return found.type === "range" && found.kvs[0]?.createRevision === revision
+      ? found.kvs[0]
+      : undefined;
   }
 
   /** The first of the participants' keys by the order of their creation. */
