@@ -13,7 +13,6 @@ export {
   checkTxn,
   isReadOnly,
   MAX_LEASE_TTL,
-  MAX_TXN_OPS,
 } from "./state/check.ts";
 export {
   expireCommand,

@@ -6,12 +6,14 @@ import {
   gatewayConformance,
   type Reported,
 } from "@quorate/service/conformance";
+import { defaultsOf } from "@quorate/service/settings";
 import { type Address } from "@quorate/net";
 
 import { type EtcdResult } from "../state/results.ts";
 import { EtcdStore } from "../state/store.ts";
 import { bytesOf, rangeRequestMessage } from "../wire/index.ts";
 import { EtcdClient } from "./harness.fixture.ts";
+import { settings as table } from "../settings.ts";
 import { EtcdServer } from "./server.ts";
 
 const REFUSALS: ReadonlySet<string> = new Set([
@@ -77,7 +79,11 @@ suite("the etcd gateway passes the suite for gateways", () => {
     start: async ({ node, group, machine, timeoutMs, clock }) => {
       const members = new Map([["n1", { peerUrls: ["http://n1:2380"], clientUrls: [] }]]);
       const options = { node, group, store: machine, members, requestTimeoutMs: timeoutMs };
-      const server = new EtcdServer({ ...options, requestClock: clock });
+      const server = new EtcdServer({
+        ...options,
+        settings: defaultsOf(table),
+        requestClock: clock,
+      });
       const address = await server.listen({ host: "127.0.0.1", port: 0 });
       return {
         address,

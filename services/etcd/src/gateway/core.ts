@@ -34,14 +34,14 @@ export interface CoreParts {
   readonly onError: (error: unknown) => void;
 }
 
-/** Described at the options of the server. */
+/** Described at the settings and the options of the server. */
 export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   readonly requestTimeoutMs: number;
   readonly leaderlessMs: number;
-  readonly requestBytes: number;
+  readonly maxRequestBytes: number;
   readonly responseBytes: number;
   readonly quotaBytes: number;
-  readonly txnOperations: number;
+  readonly maxTxnOps: number;
 }
 
 /** Additional length of a command around its request. */
@@ -71,7 +71,7 @@ export class GatewayCore {
     this.groupCalls = new GroupCalls(group, {
       timeoutMs: limits.requestTimeoutMs,
       clock: parts.requestClock ?? clock,
-      commandBytes: limits.requestBytes + COMMAND_OVERHEAD,
+      commandBytes: limits.maxRequestBytes + COMMAND_OVERHEAD,
       onError,
     });
     this.calls = new Calls(this.groupCalls, callers);

@@ -8,13 +8,18 @@ import { Client, credentials } from "@grpc/grpc-js";
 import { EtcdServer, EtcdStore } from "@quorate/etcd";
 import { bytesOf, putRequestMessage, putResponseMessage } from "@quorate/etcd/wire";
 import { Node } from "@quorate/host";
+import { defaultsOf } from "@quorate/service/settings";
+
+import { settings as table } from "../settings.ts";
 
 const root = path.join(import.meta.dirname, "../..");
 
 test("the example of the README runs", async () => {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-example-"));
+  const settings = defaultsOf(table);
   const peer = { host: "127.0.0.1", port: 0 };
   const urls = { peerUrls: ["http://127.0.0.1:2380"], clientUrls: ["http://127.0.0.1:2379"] };
+  const members = new Map([["n1", urls]]);
   const onFatal = (error: unknown): void => assert.fail(String(error));
   let onAnswer: (error: Error | null, answer?: unknown) => void = () => {};
   const answered = new Promise<void>((resolve, reject) => {
@@ -23,12 +28,13 @@ test("the example of the README runs", async () => {
       else reject(error);
     };
   });
-  // The example of the README begins here.
   const node = new Node({ name: "n1", members: new Map([["n1", peer]]), dataDir, onFatal });
+  // The example of the README begins here.
   const store = new EtcdStore();
   const group = node.replicate({ id: 1, name: "etcd", machine: store });
 
-  const server = new EtcdServer({ node, group, store, members: new Map([["n1", urls]]) });
+  const server = new EtcdServer({ node, group, store, settings, members });
+  // The example of the README ends here.
   await node.start();
   const { host, port } = await server.listen({ host: "127.0.0.1", port: 0 });
 
@@ -37,7 +43,6 @@ test("the example of the README runs", async () => {
   const { toBytes } = putRequestMessage;
   const { decode } = putResponseMessage;
   client.makeUnaryRequest("/etcdserverpb.KV/Put", toBytes, (bytes) => decode(bytes), put, onAnswer);
-  // The example of the README ends here.
   await answered;
   assert.equal(store.revision, 2);
   client.close();

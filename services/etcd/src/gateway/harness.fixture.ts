@@ -14,6 +14,7 @@ import {
 } from "@grpc/grpc-js";
 import { type MessageCodec } from "@quorate/grpc";
 import { type Group, Node } from "@quorate/host";
+import { defaultsOf } from "@quorate/service/settings";
 import { type Address } from "@quorate/net";
 
 import { type EtcdResult } from "../state/results.ts";
@@ -43,6 +44,7 @@ import {
   type WatchResponse,
   watchResponse,
 } from "../wire/index.ts";
+import { type EtcdSettings, settings as table } from "../settings.ts";
 import { EtcdServer, type EtcdServerOptions } from "./server.ts";
 
 export interface Member {
@@ -57,7 +59,8 @@ export interface Member {
 
 const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members">;
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> &
+  Partial<EtcdSettings>;
 
 export class TestCluster {
   readonly members = new Map<string, Member>();
@@ -107,7 +110,8 @@ export class TestCluster {
         { peerUrls: [`http://${each}:2380`], clientUrls: [`http://${each}:2379`] },
       ]),
     );
-    const server = new EtcdServer({ node, group, store, members, ...this.options });
+    const settings = { ...defaultsOf(table), ...this.options };
+    const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
     addresses.set(name, await node.start());
     const address = await server.listen(ANY_PORT);
     const member = { name, node, group, store, server, address };

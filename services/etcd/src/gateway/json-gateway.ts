@@ -32,7 +32,7 @@ export interface JsonLimits {
   /** Maximum length of a request in JSON. */
   readonly requestBytes: number;
   /** Maximum number of operations in a transaction. */
-  readonly txnOperations: number;
+  readonly maxTxnOps: number;
 }
 
 export class JsonGateway {
@@ -41,14 +41,10 @@ export class JsonGateway {
   private readonly mostValues: number;
   private readonly observer: CallObserver;
 
-  constructor(
-    server: GrpcServer,
-    { requestBytes, txnOperations }: JsonLimits,
-    observer: CallObserver,
-  ) {
+  constructor(server: GrpcServer, { requestBytes, maxTxnOps }: JsonLimits, observer: CallObserver) {
     this.server = server;
     this.requestBytes = requestBytes;
-    this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * txnOperations);
+    this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * maxTxnOps);
     this.observer = observer;
   }
 

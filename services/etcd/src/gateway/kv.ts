@@ -46,7 +46,7 @@ export interface KvServiceOptions {
   /** Maximum length of a response in bytes. */
   readonly responseBytes: number;
   /** Maximum number of operations in a transaction. */
-  readonly txnOperations: number;
+  readonly maxTxnOps: number;
 }
 
 export class KvService {
@@ -54,20 +54,20 @@ export class KvService {
   private readonly calls: Calls;
   private readonly headers: Headers;
   private readonly capacity: Capacity;
-  private readonly txnOperations: number;
+  private readonly maxTxnOps: number;
   private readonly longLists: LongLists;
   /** Reused for every response, since the bytes are copied when sent. */
   private writer: ResponseWriter;
 
   constructor(options: KvServiceOptions) {
-    const { store, calls, headers, capacity, responseBytes, txnOperations } = options;
+    const { store, calls, headers, capacity, responseBytes, maxTxnOps } = options;
     this.writer = new ResponseWriter(responseBytes);
     this.longLists = new LongLists(store, headers, 2 * responseBytes);
     this.store = store;
     this.calls = calls;
     this.headers = headers;
     this.capacity = capacity;
-    this.txnOperations = txnOperations;
+    this.maxTxnOps = maxTxnOps;
   }
 
   register(gate: LeaderGate): void {
@@ -137,7 +137,7 @@ export class KvService {
 
   private txn(call: ServerCall, message: Buffer): void {
     const request = readTxn(message, 0, message.length);
-    const refused = checkTxn(request, this.txnOperations);
+    const refused = checkTxn(request, this.maxTxnOps);
     if (refused !== undefined) return fail(call, refused);
     if (this.keysIn(request) > TXN_KEYS) {
       const reason = `a transaction reads at most ${TXN_KEYS} keys: use smaller ranges`;

@@ -18,7 +18,7 @@ import { type Address, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
-import { MAX_TXN_OPS } from "../state/check.ts";
+import type { EtcdSettings } from "../settings.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 import { Callers } from "./auth/callers.ts";
@@ -40,6 +40,7 @@ export interface EtcdServerOptions {
   readonly node: Node;
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
+  readonly settings: EtcdSettings;
   /** Initial URLs of the founders, from which their ids are computed. */
   readonly members: ReadonlyMap<NodeId, MemberUrls>;
   /**
@@ -64,18 +65,10 @@ export interface EtcdServerOptions {
    * Default 3 s, as in etcd with its default election timeout.
    */
   readonly leaderlessMs?: number;
-  /** Maximum length of a request in bytes. Default 1.5 MiB, as in etcd. */
-  readonly requestBytes?: number;
   /** Maximum length of a response; that to a range may be twice as long. Default 64 MiB. */
   readonly responseBytes?: number;
-  /** Size of keys, values and history at which writes are rejected. Default 2 GiB, as in etcd. */
-  readonly quotaBytes?: number;
-  /** Interval of progress notifications to idle watchers. Default 10 minutes. */
-  readonly progressMs?: number | undefined;
   /** Maximum number of watchers on one stream. Default 100,000. */
   readonly watchersPerStream?: number;
-  /** Maximum number of operations in a transaction. Default 128, as in etcd. */
-  readonly txnOperations?: number;
   /** Compacts history regularly. Default: only clients compact. */
   readonly retention?: Retention | undefined;
   /** What clients get for a user's password. Default: simple tokens that expire after 5 minutes without a use. */
@@ -101,12 +94,12 @@ export class EtcdServer {
   constructor(options: EtcdServerOptions) {
     const { node, group, store, registry = node.metrics.registry } = options;
     const limits = limitsOf(options);
-    const { requestBytes, txnOperations } = limits;
+    const { maxRequestBytes, maxTxnOps } = limits;
     const onError = (error: unknown): void => node.logger.error({ err: error }, "a call failed");
     const counts = new CallCounts(options.observer);
     const { warnings, turn } = node;
     this.server = new GrpcServer({
-      maxMessageBytes: requestBytes + MESSAGE_OVERHEAD,
+      maxMessageBytes: maxRequestBytes + MESSAGE_OVERHEAD,
       turn,
       warnings,
       onHttp1: (incoming, first) => this.http.accept(incoming, first),
@@ -114,7 +107,7 @@ export class EtcdServer {
       observer: counts,
     });
     // Values are a third longer in base64.
-    const jsonLimits = { requestBytes: 2 * (requestBytes + MESSAGE_OVERHEAD), txnOperations };
+    const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps };
     const gateway = new JsonGateway(this.server, jsonLimits, counts);
     const token = options.clusterToken ?? "quorate";
     const memberList = memberListOf(options, token);
@@ -225,16 +218,12 @@ function memberListOf(options: EtcdServerOptions, token: string): MemberList {
 }
 
 function limitsOf(options: EtcdServerOptions): CoreLimits {
-  const { requestBytes = 3 << 19 } = options;
   return {
+    ...options.settings,
     requestTimeoutMs: options.requestTimeoutMs ?? 7000,
     leaderlessMs: options.leaderlessMs ?? 3000,
-    requestBytes,
     responseBytes: options.responseBytes ?? 64 << 20,
-    quotaBytes: options.quotaBytes ?? 2 ** 31,
-    txnOperations: options.txnOperations ?? MAX_TXN_OPS,
-    fragmentBytes: requestBytes + MESSAGE_OVERHEAD,
-    progressMs: options.progressMs ?? 600_000,
+    fragmentBytes: options.settings.maxRequestBytes + MESSAGE_OVERHEAD,
     watchersPerStream: options.watchersPerStream ?? 100_000,
   };
 }

@@ -19,7 +19,7 @@ let client: EtcdClient;
 const open: WatchClient[] = [];
 
 before(async () => {
-  cluster = await TestCluster.start(["n1"], { progressMs: 40, watchersPerStream: 300 });
+  cluster = await TestCluster.start(["n1"], { watchProgressMs: 40, watchersPerStream: 300 });
   member = await cluster.leader();
   client = cluster.client(member);
 });

@@ -15,7 +15,7 @@ export interface WatchLimits extends Pick<
   "fragmentBytes" | "watchersPerStream" | "onError"
 > {
   /** Interval of progress notifications to idle watchers. */
-  readonly progressMs: number;
+  readonly watchProgressMs: number;
 }
 
 export class WatchService implements StreamOwner {
@@ -48,7 +48,7 @@ export class WatchService implements StreamOwner {
       }
     };
     this.options = { store, callers, hub: this.hub, headers, ...limits };
-    this.stopNotifying = clock.every(limits.progressMs, () => {
+    this.stopNotifying = clock.every(limits.watchProgressMs, () => {
       for (const stream of this.streams) stream.notifyProgress();
     });
   }

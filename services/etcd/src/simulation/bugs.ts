@@ -47,7 +47,8 @@ export const BUGS: readonly PlantedBug[] = [
     name: "leases-age-without-leader",
     sentence: "time without a leader does not count towards expiry (f54e801d)",
     breaks: ["leases"],
-    scenarios: ["disturbed-elections", ...scenarios],
+    scenarios: ["cut-new-leaders", "partitions"],
+    settings: { lockPercent: 90, clients: 6, nodes: 3 },
     plant({ group, node }) {
       const status = group.status.bind(group);
       group.status = () => ({ ...status(), leader: node });

@@ -1,10 +1,12 @@
 /**
  * Checks that no lease expires early. Clocks drift and jump, so the time to live must have passed on the clock of some
- * node since the client sent the last acknowledged renewal. Only time in which that node had a leader counts.
+ * leader since the client sent the last acknowledged renewal. Only time in which that node had a leader counts.
  */
 
 import type { NodeId } from "@quorate/kernel";
+import type { GatewayHost } from "@quorate/simulation";
 
+import type { EtcdStore } from "../state/store.ts";
 import type { EtcdRun } from "./frames.ts";
 
 export const TTL_SECONDS = 3;
@@ -16,6 +18,8 @@ type Moment = readonly number[];
 
 class NodeTime {
   countedMs = 0;
+  /** Its value when the node last was the leader. */
+  ledMs = 0;
   private lastMs: number | undefined;
   /** Start and end of the last long interval between two steps. */
   private gapMs: readonly [number, number] = [0, 0];
@@ -62,13 +66,15 @@ export class LeaseChecker {
     return this.ends.has(id);
   }
 
-  onStep(node: NodeId, nowMs: number, hasLeader: boolean): void {
-    this.times.get(node)!.onStep(nowMs, hasLeader);
+  onStep({ node, clock, group }: GatewayHost<EtcdStore>): void {
+    const time = this.times.get(node)!;
+    time.onStep(clock.now(), group.log.leader !== undefined);
+    if (group.isLeader) time.ledMs = time.countedMs;
   }
 
   /** A client sends a grant or a renewal. Returns the function that checks the TTL in the response. */
   onRenewal(id: string): (ttl: number) => void {
-    const sent = this.now();
+    const sent = this.moment("countedMs");
     const hadEnded = this.hasEnded(id);
     return (ttl) => {
       if (ttl === 0) return this.onNotFound(id);
@@ -84,7 +90,7 @@ export class LeaseChecker {
 
   onEnded(id: string, isExpiry: boolean): void {
     if (isExpiry) this.run.mark("expired");
-    this.ends.set(id, isExpiry ? this.now() : undefined);
+    this.ends.set(id, isExpiry ? this.moment("ledMs") : undefined);
     this.check(id);
   }
 
@@ -97,7 +103,7 @@ export class LeaseChecker {
     this.run.violated("leases", text);
   }
 
-  private now(): Moment {
-    return Array.from(this.times.values(), ({ countedMs }) => countedMs);
+  private moment(field: "countedMs" | "ledMs"): Moment {
+    return Array.from(this.times.values(), (time) => time[field]);
   }
 }

@@ -35,13 +35,13 @@ interface Client {
 const LIMITS: CoreLimits = {
   requestTimeoutMs: 2000,
   leaderlessMs: 3000,
-  progressMs: 1000,
+  watchProgressMs: 1000,
   fragmentBytes: 60,
-  requestBytes: 1 << 20,
+  maxRequestBytes: 1 << 20,
   responseBytes: 1 << 20,
   quotaBytes: 1 << 30,
   watchersPerStream: 10,
-  txnOperations: 10,
+  maxTxnOps: 10,
 };
 
 export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
@@ -114,8 +114,8 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
     }
   }
 
-  stepped({ node, clock, group }: GatewayHost<EtcdStore>): void {
-    this.leases.onStep(node, clock.now(), group.log.leader !== undefined);
+  stepped(host: GatewayHost<EtcdStore>): void {
+    this.leases.onStep(host);
   }
 
   /** No lease is renewed after the faults, so all expire, and each call for the lock ends. */

@@ -6,11 +6,10 @@
  * changed key takes many short steps instead of a long one.
  */
 
-import { type Binary } from "../wire/binary.ts";
+import { type Binary, endOf } from "../wire/binary.ts";
 import { type KeyValue } from "../wire/kv.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { type Place } from "./log.ts";
-import { endOf } from "./range.ts";
 
 /** The requested changes. */
 export interface ChangeQuery {

@@ -15,9 +15,6 @@ import {
 import { type KeyRange, KeyRanges } from "./auth/key-ranges.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 
-/** The default of etcd for the number of operations in a transaction. */
-export const MAX_TXN_OPS = 128;
-
 /** Maximum TTL of a lease in seconds. */
 export const MAX_LEASE_TTL = 9_000_000_000;
 
@@ -42,12 +39,12 @@ export function checkLeaseTtl(ttl: number): Failure | undefined {
 
 /**
  * Checks a transaction and nested ones.
- * @param maxOps - Maximum number of comparisons, and of operations in a branch. A nested
+ * @param maxTxnOps - Maximum number of comparisons, and of operations in a branch. A nested
  * transaction may use what its parent has left.
  */
-export function checkTxn(request: TxnRequest, maxOps: number = MAX_TXN_OPS): Failure | undefined {
+export function checkTxn(request: TxnRequest, maxTxnOps: number): Failure | undefined {
   return (
-    checkShape(request, maxOps) ?? checkBranch(request.success) ?? checkBranch(request.failure)
+    checkShape(request, maxTxnOps) ?? checkBranch(request.success) ?? checkBranch(request.failure)
   );
 }
 
@@ -69,23 +66,23 @@ function puts(op: RequestOp): boolean {
   return op.type === "put" || (op.type === "txn" && canPut(op.txn));
 }
 
-function checkShape(request: TxnRequest, maxOps: number): Failure | undefined {
+function checkShape(request: TxnRequest, maxTxnOps: number): Failure | undefined {
   const { compare, success, failure } = request;
   const most = Math.max(compare.length, success.length, failure.length);
-  if (most > maxOps) return FAILURES.tooManyOperations;
+  if (most > maxTxnOps) return FAILURES.tooManyOperations;
   for (const { key } of compare) if (key === "") return FAILURES.emptyKey;
   for (const op of success) {
-    const refused = checkOp(op, maxOps - most);
+    const refused = checkOp(op, maxTxnOps - most);
     if (refused !== undefined) return refused;
   }
   for (const op of failure) {
-    const refused = checkOp(op, maxOps - most);
+    const refused = checkOp(op, maxTxnOps - most);
     if (refused !== undefined) return refused;
   }
   return undefined;
 }
 
-function checkOp(op: RequestOp, maxOps: number): Failure | undefined {
+function checkOp(op: RequestOp, maxTxnOps: number): Failure | undefined {
   switch (op.type) {
     case "range":
       return checkRange(op.range);
@@ -94,7 +91,7 @@ function checkOp(op: RequestOp, maxOps: number): Failure | undefined {
     case "deleteRange":
       return checkDeleteRange(op.deleteRange);
     case "txn":
-      return checkShape(op.txn, maxOps);
+      return checkShape(op.txn, maxTxnOps);
     case "none":
       return FAILURES.keyNotFound;
     default:

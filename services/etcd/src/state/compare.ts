@@ -1,9 +1,10 @@
 /** The comparisons of transactions. */
 
+import { endOf } from "../wire/binary.ts";
 import { type Compare, COMPARE_RESULT, COMPARE_TARGET, type KeyValue } from "../wire/kv.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { isPut } from "./log.ts";
-import { compareBytes, endOf } from "./range.ts";
+import { compareBytes } from "./range.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 

@@ -333,7 +333,7 @@ class Run {
   private txn(): void {
     const { model, store } = this;
     const request = this.request(0);
-    if (checkTxn(request) !== undefined) {
+    if (checkTxn(request, 128) !== undefined) {
       const before = store.digest();
       assert.equal(store.apply(txn(request)).type, "error");
       assert.equal(store.digest(), before);

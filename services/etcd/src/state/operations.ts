@@ -2,12 +2,12 @@
  * Puts and deletions, alone or in a transaction. The caller has run the checks that need no state.
  */
 
+import { endOf } from "../wire/binary.ts";
 import { type DeleteRangeRequest, type KeyValue, type PutRequest } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { keysOf, type Lease } from "./leases.ts";
 import { isPut, type Place } from "./log.ts";
-import { endOf } from "./range.ts";
 import { type DeleteRangeResult, type PutResult } from "./results.ts";
 
 const NONE: readonly KeyValue[] = [];

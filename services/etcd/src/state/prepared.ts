@@ -7,11 +7,10 @@
 
 import { bytes, type Codec, encode, list, option, struct, text, uint } from "@quorate/kernel";
 
-import { type Binary } from "../wire/binary.ts";
+import { type Binary, endOf } from "../wire/binary.ts";
 import { binaryCodec } from "./binary-codec.ts";
 import { hashBytes } from "./checksum.ts";
 import { RangeIndex } from "./range-index.ts";
-import { endOf } from "./range.ts";
 
 /** A key, or a range of keys, as a transaction has read it. */
 export interface PreparedRead {

@@ -1,9 +1,9 @@
 /** What a prepared transaction does to the key space: locks when it is prepared, changes when it commits. */
 
+import { endOf } from "../wire/binary.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { type Place } from "./log.ts";
 import { type PreparedRead, type PreparedWork } from "./prepared.ts";
-import { endOf } from "./range.ts";
 
 /**
  * Locks the keys of a transaction. Returns false, without effect, if one has changed or is locked, or if another attempt

@@ -1,7 +1,6 @@
 /** Ranges of keys, sorted so that a binary search finds whether one of them overlaps another range. */
 
-import { type Binary } from "../wire/binary.ts";
-import { endOf } from "./range.ts";
+import { type Binary, endOf } from "../wire/binary.ts";
 
 interface Range {
   readonly key: Binary;

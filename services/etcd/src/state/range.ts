@@ -1,6 +1,6 @@
 /** Reads of one key, a range or a count, at the current or an earlier revision. */
 
-import { type Binary } from "../wire/binary.ts";
+import { type Binary, endOf } from "../wire/binary.ts";
 import { type KeyValue, type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
@@ -22,11 +22,6 @@ const NONE: readonly KeyValue[] = [];
 /** A step examines at most so many keys, and ends after so many bytes of values. */
 const STEP_KEYS = 1000;
 const STEP_BYTES = 1 << 20;
-
-/** Converts the end of a range for the tree; `undefined` stands for no end. */
-export function endOf(rangeEnd: Binary): Binary | undefined {
-  return rangeEnd === "\0" ? undefined : rangeEnd;
-}
 
 /** Returns an error if a revision cannot be read. */
 export function checkRevision(keyspace: Keyspace, revision: number): Failure | undefined {

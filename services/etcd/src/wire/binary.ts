@@ -49,3 +49,8 @@ export function prefixEnd(prefix: Binary): Binary {
   }
   return NO_END;
 }
+
+/** Converts the end of a range for the tree; `undefined` stands for no end. */
+export function endOf(rangeEnd: Binary): Binary | undefined {
+  return rangeEnd === NO_END ? undefined : rangeEnd;
+}

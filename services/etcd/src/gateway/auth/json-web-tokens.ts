@@ -1,6 +1,9 @@
 /**
  * JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` and `exp`. Any member of a cluster with the same
  * keys can check them, and so can an etcd. They are valid until they expire or a user or role changes.
+ *
+ * This file does not use `jose`, which is asynchronous: a token is checked within the step that handles its call. `jose` also
+ * requires a PSS salt as long as the hash, and etcd signs with longer ones.
  */
 
 import {
