@@ -33,5 +33,5 @@ export { fromJson, parseJson, toJson, type JsonNames } from "./protobuf/json.ts"
 export { type Fields, message, type MessageCodec, type MessageOf } from "./protobuf/message.ts";
 export { Writer } from "./protobuf/writer.ts";
 export { Health, HEALTH_METHODS, HealthService, type HealthStatus } from "./server/health.ts";
-export { type DescribedMethod } from "./reflection/descriptors.ts";
+export { describe, type DescribedMethod } from "./reflection/descriptors.ts";
 export { serveReflection } from "./reflection/reflection-service.ts";
