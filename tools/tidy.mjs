@@ -132,7 +132,7 @@ const LAYERS = {
     "services/etcd",
     "services/transactions",
   ],
-  testkit: [],
+  testkit: ["runtime/host", "runtime/http", "runtime/net", "runtime/service"],
   tests: [
     "testkit",
     "runtime/http",

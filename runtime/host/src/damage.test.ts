@@ -14,6 +14,7 @@ import type { EngineName } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
 import { type Address } from "@quorate/net";
 import { StorageError } from "@quorate/storage";
+import { until } from "@quorate/testkit/wait";
 
 import { HostError } from "./errors.ts";
 import { type Group } from "./group.ts";
@@ -105,19 +106,13 @@ async function execute(group: Group<number>, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await group.execute(new Uint8Array(200).fill(i));
 }
 
-async function eventually(what: string, holds: () => boolean): Promise<void> {
-  for (let left = 3_000; !holds(); left--) {
-    assert.ok(left > 0, what);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 for (const engine of ["raft", "paxos", "zab"] as const) {
   test(`on ${engine}, a follower with damage in the middle of its log fetches the entries from the others and serves`, () =>
     withCluster(engine, ["n1", "n2", "n3"], async (cluster) => {
       const { group } = cluster.up.get("n1")!;
       await execute(group, 150);
-      await eventually("n3 has all", () => executed(cluster.up.get("n3")!.group) === 150);
+      await until("n3 has all", () => executed(cluster.up.get("n3")!.group) === 150);
       await cluster.stop("n3");
       cluster.damage("n3", 2_000, 0.2, 0.6);
       const again = await cluster.start("n3");
@@ -137,7 +132,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await execute(cluster.up.get("n1")!.group, 20);
       await cluster.stop("n3");
       await execute(cluster.up.get("n1")!.group, 100);
-      await eventually("n2 has all", () => executed(cluster.up.get("n2")!.group) === 120);
+      await until("n2 has all", () => executed(cluster.up.get("n2")!.group) === 120);
       await cluster.stop("n1", "n2");
       // Most entries are only on n1 and n2, and now n2 has lost some of them: n2 and n3 form a majority without these.
       cluster.damage("n2", 2_000, 0.3, 0.65);

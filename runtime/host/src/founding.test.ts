@@ -9,6 +9,7 @@ import { test } from "node:test";
 import type { EngineName } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
 import { type Address } from "@quorate/net";
+import { until } from "@quorate/testkit/wait";
 
 import { readSurvivor, writeMember } from "./founding.ts";
 import type { Group } from "./group.ts";
@@ -68,9 +69,6 @@ function stop(nodes: Iterable<Running>): Promise<unknown> {
   return Promise.all([...nodes].map(({ node }) => node.stop({ graceMs: 1 })));
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 20));
-}
 
 async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-founding-"));

@@ -10,6 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { EngineName, MembershipChange } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
 import { type Address } from "@quorate/net";
+import { until } from "@quorate/testkit/wait";
 
 import { HostError } from "./errors.ts";
 import { type Group, type Member } from "./group.ts";
@@ -96,7 +97,7 @@ class Cluster {
   }
 
   async until(name: string, holds: (members: readonly Member[]) => boolean): Promise<void> {
-    while (!holds(this.group(name).members)) await pause();
+    await until(() => holds(this.group(name).members));
   }
 }
 

@@ -1,16 +1,15 @@
 /** A node with Chubby in this process, for tests. */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import type { TestContext } from "node:test";
 
-import type { Clock } from "@quorate/service";
-import { type Group, Node } from "@quorate/host";
+import { type Group } from "@quorate/host";
 import { HttpPort } from "@quorate/http";
 import { Cell, type CellResult, type SessionSettings } from "@quorate/locks";
-import { type Address, formatAddress } from "@quorate/net";
+import { type Address } from "@quorate/net";
+import type { Clock } from "@quorate/service";
+import { startService } from "@quorate/testkit/service";
 
+import { chubby } from "./service.ts";
 import type { Chubby } from "./client/chubby.ts";
 import { Identities } from "./gateway/identities.ts";
 import { ChubbyServer } from "./gateway/server.ts";
@@ -31,15 +30,19 @@ export interface ServiceOptions {
   readonly settings?: SessionSettings;
 }
 
+function serverOf(group: Group<CellResult>, cell: Cell, { tokens, ...options }: ServiceOptions): ChubbyServer {
+  const identities = new Identities(tokens);
+  const common = { settings: SETTINGS, onError: () => {} };
+  return new ChubbyServer({ group, cell, identities, ...common, ...options });
+}
+
 /** Serves a cell on a free port. */
 export async function serve(
   group: Group<CellResult>,
   cell: Cell,
-  { tokens, ...options }: ServiceOptions,
+  options: ServiceOptions,
 ): Promise<{ readonly address: Address; readonly close: () => Promise<void> }> {
-  const identities = new Identities(tokens);
-  const common = { settings: SETTINGS, onError: () => {} };
-  const server = new ChubbyServer({ group, cell, identities, ...common, ...options });
+  const server = serverOf(group, cell, options);
   const port = new HttpPort(server.port.http);
   const address = await port.listen({ host: "127.0.0.1", port: 0 });
   return {
@@ -53,27 +56,16 @@ export async function serve(
 
 /** Starts a cluster of one node with a cell. Resolves to its endpoint. */
 export async function startCell(t: TestContext, options: ServiceOptions = {}): Promise<string> {
-  const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-chubby-"));
-  const node = new Node({
-    name: "n1",
-    members: new Map([["n1", { host: "127.0.0.1", port: 0 }]]),
-    dataDir,
-    onFatal: (error) => {
-      throw error;
-    },
+  const { endpoint, stop } = await startService(chubby, ({ node, group }) => {
+    const cell = new Cell();
+    const server = serverOf(node.replicate({ ...group, machine: cell }), cell, options);
+    return { http: server.port.http, close: () => server.close() };
   });
-  const cell = new Cell();
-  const log = { electionMs: 100, heartbeatMs: 20 };
-  const group = node.replicate({ id: 1, name: "chubby", engine: "paxos", machine: cell, log });
-  await node.start();
-  const { address, close } = await serve(group, cell, options);
   t.after(async () => {
     await Promise.all((clients.get(t) ?? []).map((client) => client.close()));
-    await close();
-    await node.stop({ graceMs: 1 });
-    await rm(dataDir, { recursive: true });
+    await stop();
   });
-  return formatAddress(address);
+  return endpoint;
 }
 
 const clients = new WeakMap<TestContext, readonly Chubby[]>();

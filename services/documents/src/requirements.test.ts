@@ -5,12 +5,13 @@ import { test, type TestContext } from "node:test";
 
 import { type Doc, SharedText } from "@quorate/crdt/document";
 import { encode, uint } from "@quorate/kernel";
+import { until } from "@quorate/testkit/wait";
 import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
 
 import { tokenAccess } from "./gateway/access.ts";
-import { type Editor, openWithYWebsocket, startService, until } from "./service.fixture.ts";
+import { type Editor, openWithYWebsocket, startDocuments } from "./service.fixture.ts";
 import { CLOSE } from "./wire/channel.ts";
 import { addressOf, MESSAGE, SYNC, syncMessage } from "./wire/messages.ts";
 
@@ -29,7 +30,7 @@ async function connect(t: TestContext, url: string): Promise<WebSocket> {
 }
 
 test("after a short break all users see each other at once", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const editors = ["ann", "bob", "cid"].map((name) => {
     const editor = openWithYWebsocket(t, url, "a");
     editor.provider.awareness.setLocalState({ name });
@@ -48,7 +49,7 @@ test("after a short break all users see each other at once", limits, async (t) =
 });
 
 test("a user without a state is visible", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "a");
   const bob = openWithYWebsocket(t, url, "a");
   await until(() => sees(ann, bob) && sees(bob, ann));
@@ -58,7 +59,7 @@ test(
   "awareness updates are sent to their sender, too: a client alone stays connected",
   limits,
   async (t) => {
-    const { url } = await startService(t);
+    const { url } = await startDocuments(t);
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     const received: number[] = [];
@@ -74,7 +75,7 @@ test(
   "edits that two tabs have exchanged without the server arrive as soon as one of them edits",
   limits,
   async (t) => {
-    const { url } = await startService(t);
+    const { url } = await startDocuments(t);
     const bob = openWithYWebsocket(t, url, "a");
     const second = openWithYWebsocket(t, url, "a");
     await until(() => bob.provider.synced && second.provider.synced);
@@ -89,7 +90,7 @@ test(
 
 test("a client that is refused does not try again", limits, async (t) => {
   const key = Buffer.alloc(32, 7);
-  const { url } = await startService(t, { access: tokenAccess(key) });
+  const { url } = await startDocuments(t, { access: tokenAccess(key) });
   const token = await new SignJWT({ documents: "mine" })
     .setProtectedHeader({ alg: "HS256" })
     .sign(key);
@@ -104,7 +105,7 @@ test("a client that is refused does not try again", limits, async (t) => {
 });
 
 test("a node that stops sends its clients to another one", limits, async (t) => {
-  const { url, stop } = await startService(t);
+  const { url, stop } = await startDocuments(t);
   const socket = await connect(t, `${url}/a`);
   const closed = new Promise((resolve) => socket.once("close", resolve));
   await stop();
@@ -112,7 +113,7 @@ test("a node that stops sends its clients to another one", limits, async (t) => 
 });
 
 test("an update that cannot be applied ends the connection", limits, async (t) => {
-  const { url, documents } = await startService(t);
+  const { url, documents } = await startDocuments(t);
   const socket = await connect(t, `${url}/a`);
   const closed = new Promise((resolve) => socket.once("close", resolve));
   socket.send(syncMessage(SYNC.update, Uint8Array.of(1, 1, 1, 0, 99)));
@@ -124,7 +125,7 @@ test(
   "a client with an edit that is too large is told so, and does not repeat it",
   limits,
   async (t) => {
-    const { url } = await startService(t, { documentsBytes: 16 << 20 });
+    const { url } = await startDocuments(t, { documentsBytes: 16 << 20 });
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     const closed = new Promise<{ code: number; reason: string }>((resolve) => {
@@ -141,7 +142,7 @@ test(
   "a full node refuses edits, and their clients connect again after a pause",
   limits,
   async (t) => {
-    const { url, documents } = await startService(t, { documentsBytes: 1000 });
+    const { url, documents } = await startDocuments(t, { documentsBytes: 1000 });
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     ann.text.insert(0, "x".repeat(2000));
@@ -160,7 +161,7 @@ test(
 );
 
 test("a client with an awareness state that is too long can edit", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "a");
   const bob = openWithYWebsocket(t, url, "a");
   await until(() => ann.provider.synced && bob.provider.synced);
@@ -173,7 +174,7 @@ test("a client with an awareness state that is too long can edit", limits, async
 });
 
 test("a client without a token cannot name documents without end", limits, async (t) => {
-  const { url } = await startService(t, { access: tokenAccess(Buffer.alloc(32, 7)) });
+  const { url } = await startDocuments(t, { access: tokenAccess(Buffer.alloc(32, 7)) });
   const socket = await connect(t, url);
   const closed = new Promise((resolve) => socket.once("close", resolve));
   for (let i = 0; i <= 1000; i++) {
@@ -183,7 +184,7 @@ test("a client without a token cannot name documents without end", limits, async
 });
 
 test("messages that are never completed cannot fill the memory", limits, async (t) => {
-  const { url } = await startService(t, { partialBytes: 1 << 20 });
+  const { url } = await startDocuments(t, { partialBytes: 1 << 20 });
   const ann = openWithYWebsocket(t, url, "a");
   const bob = openWithYWebsocket(t, url, "a");
   const socket = await connect(t, `${url}/a`);
@@ -201,7 +202,7 @@ test(
   limits,
   async (t) => {
     const key = Buffer.alloc(32, 7);
-    const { url } = await startService(t, { access: tokenAccess(key) });
+    const { url } = await startDocuments(t, { access: tokenAccess(key) });
     const token = await new SignJWT({ documents: "a", access: "read" })
       .setProtectedHeader({ alg: "HS256" })
       .sign(key);
@@ -220,7 +221,7 @@ test(
 );
 
 test("text of Yjs 14 is stored and passed on", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const bob = openWithYWebsocket(t, url, "a");
   const socket = await connect(t, `${url}/a`);
   const update = "01020100070101700309706172616772617068040001000568656c6c6f00";
@@ -230,7 +231,7 @@ test("text of Yjs 14 is stored and passed on", limits, async (t) => {
 });
 
 test("the server writes nothing of its own into a document", limits, async (t) => {
-  const { url, documents } = await startService(t);
+  const { url, documents } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "a");
   const bob = openWithYWebsocket(t, url, "a");
   ann.text.insert(0, "some text");
@@ -244,7 +245,7 @@ test("the server writes nothing of its own into a document", limits, async (t) =
 });
 
 test("a document is stored when it has changed, not when it is opened", limits, async (t) => {
-  const { url, documents } = await startService(t);
+  const { url, documents } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "a");
   await until(() => ann.provider.synced);
   ann.text.insert(0, "one");
@@ -263,7 +264,7 @@ test(
   limits,
   async (t) => {
     const key = Buffer.alloc(32, 7);
-    const { url, documents } = await startService(t, { access: tokenAccess(key) });
+    const { url, documents } = await startDocuments(t, { access: tokenAccess(key) });
     const tokenFor = (access: string): Promise<string> =>
       new SignJWT({ documents: "a", access }).setProtectedHeader({ alg: "HS256" }).sign(key);
     const writer = new Y.Doc();
@@ -287,7 +288,7 @@ test(
 );
 
 test("a client that sends too much is read more slowly, and loses nothing", limits, async (t) => {
-  const { url, documents } = await startService(t, { documentsRate: 100 });
+  const { url, documents } = await startDocuments(t, { documentsRate: 100 });
   const ann = openWithYWebsocket(t, url, "a");
   await until(() => ann.provider.synced);
   const before = performance.now();
@@ -302,7 +303,7 @@ test(
   "a client that asks for a whole document again and again is read more slowly",
   limits,
   async (t) => {
-    const { url } = await startService(t, { documentsRate: 100 });
+    const { url } = await startDocuments(t, { documentsRate: 100 });
     const ann = openWithYWebsocket(t, url, "a");
     ann.text.insert(0, "x".repeat(1 << 20));
     const bob = openWithYWebsocket(t, url, "a");
@@ -323,7 +324,7 @@ test(
 );
 
 test("an editor with an older schema cannot delete what it does not know", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "a", { schema: "2" });
   ann.text.insert(0, "text");
   const old = openWithYWebsocket(t, url, "a", { schema: "1" });

@@ -1,17 +1,15 @@
 /** Nodes with documents in this process, and clients as people use them. */
 
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import type { TestContext } from "node:test";
 
-import { type Group, Node } from "@quorate/host";
-import { HttpPort, router, upgradeRouter } from "@quorate/http";
-import { defaultsOf } from "@quorate/service/settings";
+import { type Group, type Node } from "@quorate/host";
+import { router, upgradeRouter } from "@quorate/http";
+import { rethrow, startService } from "@quorate/testkit/service";
 import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 
+import { documents as service } from "./service.ts";
 import { DocumentServer, type DocumentServerOptions } from "./gateway/server.ts";
 import { type DocumentsSettings, settings } from "./settings.ts";
 import type { DocumentResult } from "./state/commands.ts";
@@ -33,58 +31,23 @@ export type ServiceOptions = Partial<
 >;
 
 /** Starts a cluster of one node. It is stopped after the test. */
-export async function startService(
+export async function startDocuments(
   t: TestContext,
   options: ServiceOptions = {},
   dataDir?: string,
 ): Promise<RunningService> {
-  const own = dataDir ?? (await temporaryDirectory(t));
-  const node = new Node({
-    name: "n1",
-    members: new Map([["n1", { host: "127.0.0.1", port: 0 }]]),
-    dataDir: own,
-    onFatal: (error) => {
-      throw error;
-    },
-  });
+  const started = await startService(service, ({ node, group: own }) => {
   const documents = new DocumentStore();
-  const log = { electionMs: 100, heartbeatMs: 20 };
-  const group = node.replicate({ id: 1, name: "documents", machine: documents, log });
-  const onError = (error: unknown): void => {
-    throw error;
-  };
-  const server = new DocumentServer({
-    node,
-    group,
-    documents,
-    presenceId: 2,
-    onError,
-    ...options,
-    settings: { ...defaultsOf(settings), ...options },
-  });
-  await node.start();
-  const port = new HttpPort({
+  const group = node.replicate({ ...own, machine: documents });
+  const server = new DocumentServer({ node, group, documents, presenceId: own.id + 1, onError: rethrow, ...options });
+const http = {
     handler: router({ routes: () => new Map() }),
     onUpgrade: upgradeRouter({ upgrades: () => [...server.upgrades], hostNames: () => [] }),
-  });
-  const address = await port.listen({ host: "127.0.0.1", port: 0 });
-  let stopping: Promise<void> | undefined;
-  const stop = (): Promise<void> => {
-    stopping ??= (async () => {
-      await server.close(100);
-      await node.stop({ graceMs: 1 });
-      await port.close();
-    })();
-    return stopping;
-  };
-  t.after(stop);
-  return { url: `ws://127.0.0.1:${address.port}/documents`, documents, server, node, group, stop };
-}
-
-export async function temporaryDirectory(t: TestContext): Promise<string> {
-  const directory = await mkdtemp(path.join(tmpdir(), "quorate-documents-"));
-  t.after(() => rm(directory, { recursive: true, force: true }));
-  return directory;
+};
+    return { documents, group, server, http, close: () => server.close(100) };
+  }, dataDir === undefined ? {} : { dataDir });
+  t.after(started.stop);
+  return { ...started, url: `ws://${started.endpoint}/documents` };
 }
 
 export interface Editor {
@@ -115,10 +78,3 @@ export function openWithYWebsocket(
   return { doc, text: doc.getText("text"), provider };
 }
 
-/** Resolves when `holds` returns true. @throws Error if it does not for a long time. */
-export async function until(holds: () => boolean): Promise<void> {
-  for (let waits = 0; !holds(); waits++) {
-    if (waits > 3000) throw new Error(`never: ${holds.toString()}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}

@@ -57,13 +57,4 @@ export async function run(
   return { service, addresses, log, address: `127.0.0.1:${gossip.port}` };
 }
 
-const TIMEOUT_MS = 20_000;
 
-/** Waits for a condition. @throws Error with `what` if it is not met in time. */
-export async function eventually(what: string, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + TIMEOUT_MS;
-  while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`timed out: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}

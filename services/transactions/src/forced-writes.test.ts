@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { until } from "@quorate/testkit/wait";
+
 import { failPolls, startAccounts, transfer } from "./accounts.fixture.ts";
 import { LedgerClient } from "./client/ledger-client.ts";
-import { until } from "./services.fixture.ts";
 
 /** Polls of recovery fail, so that its reports do not add to the writes of the test. */
 async function start(t: TestContext) {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { Ledger } from "@quorate/commit/ledger";
 import { AtomicKeyspace, EtcdStore } from "@quorate/etcd";
-import { Node } from "@quorate/host";
 import { HttpPort, router } from "@quorate/http";
+import { atEnd } from "@quorate/testkit/cleanup";
+import { rethrow, startService } from "@quorate/testkit/service";
+import { until } from "@quorate/testkit/wait";
 import { Registry } from "prom-client";
 
+import { transactions } from "./service.ts";
 import { TransactionServer, type TransactionServerOptions } from "./server.ts";
 
 type Keyspace = NonNullable<ReturnType<TransactionServerOptions["keyspaces"]["get"]>>;
@@ -39,23 +39,14 @@ class Manager {
 
 /** One replicated store and ledger, with several managers as if each were on a node of its own. */
 async function setUp(t: TestContext) {
-  const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-transactions-"));
-  const onFatal = (error: unknown): void => assert.fail(String(error));
-  const members = new Map([["n1", { host: "127.0.0.1", port: 0 }]]);
-  const node = new Node({ name: "n1", members, dataDir, onFatal });
-  const store = new EtcdStore();
   const ledger = new Ledger();
-  const log = { electionMs: 100, heartbeatMs: 20 };
-  const keys = node.replicate({ id: 1, name: "etcd", machine: store, log });
-  const group = node.replicate({ id: 2, name: "transactions", machine: ledger, log });
-  const left = new AtomicKeyspace(store, keys, () => false, onFatal);
-  const closing: (() => unknown)[] = [() => left.close()];
-  t.after(async () => {
-    for (const close of closing.toReversed()) await close();
-    await node.stop();
-    await rm(dataDir, { recursive: true });
+  const { node, group, left, stop } = await startService(transactions, ({ node, group: own }) => {
+    const store = new EtcdStore();
+    const keys = node.replicate({ ...own, id: 1, name: "etcd", machine: store });
+    const left = new AtomicKeyspace(store, keys, () => false, rethrow);
+    return { group: node.replicate({ ...own, machine: ledger }), left, close: () => left.close() };
   });
-  await node.start();
+  atEnd(t, stop);
   const start = async (keyspaces: Readonly<Record<string, Keyspace>>): Promise<Manager> => {
     const server = new TransactionServer({
       node: { logger: node.logger, metrics: { registry: new Registry() } },
@@ -65,20 +56,16 @@ async function setUp(t: TestContext) {
       denialOf: () => undefined,
     });
     const port = new HttpPort({ handler: router({ routes: () => server.routes }) });
-    closing.push(async () => {
+    atEnd(t, async () => {
       await port.close();
       await server.close();
     });
     const address = await port.listen({ host: "127.0.0.1", port: 0 });
     return new Manager(`http://127.0.0.1:${address.port}`);
   };
-  const until = async (holds: () => boolean | Promise<boolean>): Promise<void> => {
-    while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 5));
-  };
   return {
     left,
     start,
-    until,
     settled: () => until(async () => (await left.inDoubt()).length === 0),
     read: async () => {
       const values = await left.read({ key: "a", isPrefix: false });
@@ -145,7 +132,7 @@ test("a transaction that a second node is asked to commit as well is applied onc
 });
 
 test("two nodes that are asked to commit a transaction give the same answer, and apply it", async (t) => {
-  const { left, start, until, settled, read, name } = await setUp(t);
+  const { left, start, settled, read, name } = await setUp(t);
   const right = held(EMPTY);
   const unreachable: Keyspace = { ...EMPTY, prepare: () => Promise.resolve("unknown") };
   const first = await start({ left, right: right.keyspace });

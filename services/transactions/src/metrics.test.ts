@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { Registry } from "prom-client";
-
 import {
   Coordinator,
   encodeCommand,
@@ -13,10 +11,11 @@ import {
   RECOVERY_DEFAULTS,
   txIdOf,
 } from "@quorate/commit/ledger";
+import { until } from "@quorate/testkit/wait";
+import { Registry } from "prom-client";
 
 import { failPolls, startAccounts, transfer } from "./accounts.fixture.ts";
 import { TransactionMetrics } from "./metrics.ts";
-import { until } from "./services.fixture.ts";
 import { systemTimers } from "./tasks.ts";
 
 const NOW = 1_700_000_000_000;

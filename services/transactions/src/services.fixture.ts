@@ -3,15 +3,17 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { Ledger, type Registration, txIdOf } from "@quorate/commit/ledger";
-import { Node } from "@quorate/host";
+import type { Node } from "@quorate/host";
 import { HttpPort, json, readJson, type Route, router } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
+import { startService } from "@quorate/testkit/service";
+import { until } from "@quorate/testkit/wait";
 
+import { transactions } from "./service.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import { TransactionServer } from "./server.ts";
 
@@ -120,12 +122,6 @@ export class Account {
   }
 }
 
-/** Waits for a condition. @throws Error if it does not hold in time */
-export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + 60_000; !(await holds()); await pause(20)) {
-    if (performance.now() > endMs) throw new Error(`not within a minute: ${what}`);
-  }
-}
 
 export interface Manager {
   readonly metrics: Node["metrics"];
@@ -154,31 +150,22 @@ export async function startManager(
   keyspaces: ReadonlyMap<string, Keyspace> = new Map(),
 ): Promise<Manager> {
   let denial: string | undefined;
-  const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-transactions-"));
-  const node = new Node({
-    name: "n1",
-    members: new Map([["n1", { host: "127.0.0.1", port: 0 }]]),
-    dataDir,
-    onFatal: (error) => {
-      throw error;
-    },
-  });
+  const { node, ledger, server, dataDir, endpoint, stop } = await startService(transactions, ({ node, group: own }) => {
   const ledger = new Ledger();
-  const log = { electionMs: 100, heartbeatMs: 20 };
-  const group = node.replicate({ id: 1, name: "transactions", machine: ledger, log });
-  await node.start();
+  const group = node.replicate({ ...own, machine: ledger });
   const times = { recoveryMs: 40, graceMs: 100 };
   const denialOf = (): string | undefined => denial;
   const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, ...times });
+  const http = { handler: router({ routes: () => server.routes }) };
+  return { ledger, server, http, close: () => server.close() };
+});
   await until("the ledger has a name", () => ledger.name !== "");
-  const port = new HttpPort({ handler: router({ routes: () => server.routes }) });
-  const address = await port.listen({ host: "127.0.0.1", port: 0 });
   return {
     metrics: node.metrics,
     server,
     ledger,
     deny: (reason) => (denial = reason),
-    endpoint: formatAddress(address),
+    endpoint,
     register: async (registration, password) => {
       const file = path.join(dataDir, registration.name);
       fs.writeFileSync(file, password);
@@ -192,16 +179,11 @@ export async function startManager(
     commit: async (tx, participant) => {
       const body = JSON.stringify({ tx, participants: [participant], keyspaces: {} });
       const headers = { "Content-Type": "application/json" };
-      const url = `http://${formatAddress(address)}/transactions/commit`;
+      const url = `http://${endpoint}/transactions/commit`;
       const answer = await fetch(url, { method: "POST", headers, body });
       assert.deepEqual(await answer.json(), { outcome: "committed" });
     },
     passwordFile: (name) => path.join(dataDir, name),
-    stop: async () => {
-      await port.close();
-      await server.close();
-      await node.stop({ graceMs: 1 });
-      fs.rmSync(dataDir, { recursive: true });
-    },
+    stop,
   };
 }

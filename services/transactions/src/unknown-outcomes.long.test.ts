@@ -6,10 +6,10 @@ import net from "node:net";
 import { describe, test, type TestContext } from "node:test";
 
 import { formatAddress, parseAddress } from "@quorate/net";
+import { until } from "@quorate/testkit/wait";
 
 import { startAccounts, transfer } from "./accounts.fixture.ts";
 import { Transactions } from "./client/index.ts";
-import { until } from "./services.fixture.ts";
 
 /** A client behind a TCP proxy, which loses the first commit request or its response, and all later bytes. */
 async function losing(t: TestContext, endpoint: string, lost: "request" | "response") {

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { branchId, STEP_MS, txIdOf } from "@quorate/commit/ledger";
+import { until } from "@quorate/testkit/wait";
 
 import { Transactions } from "./client/index.ts";
-import { Account, type Manager, startManager, until } from "./services.fixture.ts";
+import { Account, type Manager, startManager } from "./services.fixture.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 
 import { EtcdStore } from "@quorate/etcd";
 import { firstState, type OpenGroupState, writeMember } from "@quorate/host";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { nodeSettings } from "../settings/node-settings.ts";
 import { writeBackup } from "./backup.ts";
@@ -13,11 +13,6 @@ import { recover, restore } from "./continued-cluster.ts";
 
 const ETHEREUM = 30;
 
-function temporaryDirectory(t: TestContext): string {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-continued-"));
-  t.after(() => fs.rmSync(directory, { recursive: true }));
-  return directory;
-}
 
 function emptyGroup(id: number, name: string): OpenGroupState {
   // The pieces of a first state are those of an open snapshot.

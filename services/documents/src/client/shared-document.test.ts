@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { Doc, SharedText } from "@quorate/crdt/document";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
 
-import { startService, temporaryDirectory, until } from "../service.fixture.ts";
+import { startDocuments } from "../service.fixture.ts";
 import { SharedDocument, type SharedDocumentOptions, type Storage, yjsReplica } from "./index.ts";
 
 const limits = { timeout: 20_000 };
@@ -37,7 +39,7 @@ test(
   "a copy that is longer than one message is stored as one edit, and its parts take no room",
   limits,
   async (t) => {
-    const service = await startService(t, { documentsBytes: 10 << 20 });
+    const service = await startDocuments(t, { documentsBytes: 10 << 20 });
     const doc = new Doc({ client: 1 });
     const text = doc.root("text", SharedText);
     for (const letter of "abc") text.insert(0, letter.repeat(3 << 20));
@@ -51,7 +53,7 @@ test(
 );
 
 test("the example in the README", limits, async (t) => {
-  const endpoints = [endpoint(await startService(t))];
+  const endpoints = [endpoint(await startDocuments(t))];
   // region: share
   const doc = new Doc({ client: Math.floor(Math.random() * 2 ** 32) });
   const notes = new SharedDocument({ endpoints, name: "notes", doc });
@@ -70,8 +72,8 @@ test(
   "edits made without a node are sent to the one that answers, and acknowledged",
   limits,
   async (t) => {
-    const dataDir = await temporaryDirectory(t);
-    const first = await startService(t, {}, dataDir);
+    const dataDir = temporaryDirectory(t);
+    const first = await startDocuments(t, {}, dataDir);
     const endpoints = [endpoint(first)];
     const doc = new Doc({ client: 1 });
     const text = doc.root("text", SharedText);
@@ -82,7 +84,7 @@ test(
     await until(() => notes.status === "offline");
     text.insert(4, "two");
     assert.ok(!notes.isStored);
-    const second = await startService(t, {}, dataDir);
+    const second = await startDocuments(t, {}, dataDir);
     endpoints[0] = endpoint(second);
     await until(() => notes.isStored && notes.status === "open");
     const stored = second.documents.documents.get("notes")!.open();
@@ -95,7 +97,7 @@ test(
   limits,
   async (t) => {
     const storage = memory();
-    const endpoints = [endpoint(await startService(t))];
+    const endpoints = [endpoint(await startDocuments(t))];
     const doc = new Doc({ client: 1 });
     const notes = share(t, { endpoints, doc, storage });
     doc.root("text", SharedText).insert(0, "kept");
@@ -113,7 +115,7 @@ test(
 );
 
 test("edits that a full cluster has refused are stored when there is room", limits, async (t) => {
-  const service = await startService(t, { documentsBytes: 1000 });
+  const service = await startDocuments(t, { documentsBytes: 1000 });
   const endpoints = [endpoint(service)];
   const large = new Doc({ client: 1 });
   const other = share(t, { name: "large", endpoints, doc: large });
@@ -132,7 +134,7 @@ test("edits that a full cluster has refused are stored when there is room", limi
 });
 
 test("a storage that fails is reported, and the cluster has the edits", limits, async (t) => {
-  const endpoints = [endpoint(await startService(t))];
+  const endpoints = [endpoint(await startDocuments(t))];
   const storage = memory();
   const copy = await storage.open("notes");
   const add = () => Promise.reject(new Error("the disk is full"));

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { load, SharedText } from "@quorate/crdt/document";
-import { systemClock } from "@quorate/service";
 import { encode } from "@quorate/kernel";
+import { systemClock } from "@quorate/service";
 import * as Y from "yjs";
 
 import { Administration } from "./administration.ts";
-import { startService } from "../service.fixture.ts";
+import { startDocuments } from "../service.fixture.ts";
 import { commandCodec, type DocumentCommand } from "../state/commands.ts";
 import { StoreCalls } from "./store-calls.ts";
 
@@ -16,7 +16,7 @@ import { StoreCalls } from "./store-calls.ts";
  * around the submission of the next command of an operator.
  */
 async function withVersion(t: TestContext) {
-  const { documents: store, group } = await startService(t);
+  const { documents: store, group } = await startDocuments(t);
   const submitted: Promise<unknown>[] = [];
   const submit = (command: DocumentCommand) =>
     submitted.push(group.execute(encode(commandCodec, command)));

@@ -5,11 +5,12 @@ import { test, type TestContext } from "node:test";
 
 import { HocuspocusProvider, HocuspocusProviderWebsocket } from "@hocuspocus/provider";
 import { SharedText } from "@quorate/crdt/document";
+import { until } from "@quorate/testkit/wait";
 import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
 
-import { openWithYWebsocket, startService, until } from "../service.fixture.ts";
+import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 import { tokenAccess } from "./access.ts";
 
 const limits = { timeout: 20_000 };
@@ -50,7 +51,7 @@ test(
   "hocuspocus and y-websocket clients edit one text, and edits are acknowledged",
   limits,
   async (t) => {
-    const { url } = await startService(t);
+    const { url } = await startDocuments(t);
     const ann = open(t, url, { name: "a" });
     const bob = openWithYWebsocket(t, url, "a");
     ann.text.insert(0, "hello");
@@ -78,7 +79,7 @@ function editOffline(t: TestContext, url: string) {
 }
 
 test("edits without a connection count as unsynced until all are stored", limits, async (t) => {
-  const { url, documents } = await startService(t);
+  const { url, documents } = await startDocuments(t);
   const { provider, text } = editOffline(t, url);
   const stored = await new Promise((resolve) => {
     provider.on("unsyncedChanges", () => {
@@ -92,7 +93,7 @@ test("edits without a connection count as unsynced until all are stored", limits
 });
 
 test("edits without a connection count as unsynced if only some have room", limits, async (t) => {
-  const { url, documents } = await startService(t, { documentsBytes: 1 });
+  const { url, documents } = await startDocuments(t, { documentsBytes: 1 });
   const { socket, provider } = editOffline(t, url);
   await new Promise((resolve) => socket.on("close", resolve));
   assert.equal(documents.size, 1);
@@ -100,7 +101,7 @@ test("edits without a connection count as unsynced if only some have room", limi
 });
 
 test("several copies of a document on one connection are all synced", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const socket = socketTo(t, url);
   const first = open(t, url, { name: "a", sessionAwareness: true, socket });
   const second = open(t, url, { name: "a", sessionAwareness: true, socket });
@@ -113,7 +114,7 @@ test(
   "a client that sends a good token after a bad one gets the document, and its edits arrive",
   limits,
   async (t) => {
-    const { url } = await startService(t, { access: tokenAccess(KEY) });
+    const { url } = await startDocuments(t, { access: tokenAccess(KEY) });
     const token = await tokenFor("*");
     const bob = openWithYWebsocket(t, url, "a", { token });
     bob.text.insert(0, "there before");
@@ -133,7 +134,7 @@ test(
   "a client that renews its token keeps its session, and the edits that wait for the next write",
   limits,
   async (t) => {
-    const { url } = await startService(t, { access: tokenAccess(KEY) });
+    const { url } = await startDocuments(t, { access: tokenAccess(KEY) });
     const bob = openWithYWebsocket(t, url, "a", { token: await tokenFor("a") });
     let access: "read" | "write" = "read";
     const ann = open(t, url, { name: "a", token: () => tokenFor("a", access) });
@@ -159,7 +160,7 @@ test(
 );
 
 test("a client neither writes nor reads after its renewed token was refused", limits, async (t) => {
-  const { url } = await startService(t, { access: tokenAccess(KEY) });
+  const { url } = await startDocuments(t, { access: tokenAccess(KEY) });
   const good = await tokenFor("a");
   let token = good;
   const both = { name: "a", sessionAwareness: true, socket: socketTo(t, url) };
@@ -188,7 +189,7 @@ test(
   async (t) => {
     const lasting = { type: "granted" as const, canWrite: true, untilMs: Infinity };
     const expiring = { ...lasting };
-    const { url, documents } = await startService(t, {
+    const { url, documents } = await startDocuments(t, {
       access: (_name, token) => Promise.resolve(token === "" ? expiring : lasting),
     });
     const [writer, reader] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "b")];
@@ -207,7 +208,7 @@ test(
   "a picture that is longer than an entry of the log is stored once, and so is what follows it",
   limits,
   async (t) => {
-    const { url, documents } = await startService(t);
+    const { url, documents } = await startDocuments(t);
     const [ann, bob] = [open(t, url, { name: "a" }), openWithYWebsocket(t, url, "a")];
     await until(() => ann.provider.synced && bob.provider.synced);
     const picture = Buffer.alloc(9 << 20, "picture");
@@ -225,7 +226,7 @@ test(
   "a restore keeps what a client without a connection adds to another paragraph",
   limits,
   async (t) => {
-    const { url, documents, server } = await startService(t);
+    const { url, documents, server } = await startDocuments(t);
     const [ann, bob] = [open(t, url, { name: "a" }), openWithYWebsocket(t, url, "a")];
     const [atAnn, atBob] = [ann.provider.document.getXmlFragment("x"), bob.doc.getXmlFragment("x")];
     const textOf = (root: Y.XmlFragment, at: number) =>
@@ -249,7 +250,7 @@ test(
 );
 
 test("a client that may only read learns that its edits are not stored", limits, async (t) => {
-  const { url, documents } = await startService(t, { access: tokenAccess(KEY) });
+  const { url, documents } = await startDocuments(t, { access: tokenAccess(KEY) });
   const bob = openWithYWebsocket(t, url, "a", { token: await tokenFor("a") });
   bob.text.insert(0, "text");
   await until(() => documents.documents.get("a")?.edits === 1);
@@ -266,7 +267,7 @@ test(
   "an edit that cannot be stored is refused once, and other documents of the connection go on",
   limits,
   async (t) => {
-    const { url, documents } = await startService(t, { documentsBytes: 8 << 20 });
+    const { url, documents } = await startDocuments(t, { documentsBytes: 8 << 20 });
     const socket = socketTo(t, url);
     const ann = open(t, url, { name: "a", socket });
     const other = open(t, url, { name: "b", socket });

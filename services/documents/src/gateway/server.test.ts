@@ -3,10 +3,10 @@ import { test } from "node:test";
 
 import { WebSocket } from "ws";
 
-import { startService } from "../service.fixture.ts";
+import { startDocuments } from "../service.fixture.ts";
 
 test("an invalid frame after a refusal ends only its connection", async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const socket = new WebSocket(`${url}/notes?schema=none`);
   // Before the client reads the refusal.
   socket.once("open", () => socket.send("x", { mask: false }));

@@ -4,14 +4,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { systemClock } from "@quorate/service";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
 
-import { openWithYWebsocket, startService, temporaryDirectory, until } from "../service.fixture.ts";
+import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 import { CLOSE } from "../wire/channel.ts";
 
 const limits = { timeout: 20_000 };
 
 test("two y-websocket clients edit one text and see each other", limits, async (t) => {
-  const { url } = await startService(t);
+  const { url } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "notes/today");
   const bob = openWithYWebsocket(t, url, "notes/today");
   const other = openWithYWebsocket(t, url, "other");
@@ -37,14 +39,14 @@ test(
   "edits survive a restart, and a client is synced only after it has received them",
   limits,
   async (t) => {
-    const dataDir = await temporaryDirectory(t);
-    const first = await startService(t, {}, dataDir);
+    const dataDir = temporaryDirectory(t);
+    const first = await startDocuments(t, {}, dataDir);
     const ann = openWithYWebsocket(t, first.url, "a");
     await until(() => ann.provider.synced);
     ann.text.insert(0, "kept");
     await until(() => first.documents.documents.get("a")?.edits === 1);
     await first.stop();
-    const second = await startService(t, {}, dataDir);
+    const second = await startDocuments(t, {}, dataDir);
     const bob = openWithYWebsocket(t, second.url, "a");
     const atSync = await new Promise((resolve) => {
       bob.provider.once("sync", () => resolve(bob.text.toJSON()));
@@ -59,7 +61,7 @@ test("a node that stays without a leader disconnects readers", limits, async (t)
     ticks.push(tick);
     return () => {};
   });
-  const { url, group } = await startService(t);
+  const { url, group } = await startDocuments(t);
   const { provider } = openWithYWebsocket(t, url, "a");
   await until(() => provider.synced);
   const closed = new Promise((resolve) => {

@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { openWithYWebsocket, startService, until } from "../service.fixture.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 
 test(
   "edits that follow each other closely share entries of the log",
   { timeout: 20_000 },
   async (t) => {
-    const { url, documents, group } = await startService(t);
+    const { url, documents, group } = await startDocuments(t);
     const ann = openWithYWebsocket(t, url, "a");
     await until(() => ann.provider.synced);
     const before = group.status().lastIndex;
@@ -24,7 +26,7 @@ test(
 
 test("concurrent edits exceed the quota by at most one of them", { timeout: 60_000 }, async (t) => {
   const [documentsBytes, EDIT_BYTES] = [1 << 20, 100_000];
-  const { url, documents } = await startService(t, { documentsBytes });
+  const { url, documents } = await startDocuments(t, { documentsBytes });
   // Each provider listens for the exit of the process.
   process.setMaxListeners(100);
   const editors = Array.from({ length: 64 }, (_, i) => openWithYWebsocket(t, url, `d${i}`));
@@ -39,7 +41,7 @@ test("concurrent edits exceed the quota by at most one of them", { timeout: 60_0
 });
 
 test("an edit that was not stored takes no room", { timeout: 20_000 }, async (t) => {
-  const { url, documents } = await startService(t, { documentsBytes: 1000 });
+  const { url, documents } = await startDocuments(t, { documentsBytes: 1000 });
   const ann = openWithYWebsocket(t, url, "a", { schema: "2" });
   const bob = openWithYWebsocket(t, url, "a", { schema: "1" });
   await until(() => ann.provider.synced && bob.provider.synced);

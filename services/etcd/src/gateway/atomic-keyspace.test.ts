@@ -1,29 +1,20 @@
 import assert from "node:assert/strict";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { Node } from "@quorate/host";
+import { rethrow, startService } from "@quorate/testkit/service";
 
+import { etcd } from "../service.ts";
 import { EtcdStore } from "../state/store.ts";
 import { AtomicKeyspace } from "./atomic-keyspace.ts";
 
 async function setUp(t: TestContext, isFull: (addedBytes: number) => boolean) {
-  const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-keyspace-"));
-  const onFatal = (error: unknown): void => assert.fail(String(error));
-  const members = new Map([["n1", { host: "127.0.0.1", port: 0 }]]);
-  const node = new Node({ name: "n1", members, dataDir, onFatal });
-  const store = new EtcdStore();
-  const group = node.replicate({ id: 1, name: "etcd", machine: store });
-  const keyspace = new AtomicKeyspace(store, group, isFull, onFatal);
-  t.after(async () => {
-    keyspace.close();
-    await node.stop();
-    await rm(dataDir, { recursive: true });
+  const started = await startService(etcd, ({ node, group }) => {
+    const store = new EtcdStore();
+    const keyspace = new AtomicKeyspace(store, node.replicate({ ...group, machine: store }), isFull, rethrow);
+    return { keyspace, store, close: () => keyspace.close() };
   });
-  await node.start();
-  return { keyspace, store };
+  t.after(started.stop);
+  return started;
 }
 
 test("a key space that has reached its quota prepares only deletions", async (t) => {

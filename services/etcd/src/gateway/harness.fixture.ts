@@ -3,7 +3,6 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 
 import {
   Client,
@@ -13,10 +12,12 @@ import {
   type ServiceError,
 } from "@grpc/grpc-js";
 import { type MessageCodec } from "@quorate/grpc";
-import { type Group, Node } from "@quorate/host";
-import { defaultsOf } from "@quorate/service/settings";
+import { type Group, type Node } from "@quorate/host";
 import { type Address } from "@quorate/net";
+import { ANY_PORT, startService } from "@quorate/testkit/service";
+import { until } from "@quorate/testkit/wait";
 
+import { etcd } from "../service.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { EtcdStore } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
@@ -57,10 +58,7 @@ export interface Member {
   readonly address: Address;
 }
 
-const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
-
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> &
-  Partial<EtcdSettings>;
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members">;
 
 export class TestCluster {
   readonly members = new Map<string, Member>();
@@ -87,34 +85,19 @@ export class TestCluster {
 
   async startMember(name: string): Promise<Member> {
     const { addresses, directory } = this;
-    const node = new Node({
-      name,
-      members: addresses,
-      listen: ANY_PORT,
-      dataDir: path.join(directory, name),
-      onFatal: (error) => {
-        throw error;
-      },
-    });
-    const store = new EtcdStore();
-    const group = node.replicate({
-      id: 1,
-      name: "etcd",
-      machine: store,
-      // Long timeouts, since on a busy machine a leader may not be scheduled for a while.
-      log: { electionMs: 1000, heartbeatMs: 100 },
-    });
     const members = new Map(
       [...addresses.keys()].map((each) => [
         each,
         { peerUrls: [`http://${each}:2380`], clientUrls: [`http://${each}:2379`] },
       ]),
     );
-    const settings = { ...defaultsOf(table), ...this.options };
-    const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
-    addresses.set(name, await node.start());
-    const address = await server.listen(ANY_PORT);
-    const member = { name, node, group, store, server, address };
+    const started = await startService(etcd, ({ node, group: own }) => {
+    const store = new EtcdStore();
+    const group = node.replicate({ ...own, machine: store });
+    const server = new EtcdServer({ node, group, store, members, ...this.options });
+    return { group, store, server, close: () => server.close(0) };
+    }, { name, members: addresses, dataDir: path.join(directory, name) });
+    const member = { ...started, name, address: await started.server.listen(ANY_PORT) };
     this.members.set(name, member);
     return member;
   }
@@ -126,14 +109,13 @@ export class TestCluster {
   }
 
   /** The member that all running members follow. */
-  async leader(): Promise<Member> {
-    for (;;) {
+  leader(): Promise<Member> {
+    return until("all members follow one leader", () => {
       const running = [...this.members.values()];
       const leader = running.find(({ group }) => group.isLeader);
       const agreed = running.every(({ group }) => group.log.leader === leader?.name);
-      if (leader !== undefined && agreed) return leader;
-      await delay(10);
-    }
+      return agreed && leader;
+    });
   }
 
   async follower(): Promise<Member> {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { until } from "@quorate/testkit/wait";
+
 import { call } from "../clients/node.fixture.ts";
 import type { EngineKind } from "./engines.ts";
 import { addressOf } from "./identity.ts";
-import { keyOf, type Running, startNetwork, transfer, until } from "./network.fixture.ts";
+import { keyOf, type Running, startNetwork, transfer, CHAIN_MS } from "./network.fixture.ts";
 
 function isIn(url: string, hash: unknown): () => Promise<boolean> {
   return async () => (await call(url, "eth_getTransactionReceipt", hash)).result !== null;
@@ -14,16 +16,16 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   const network = await startNetwork(t, { kind });
   const [first, second, third, fourth] = [...network.running.values()] as Running[];
   const one = await transfer(first!.url, 0);
-  for (const { url } of network.running.values()) await until("a block has it", isIn(url, one));
+  for (const { url } of network.running.values()) await until("a block has it", isIn(url, one), CHAIN_MS);
   await fourth!.stop();
   const two = await transfer(second!.url, 1);
-  await until("three validators go on", isIn(third!.url, two));
+  await until("three validators go on", isIn(third!.url, two), CHAIN_MS);
   const again = await network.start("n4");
-  await until("the fourth catches up", isIn(again.url, two));
+  await until("the fourth catches up", isIn(again.url, two), CHAIN_MS);
   const follower = await network.start("n5");
-  await until("a new node has executed all blocks", isIn(follower.url, two));
+  await until("a new node has executed all blocks", isIn(follower.url, two), CHAIN_MS);
   const three = await transfer(follower.url, 2);
-  await until("its transactions reach the validators", isIn(first!.url, three));
+  await until("its transactions reach the validators", isIn(first!.url, three), CHAIN_MS);
   const blocks = [first!, again, follower].map(async ({ url }) => {
     return (await call(url, "eth_getTransactionReceipt", two)).result;
   });
@@ -38,7 +40,7 @@ test("clients of a node that restarts at once see none of its earlier blocks as 
   const network = await startNetwork(t, { kind: "proof-of-authority", validators });
   const first = network.running.get("n1")!;
   const heightOf = ({ chain }: Running): number => chain.stats()["height"]!;
-  await until("the chain has some blocks", () => Promise.resolve(heightOf(first) >= 5));
+  await until("the chain has some blocks", () => Promise.resolve(heightOf(first) >= 5), CHAIN_MS);
   const { result } = await call(first.url, "eth_getBlockByNumber", "latest", false);
   const last = result as { readonly number: string; readonly timestamp: string };
   await first.stop();
@@ -50,7 +52,7 @@ test("clients of a node that restarts at once see none of its earlier blocks as 
     const height = Number((await call(again.url, "eth_blockNumber")).result);
     if (height < Number(last.number)) lowest.add(height);
     return height > Number(last.number);
-  });
+  }, CHAIN_MS);
   assert.deepEqual([...lowest], []);
 });
 

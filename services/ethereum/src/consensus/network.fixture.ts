@@ -5,18 +5,19 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 
-import { Node } from "@quorate/host";
-import type { Address } from "@quorate/net";
+import { ANY_PORT, startService } from "@quorate/testkit/service";
 
+import { ethereum } from "../service.ts";
 import { alice, bob, call } from "../clients/node.fixture.ts";
 import { addressOf, derivedKey } from "./identity.ts";
 import { networkChain, NetworkNode, type NetworkOptions } from "./network-node.ts";
 
-const LOCAL: Address = { host: "127.0.0.1", port: 0 };
 /** The founders. Proof of stake needs more than two thirds of them. */
 const VALIDATORS = ["n1", "n2", "n3", "n4"];
+
+/** Deadline for what takes several blocks. */
+export const CHAIN_MS = 60_000;
 
 export interface Running {
   readonly chain: NetworkNode;
@@ -32,7 +33,7 @@ export class Network {
   readonly problems: unknown[] = [];
   private readonly directory: string;
   private readonly settings: Settings;
-  private readonly addresses = new Map([...VALIDATORS, "n5", "n6"].map((name) => [name, LOCAL]));
+  private readonly addresses = new Map([...VALIDATORS, "n5", "n6"].map((name) => [name, ANY_PORT]));
 
   constructor(directory: string, settings: Settings) {
     this.directory = directory;
@@ -46,10 +47,10 @@ export class Network {
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
-    const host = new Node({ name, members: this.addresses, listen: LOCAL, dataDir, onFatal });
+    const started = await startService(ethereum, ({ node, group }) => {
     const chain = new NetworkNode({
-      node: host,
-      ids: [30, 31],
+      node,
+      ids: [group.id, group.id + 1],
       dataDir: path.join(dataDir, "ethereum"),
       chain: networkChain(31_337),
       stateHistory: 8,
@@ -60,12 +61,13 @@ export class Network {
       version: "test",
       ...this.settings,
     });
-    this.addresses.set(name, await host.start());
-    const { port } = await chain.listen(LOCAL);
+    return { chain, close: () => chain.close() };
+}, { name, members: this.addresses, dataDir, onFatal });
+    const { chain } = started;
+    const { port } = await chain.listen(ANY_PORT);
     const stop = async (): Promise<void> => {
       this.running.delete(name);
-      await chain.close();
-      await host.stop({ graceMs: 1 });
+      await started.stop();
     };
     const running = { chain, url: `http://127.0.0.1:${port}`, stop };
     this.running.set(name, running);
@@ -89,13 +91,6 @@ export function keyOf(name: string): Uint8Array {
   return derivedKey("test", name);
 }
 
-export async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  for (let i = 0; i < 600; i++) {
-    if (await condition()) return;
-    await pause(100);
-  }
-  assert.fail(`${what}: not within a minute`);
-}
 
 /** Sends 1 wei from a funded account of the usual chain. Returns the hash of the transaction. */
 export async function transfer(url: string, nonce: number): Promise<unknown> {

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { until } from "@quorate/testkit/wait";
+
 import { alice } from "../clients/node.fixture.ts";
 import { addressOf } from "./identity.ts";
-import { keyOf, type Running, startNetwork, transfer, until } from "./network.fixture.ts";
+import { keyOf, type Running, startNetwork, transfer, CHAIN_MS } from "./network.fixture.ts";
 import { networkChain } from "./network-node.ts";
 
 const ETHER = 10n ** 18n;
@@ -23,7 +25,7 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
     return validators.find((each) => each.address === address);
   };
   const becomes = (status: string, node = founder) => {
-    return until(`${address} is ${status}`, async () => (await summary(node))?.status === status);
+    return until(`${address} is ${status}`, async () => (await summary(node))?.status === status, CHAIN_MS);
   };
 
   const fifth = await network.start("n5", key);
@@ -32,7 +34,7 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
   await until("the newcomer has proposed a block", async () => {
     const blocks = await founder.chain.inspection!.blocks(20);
     return blocks.some(({ proposer }) => proposer === address);
-  });
+  }, CHAIN_MS);
 
   await fifth.stop();
   await becomes("jailed");
@@ -45,13 +47,13 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
   await until("there is evidence", async () => {
     for (let i = 0; i < 20; i++) await transfer(twin.url, nonce++);
     return (await summary(founder))?.status === "expelled";
-  });
+  }, CHAIN_MS);
   for (const node of network.running.values()) await becomes("expelled", node);
   const expected = { address, power: 0, stake: "0", status: "expelled", releasedAt: 0 };
   assert.deepEqual(await summary(founder), expected);
   const { height } = (await founder.chain.inspection!.blocks(1))[0]!;
   await until("the chain goes on", async () => {
     return (await founder.chain.inspection!.blocks(1))[0]!.height > height + 3;
-  });
+  }, CHAIN_MS);
   assert.deepEqual(network.problems, []);
 });

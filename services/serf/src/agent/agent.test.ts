@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { eventually, run } from "../service-harness.fixture.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { run } from "../service-harness.fixture.ts";
 
 test("an agent that leaves accepts neither new tags nor a join", async (t) => {
   const [a, b] = [await run(t, "a"), await run(t, "b")];
@@ -11,7 +13,7 @@ test("an agent that leaves accepts neither new tags nor a join", async (t) => {
   await assert.rejects(b.service.agent.join([a.address], false), /the agent leaves the cluster/);
   await left;
   b.service.stop();
-  await eventually("a lists b as left", () =>
+  await until("a lists b as left", () =>
     a.service.agent.members().some(({ name, status }) => name === "b" && status === "left"),
   );
 });

@@ -7,9 +7,9 @@ import path from "node:path";
 import { type TestContext, test } from "node:test";
 
 import type { Member } from "@quorate/gossip";
+import { until } from "@quorate/testkit/wait";
 import { pino } from "pino";
 
-import { eventually } from "../service-harness.fixture.ts";
 import type { AgentEvent, PendingQuery } from "./event.ts";
 import { EventHandlers, parseHandler } from "./handlers.ts";
 
@@ -84,7 +84,7 @@ test("a script receives a user event in its environment and its input", async (t
     'echo "$SERF_EVENT $SERF_SELF_NAME $SERF_SELF_ROLE $SERF_TAG_DATA_CENTER $SERF_USER_EVENT $SERF_USER_LTIME $(cat)" >> FILE',
   );
   handlers.handle(user("deploy", "v1"));
-  await eventually("it ran", () => lines().length === 1);
+  await until("it ran", () => lines().length === 1);
   assert.deepEqual(lines(), ["user me web east deploy 7 v1"]);
 });
 
@@ -92,7 +92,7 @@ test("a script receives one line per member, with tabs", async (t) => {
   const { handlers, lines } = rig(t, "member-join=cat >> FILE");
   const other: Member = { ...self, name: "o\tther", address: "[fe80::2]:1", tags: {} };
   handlers.handle({ type: "members", change: "join", members: [self, other] });
-  await eventually("it ran", () => lines().length === 2);
+  await until("it ran", () => lines().length === 2);
   assert.deepEqual(lines(), [
     "me\t10.0.0.1\tweb\trole=web,data-center=east",
     "o\\tther\tfe80::2\t\t",
@@ -109,14 +109,14 @@ test("the output of a query's handler is the response, unless it fails or is emp
   );
   handlers.handle(query);
   handlers.handle(user("x"));
-  await eventually("it answered", () => answers.length === 1);
+  await until("it answered", () => answers.length === 1);
   assert.deepEqual(answers, ["load 8\nnow\n"]);
 });
 
 test("a response has the last 8 KiB of the output", async (t) => {
   const { handlers, answers } = rig(t, "head -c 100000 /dev/zero | tr '\\0' x; printf end");
   handlers.handle(query);
-  await eventually("it answered", () => answers.length === 1);
+  await until("it answered", () => answers.length === 1);
   assert.equal(answers[0]!.length, 8192);
   assert.ok(answers[0]!.endsWith("xend"));
 });
@@ -127,7 +127,7 @@ test("events are handled one after the other, in order", async (t) => {
     'echo "in $SERF_USER_EVENT" >> FILE; sleep 0.02; echo "out $SERF_USER_EVENT" >> FILE',
   );
   for (const name of ["a", "b", "c"]) handlers.handle(user(name));
-  await eventually("all ran", () => lines().length === 6);
+  await until("all ran", () => lines().length === 6);
   assert.deepEqual(lines(), ["in a", "out a", "in b", "out b", "in c", "out c"]);
 });
 
@@ -135,7 +135,7 @@ test("events are dropped if a handler hangs and its queue is full", async (t) =>
   const { handlers, lines, file } = rig(t, "echo $$ >> FILE; exec sleep 1000");
   for (let i = 0; i < 3000; i++) handlers.handle(user("x"));
   assert.equal(handlers.dropped, 3000 - 1024 - 1);
-  await eventually("the first runs", () => lines().length === 1);
+  await until("the first runs", () => lines().length === 1);
   handlers.stop();
   process.kill(Number(fs.readFileSync(file, "utf8")));
 });
@@ -156,7 +156,7 @@ test("a webhook receives the event as JSON, and its answer to a query is the res
   const { handlers, answers } = rig(t, `query,user=http://127.0.0.1:${port}/hook`);
   handlers.handle(user("deploy", "v1"));
   handlers.handle(query);
-  await eventually("it answered", () => answers.length === 1);
+  await until("it answered", () => answers.length === 1);
   assert.deepEqual(answers, ["fine"]);
   const common = { self: "me", tags: self.tags };
   assert.deepEqual(bodies, [

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { eventually, run } from "../service-harness.fixture.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { run } from "../service-harness.fixture.ts";
 
 const cluster = (name: string) =>
   ({
@@ -26,7 +28,7 @@ test("clusters that require a tag do not merge by joins", async (t) => {
   // A node that admits all members does not connect the clusters either.
   await open.service.agent.join([west.address], false).catch(() => {});
   await open.service.agent.join([east.address], false).catch(() => {});
-  await eventually("e2 is known", () => east.service.agent.members().length === 2);
+  await until("e2 is known", () => east.service.agent.members().length === 2);
   await east.service.agent.userEvent("for the east", new Uint8Array(0), false);
   assert.deepEqual(
     east.service.agent

@@ -6,9 +6,10 @@ import { type TestContext, test } from "node:test";
 
 import type { SerfVocabulary } from "@quorate/gossip";
 import { encode, MalformedInput } from "@quorate/kernel";
+import { until } from "@quorate/testkit/wait";
 import { pino } from "pino";
 
-import { eventually, run } from "../service-harness.fixture.ts";
+import { run } from "../service-harness.fixture.ts";
 import { SnapshotFile } from "./snapshot.ts";
 import { lineCodec, lineOf, parseLine } from "./snapshot-lines.ts";
 
@@ -117,7 +118,7 @@ test("a restarted agent rejoins the members of its snapshot", async (t) => {
   const snapshotPath = place(t);
   const b = await run(t, "b", { snapshotPath });
   await b.service.agent.join([a.address], false);
-  await eventually("the snapshot contains the member", () =>
+  await until("the snapshot contains the member", () =>
     fs.readFileSync(snapshotPath, "utf8").includes("alive: a "),
   );
   b.service.stop();
@@ -125,5 +126,5 @@ test("a restarted agent rejoins the members of its snapshot", async (t) => {
     snapshotPath,
     bind: { host: "127.0.0.1", port: b.addresses.gossip.port },
   });
-  await eventually("b knows a", () => again.service.agent.members().length === 2);
+  await until("b knows a", () => again.service.agent.members().length === 2);
 });

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { eventually, run } from "../service-harness.fixture.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { run } from "../service-harness.fixture.ts";
 import { Keyring } from "../wire/keyring.ts";
 import { RpcClient } from "./client.fixture.ts";
 import { encodeAny } from "./any.fixture.ts";
@@ -219,7 +221,7 @@ test("malformed and too large requests end only their own connection", async (t)
   const client = await RpcClient.connected(addresses.rpc.port);
   t.after(() => client.close());
   assert.deepEqual(await client.request("members"), NO_ERROR);
-  await eventually("the agent still runs", () => service.agent.members().length === 1);
+  await until("the agent still runs", () => service.agent.members().length === 1);
 });
 
 test("a client that does not read its replies does not fill the agent's memory", async (t) => {

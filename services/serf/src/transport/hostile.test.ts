@@ -5,8 +5,9 @@ import { type TestContext, test } from "node:test";
 
 import type { Part } from "@quorate/gossip";
 import { Random } from "@quorate/kernel";
+import { until } from "@quorate/testkit/wait";
 
-import { eventually, run, type Running } from "../service-harness.fixture.ts";
+import { run, type Running } from "../service-harness.fixture.ts";
 import { Keyring } from "../wire/keyring.ts";
 import { encodePacket } from "../wire/packet.ts";
 import { PARTS } from "../wire/samples.fixture.ts";
@@ -55,10 +56,10 @@ test("thousands of damaged packets are counted, logged once a minute, and have n
   }
   const faults = (): number =>
     Object.values(a.service.agent.counters.packetFaults).reduce((sum, count) => sum + count, 0);
-  await eventually("the packets were received", () => faults() > 1000);
+  await until("the packets were received", () => faults() > 1000);
   const lines = a.log.filter((line) => line.includes("damaged packet"));
   assert.ok(lines.length >= 1 && lines.length < 60, `${lines.length} lines`);
-  await eventually(
+  await until(
     "both members are alive",
     () => statuses(a) === "a alive, b alive" && statuses(b) === "a alive, b alive",
   );
@@ -66,7 +67,7 @@ test("thousands of damaged packets are counted, logged once a minute, and have n
 
 test("replayed packets have no effect", async (t) => {
   const { a, b, outsider } = await pair(t);
-  await eventually("both are members", () => statuses(a) === "a alive, b alive");
+  await until("both are members", () => statuses(a) === "a alive, b alive");
   const old = encodePacket(
     {
       type: "packet",
@@ -105,7 +106,7 @@ test("an agent with a key rejects plain packets and streams", async (t) => {
   );
   await send(outsider, a, plain);
   await send(outsider, a, other);
-  await eventually(
+  await until(
     "both packets were rejected",
     () => a.service.agent.counters.packetFaults.encryption === 2,
   );
@@ -114,7 +115,7 @@ test("an agent with a key rejects plain packets and streams", async (t) => {
     c.service.agent.join([a.address], false),
     /Encryption is configured|encryption is not configured|no address/,
   );
-  await eventually(
+  await until(
     "the stream was rejected",
     () => a.service.agent.counters.streamFaults.message > 0,
   );
@@ -137,7 +138,7 @@ test("silent connections and incomplete messages do not keep other nodes from jo
     });
   for (let i = 0; i < 140; i++) await dial(Uint8Array.from([6, 0x83]));
   assert.equal(await b.service.agent.join([a.address], false), 1);
-  await eventually("all are closed", () => closed === 140);
+  await until("all are closed", () => closed === 140);
 });
 
 test("a malformed message over a stream is answered with the reason", async (t) => {
@@ -221,11 +222,11 @@ test("invalid addresses of members do not stop the agent", async (t) => {
       encodePacket({ type: "packet", parts: [part], checksum: false }, layers),
     );
   }
-  await eventually(
+  await until(
     "all are in the member list",
     () => a.service.agent.members().length === 2 + nowhere.length,
   );
-  await eventually(
+  await until(
     "packets to them were dropped",
     () => a.service.agent.counters.packetsDropped > 0,
   );

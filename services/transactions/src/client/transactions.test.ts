@@ -3,8 +3,9 @@ import { after, before, beforeEach, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { branchId, txIdOf } from "@quorate/commit/ledger";
+import { until } from "@quorate/testkit/wait";
 
-import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { type Transaction, TransactionAborted, Transactions } from "./index.ts";
 
 let manager: Manager;

@@ -3,8 +3,9 @@ import { after, before, test, type TestContext } from "node:test";
 
 import { branchId } from "@quorate/commit/ledger";
 import { JsonClient } from "@quorate/http";
+import { until } from "@quorate/testkit/wait";
 
-import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { Transactions } from "./index.ts";
 
 /** Two clusters with the same participants. */

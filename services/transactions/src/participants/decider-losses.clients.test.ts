@@ -5,8 +5,8 @@ import { after, before, test } from "node:test";
 
 import { branchId } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { until } from "@quorate/testkit/wait";
 
-import { until } from "../services.fixture.ts";
 import {
   admin,
   connectAdmin,

@@ -5,10 +5,11 @@ import { after, before, test, type TestContext } from "node:test";
 
 import { branchId, txIdOf } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
-import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
 import {

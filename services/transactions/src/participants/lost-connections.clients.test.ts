@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Account, until } from "../services.fixture.ts";
+import { until } from "@quorate/testkit/wait";
+
+import { Account } from "../services.fixture.ts";
 import {
   alice,
   behindProxy,

@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { messageOf } from "@quorate/commit/ledger";
+import { until } from "@quorate/testkit/wait";
 
-import { until } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import {
   admin,

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { until } from "@quorate/testkit/wait";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import { Transactions } from "../client/index.ts";
-import { until } from "../services.fixture.ts";
 import {
   admin,
   connectAdmin,

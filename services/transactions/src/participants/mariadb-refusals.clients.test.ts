@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { messageOf } from "@quorate/commit/ledger";
+import { until } from "@quorate/testkit/wait";
 
-import { until } from "../services.fixture.ts";
 import {
   admin,
   countItems,

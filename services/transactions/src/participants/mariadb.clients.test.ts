@@ -5,10 +5,10 @@ import fs from "node:fs";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { until } from "@quorate/testkit/wait";
 import mysql from "mysql2/promise";
 
 import { type Transaction, Transactions } from "../client/index.ts";
-import { until } from "../services.fixture.ts";
 import {
   admin,
   alice,

@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import { after, before, beforeEach, type TestContext, type TestOptions } from "node:test";
 
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { until } from "@quorate/testkit/wait";
 import mysql, { type RowDataPacket } from "mysql2/promise";
 
 import { Transactions } from "../client/index.ts";
-import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { Account, type Manager, startManager } from "../services.fixture.ts";
 import type { MariaDbBranch } from "./mariadb-branch.ts";
 import { MariaDbParticipant } from "./mariadb.ts";
 import { type BranchLimits, QUERY_MS, shutDown } from "./participant.ts";

@@ -7,10 +7,11 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { branchId } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import { type Transaction, Transactions } from "../client/index.ts";
-import { Account, type Manager, startManager, until } from "../services.fixture.ts";
+import { Account, type Manager, startManager } from "../services.fixture.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 const server = new PostgresServer();

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { until } from "@quorate/testkit/wait";
+
 import { type Transaction, Transactions } from "../client/index.ts";
-import { until } from "../services.fixture.ts";
 import {
   addressOf,
   connect,

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 
+import { until } from "@quorate/testkit/wait";
+
 import type { JuteWriter } from "../wire/writer.ts";
 import { create } from "../state/requests.fixture.ts";
 import { Read } from "./opcodes.ts";
@@ -14,9 +16,6 @@ const watched = (out: JuteWriter): void => {
   out.boolean(true);
 };
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await nextTurn();
-}
 
 /** Ends the connection, then executes what it has requested. */
 async function endBeforeReplies(client: RawClient, { server, group }: Served): Promise<void> {
