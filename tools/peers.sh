@@ -68,7 +68,7 @@ from_debian_suite() {
   mkdir -p apt/lists/partial apt/sources
   echo "deb [signed-by=$keys] $mirror $1 main" >apt/sources/debian.list
   local apt=(apt-get -qq -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$PWD/apt/sources"
-    -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt")
+    -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt" -o APT::Sandbox::User=root)
   "${apt[@]}" update
   "${apt[@]}" download "${@:2}"
   for file in *.deb; do dpkg-deb -x "$file" .; done

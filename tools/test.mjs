@@ -1,112 +1,126 @@
 /**
  * Runs the compiled tests of all workspaces.
  *
- *     node tools/test.mjs [--clients] [--long] [--core | --no-core] [FILTER ...] [-- NODE_TEST_FLAG ...]
+ *     node tools/test.mjs [--long] [--clients] [FILTER ...] [-- NODE_TEST_FLAG ...]
+ *     node tools/test.mjs --sample | --full [SUITE ...]
  *
- * A filter is a part of a path: `node tools/test.mjs consensus wal`. With
- * `--clients`, the suites named `*.clients.test.ts`, which drive a real cluster
- * with programs that must be installed (see CONTRIBUTING.md); without, all others.
+ * A filter is a part of a path: `node tools/test.mjs consensus wal`. Without `--long`, simulations run with two seeds, and
+ * files named `*.long.test.ts` run only if a filter selects them. `--clients` runs `*.clients.test.ts` instead of all others.
  *
- * Each simulation and property runs with a few seeds (`QUORATE_SEEDS`), and suites named
- * `*.long.test.ts` only run if a filter selects them. With `--long` everything runs, with as
- * many seeds as its file names, which is what must pass before a change lands.
- *
- * `--core` selects the packages that use no clock and no socket. Their results do not depend
- * on the load of the machine. `--no-core` selects all others.
+ * `--full` runs the suites of the table below, and `--sample` the part of each that CI runs after `npm test`. Both go on
+ * after a failure, and end with the time of each suite and the files that have failed.
  */
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 
-import { walk, workspaces } from "./workspaces.mjs";
+import { runFiles, runSuites, testFiles } from "./test-runner.mjs";
 
-const FEW_SEEDS = "2";
-const CORE = /^(kernel|lab|protocols|specs)\//;
+const FEW_SEEDS = { QUORATE_SEEDS: "2" };
+const ETCD_CLIENTS = ["etcd/etcd3.", "etcd/etcdctl.", "etcd/python."];
+const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
+
 /**
- * Packages of which several test files run in one process, which then loads and optimises their modules only once.
- * Hooks of all these files run first, so those that start clusters are in smaller groups.
+ * - `kind`: the files `*.KIND.test.ts`, where `unit` stands for plain `*.test.ts`; `only` and `except` are filters.
+ * - `env`: variables, or a function that resolves to them. Those of the caller take precedence, except for PATH.
+ * - `atOnce`: number of files that run at the same time.
+ * - `sample`: what differs in the sample. A suite without it runs only with `--full`.
+ * - `isOnRequest`: the suite runs only if it is named.
  */
-const GROUPS = [
-  { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
-  {
-    packages: /^(kernel|lab|protocols|specs|apps\/(web|cli\/dist\/lab))\//,
-    files: 20,
-    isCold: true,
+const SUITES = {
+  // The files of `npm test`, each with as many seeds as it names.
+  seeds: {
+    kind: "unit",
+    sample: { only: [".sim.", "/simulation"], env: { QUORATE_SEEDS: "10" } },
   },
-  { packages: /^(runtime|services)\//, files: 16, isCold: true },
-];
-/**
- * For groups with `isCold`, where V8 takes a fifth of the time to optimise code that runs only briefly. The others start
- * nodes in threads, and V8 would reject the code cache of these under another flag.
- */
-const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
-setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");
-`;
+  // With QUORATE_SEEDS, the tests of faults take the engines in turn, not each test all three.
+  long: {
+    kind: "long",
+    sample: { env: FEW_SEEDS, except: ["lab-memory.", "partial-partitions.", "zookeeper/groups."] },
+  },
+  agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
+  // Each real application of the files that the sample omits is also used by another file.
+  clients: {
+    kind: "clients",
+    sample: {
+      atOnce: 2,
+      env: { ...FEW_SEEDS, QUORATE_FUZZ_SECONDS: "20" },
+      except: [
+        "etcd/bump-revision.",
+        "etcd/lifecycle.",
+        "etcd/observed",
+        "ethereum/proof-of-authority.",
+        "ethereum/proof-of-work.",
+        "participants/mariadb-engines.",
+        "zookeeper/kazoo-handlers.",
+      ],
+    },
+  },
+  mysql: {
+    kind: "clients",
+    only: ["/mariadb.", "/mariadb-refusals.", "/bank."],
+    env: { QUORATE_TEST_DATABASE: "mysql" },
+    sample: { only: ["/mariadb."] },
+  },
+  // The services on the engines that are not their default.
+  paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS], "etcd/etcdctl."),
+  zab: onEngine("zab", ETCD_CLIENTS, "etcd/etcd3."),
+  raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."], "node-zookeeper."),
+  "newest-node": { kind: "long", only: ["package/package."], env: withNewestNode, sample: {} },
+  // Its data is not in this repository: see tests/README.md.
+  "execution-apis": { kind: "external", only: ["execution-apis"], isOnRequest: true },
+};
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-const [own, passed] = divide(process.argv.slice(2));
-const clients = own.includes("--clients");
-const long = own.includes("--long");
-const filters = own.filter((argument) => !argument.startsWith("--"));
-const files = workspaces()
-  .flatMap((directory) => walk(path.join(directory, "dist")))
-  .filter((file) => file.endsWith(".test.js") && file.endsWith(".clients.test.js") === clients)
-  .filter((file) => !own.includes(isIn(CORE, file) ? "--no-core" : "--core"))
-  // `dist` still contains the output of sources that were moved or deleted.
-  .filter((file) => existsSync(file.replace(/([\\/])dist\1/, "$1src$1").replace(/\.js$/, ".ts")))
-  .filter((file) =>
-    filters.length === 0
-      ? long || !file.endsWith(".long.test.js")
-      : filters.some((filter) => file.includes(filter)),
-  );
-if (files.length === 0) {
-  console.error("no test matches");
-  process.exit(1);
-}
-const inGroups = !long && !clients;
-// A program with several files has twice the time of one file.
-const timeoutMs = inGroups ? 600_000 : 300_000;
-const flags = ["--enable-source-maps", "--test", `--test-timeout=${timeoutMs}`];
-// Much of the time is spent waiting.
-const atOnce = availableParallelism() + (inGroups ? 2 : 1);
-flags.push(`--test-concurrency=${clients ? 1 : atOnce}`);
-const env = { ...(!long && { QUORATE_SEEDS: FEW_SEEDS }), ...process.env };
-// Each start of Node parses these certificates. Only tests with real clients use the network.
-if (!clients) delete env.NODE_EXTRA_CA_CERTS;
-const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
-const { status } = spawnSync(
-  process.execPath,
-  [...flags, ...passed, ...(inGroups ? grouped(files, folder) : files)],
-  { stdio: "inherit", env },
-);
-rmSync(folder, { recursive: true });
-process.exit(status ?? 1);
+const { long, clients, sample, full, names, flags } = readArguments(process.argv.slice(2));
+process.exitCode = sample || full ? await runSuites(chosenSuites(), flags) : runFiltered();
 
-/** The same files, some of them behind programs in `folder` that import several each. */
-function grouped(all, folder) {
-  const programs = GROUPS.flatMap(({ packages, files, isCold }, group) => {
-    const shared = all.filter((file) => isIn(packages, file));
-    return Array.from({ length: Math.ceil(shared.length / files) }, (_, i) => {
-      const imports = shared
-        .slice(i * files, (i + 1) * files)
-        .map((file) => `import ${JSON.stringify(pathToFileURL(path.resolve(file)).href)};\n`);
-      const program = path.join(folder, `${group}-${i}.mjs`);
-      writeFileSync(program, imports.join("") + (isCold ? LESS_INLINING : ""));
-      return program;
-    });
+function runFiltered() {
+  const kinds = clients ? ["clients"] : long || names.length > 0 ? ["unit", "long"] : ["unit"];
+  const files = testFiles(kinds, names);
+  if (files.length === 0) fail("no test matches");
+  return runFiles({ files, flags, env: long ? {} : FEW_SEEDS, inGroups: !long && !clients });
+}
+
+function chosenSuites() {
+  if (long || clients || (sample && full)) fail("--sample and --full take no other option");
+  const known = Object.keys(SUITES).filter((name) => full || "sample" in SUITES[name]);
+  const chosen = names.length > 0 ? names : known.filter((name) => !SUITES[name].isOnRequest);
+  return chosen.map((name) => {
+    if (!known.includes(name)) fail(`there is no suite ${name}, only ${known.join(", ")}`);
+    const { kind, only = [], except = [], env, atOnce } = { ...SUITES[name], ...(sample && SUITES[name].sample) };
+    // A file that is renamed must not leave its suite unnoticed.
+    const stale = [...only, ...except].find((filter) => testFiles([kind], [filter]).length === 0);
+    if (stale !== undefined) fail(`suite ${name}: no test matches ${stale}`);
+    return { name, files: testFiles([kind], only, except), env, atOnce };
   });
-  const isGrouped = (file) => GROUPS.some(({ packages }) => isIn(packages, file));
-  return [...programs, ...all.filter((file) => !isGrouped(file))];
 }
 
-function isIn(packages, file) {
-  return packages.test(file.replaceAll(path.sep, "/"));
+function onEngine(engine, only, sampled) {
+  const env = { QUORATE_TEST_ENGINE: engine };
+  return { kind: "clients", only, env, atOnce: 2, sample: { only: [sampled] } };
 }
 
-function divide(args) {
-  const at = args.indexOf("--");
-  return at < 0 ? [args, []] : [args.slice(0, at), args.slice(at + 1)];
+/** The tests of the packed package take `node` and `npm` from the PATH. */
+async function withNewestNode() {
+  const { peerFile } = await import("../testkit/dist/peers/installed.js");
+  return { PATH: [peerFile("node", "env/bin"), process.env.PATH].join(path.delimiter) };
+}
+
+function readArguments(all) {
+  const end = all.includes("--") ? all.indexOf("--") : all.length;
+  const flag = { type: "boolean" };
+  const options = { long: flag, clients: flag, sample: flag, full: flag };
+  try {
+    const own = parseArgs({ args: all.slice(0, end), options, allowPositionals: true });
+    return { ...own.values, names: own.positionals, flags: all.slice(end + 1) };
+  } catch (error) {
+    return fail(error.message);
+  }
+}
+
+function fail(reason) {
+  console.error(reason);
+  process.exit(2);
 }

@@ -65,7 +65,7 @@ class Cluster {
     } catch (error) {
       return error;
     }
-    while (this.fatal.length === 0) await pause();
+    await until(() => this.fatal.length > 0);
     return this.fatal.splice(0)[0];
   }
 
@@ -141,7 +141,7 @@ test("an earlier change does not shorten the time of a removed node to receive i
     // Half of the second after the first change has passed. A slow machine only makes the measured time longer.
     const startMs = performance.now();
     await cluster.reconfigure("n4", { type: "remove", node: "n4" });
-    while (cluster.fatal.length === 0) await pause();
+    await until(() => cluster.fatal.length > 0);
     assert.ok(performance.now() - startMs > 900);
     assert.match(String(cluster.fatal.splice(0)[0]), /n4 was removed from the cluster/);
   });
@@ -214,12 +214,12 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await cluster.reconfigure("n1", { type: "add", node: "n4", as: "learner", address });
       await cluster.until("n4", (members) => partOf(members, "n4") === "learner");
       await cluster.reconfigure("n1", { type: "remove", node: "n4" });
-      while (cluster.fatal.length === 0) await pause();
+      await until(() => cluster.fatal.length > 0);
       const [error] = cluster.fatal.splice(0);
       assert.match(String(error), /n4 was removed from the cluster/);
       await cluster.stop("n4");
       const others = FOUNDERS.map((name) => cluster.running.get(name)!.node);
-      while (others.some((node) => node.peers.has("n4"))) await pause();
+      await until(() => !others.some((node) => node.peers.has("n4")));
       // The node learns of its removal from its own log, or from the other members.
       const refused = await cluster.refusal("n4");
       assert.match(String(refused), /n4 was removed from the cluster/);

@@ -5,6 +5,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
 
+import { publint } from "publint";
+
 import { COMMAND_MS, exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const MOST_BYTES = 5_000_000;
@@ -24,6 +26,12 @@ test("the package is small, and needs no other", () => {
     .map((entry) => fs.statSync(path.join(entry.parentPath, entry.name)).size);
   const total = sizes.reduce((sum, size) => sum + size, 0);
   assert.ok(total < MOST_BYTES, `${total} bytes`);
+});
+
+test("publint finds no fault in the manifest", async () => {
+  const pkgDir = path.join(installed.directory, "node_modules/quorate");
+  const { messages } = await publint({ pkgDir, pack: false, level: "warning" });
+  assert.deepEqual(messages, []);
 });
 
 test("the package has the licences of what it bundles", () => {

@@ -1,4 +1,4 @@
-/** XA statements that MariaDB refuses, or MySQL if `QUORATE_MYSQLD` is set. */
+/** XA statements that MariaDB refuses, or MySQL in the suite `mysql`. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** Surprising behaviour of MariaDB, or of MySQL if `QUORATE_MYSQLD` is set, and the resulting outcome of the transaction. */
+/** Surprising behaviour of MariaDB, or of MySQL in the suite `mysql`, and the resulting outcome of the transaction. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -14,6 +14,9 @@ import { rpcMethods } from "../rpc/methods.ts";
 import { importChain } from "./imported-chain.fixture.ts";
 
 const DIRECTORY = process.env["QUORATE_EXECUTION_APIS"];
+const HOW = `This suite needs data from outside:
+  git clone --depth 1 https://github.com/ethereum/execution-apis DIR
+  QUORATE_EXECUTION_APIS=DIR/tests npm run test:full -- execution-apis`;
 const SIMULATIONS = "eth_simulateV1";
 
 interface Response {
@@ -51,9 +54,8 @@ function isSame(a: unknown, b: unknown): boolean {
 
 test(
   "most of the public tests for JSON-RPC pass",
-  { skip: DIRECTORY === undefined && "QUORATE_EXECUTION_APIS is not set" },
   async () => {
-    const directory = DIRECTORY!;
+    const directory = DIRECTORY ?? assert.fail(HOW);
     const client = await importChain(directory);
     const filters = new Filters(client);
     const send = client.pool.add.bind(client.pool);

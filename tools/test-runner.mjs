@@ -1,0 +1,142 @@
+/** Finds compiled test files and runs them with `node --test`. The working directory must be the root. */
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+
+import { walk, workspaces } from "./workspaces.mjs";
+
+/**
+ * Packages of which several test files run in one process, which then loads and optimises their modules only once.
+ * Hooks of all these files run first, so those that start clusters are in smaller groups.
+ */
+const GROUPS = [
+  { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
+  {
+    packages: /^(kernel|lab|protocols|specs|apps\/(web|cli\/dist\/lab))\//,
+    files: 20,
+    isCold: true,
+  },
+  { packages: /^(runtime|services)\//, files: 16, isCold: true },
+];
+/**
+ * For groups with `isCold`, where V8 takes a fifth of the time to optimise code that runs only briefly. The others start
+ * nodes in threads, and V8 would reject the code cache of these under another flag.
+ */
+const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
+setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");
+`;
+
+const REPORTER = new URL("test-reporter.mjs", import.meta.url).href;
+
+/** The compiled files of some kinds that contain a part in `only`, if it has any, and none in `except`. */
+export function testFiles(kinds, only = [], except = []) {
+  // `dist` also contains the output of sources that were moved or deleted.
+  return workspaces()
+    .flatMap((directory) => walk(path.join(directory, "src")))
+    .filter((file) => file.endsWith(".test.ts") && kinds.includes(kindOf(file)))
+    .map((file) => file.replaceAll(path.sep, "/").replace("/src/", "/dist/").replace(/ts$/, "js"))
+    .filter((file) => only.length === 0 || only.some((part) => file.includes(part)))
+    .filter((file) => !except.some((part) => file.includes(part)));
+}
+
+/** Returns the exit status. With `inGroups`, several files share a process. */
+export function runFiles({ files, flags, env: defaults, inGroups = false, atOnce }) {
+  const missing = files.find((file) => !existsSync(file));
+  if (missing !== undefined) {
+    console.error(`${missing} is not built: run "npm run build"`);
+    return 1;
+  }
+  const hasClients = kindOf(files[0]) === "clients";
+  // Much of the time is spent waiting.
+  atOnce ??= hasClients ? 1 : availableParallelism() + (inGroups ? 2 : 1);
+  // A program with several files has twice the time of one file.
+  const limits = [`--test-timeout=${inGroups ? 600_000 : 300_000}`, `--test-concurrency=${atOnce}`];
+  const env = { ...defaults, ...process.env, ...(defaults.PATH && { PATH: defaults.PATH }) };
+  // Each start of Node parses these certificates. Only tests with real clients use the network.
+  if (!hasClients) delete env.NODE_EXTRA_CA_CERTS;
+  return withFolder((folder) => {
+    const programs = inGroups ? grouped(files, folder) : files;
+    const args = ["--enable-source-maps", "--test", ...limits, ...flags, ...programs];
+    return spawnSync(process.execPath, args, { stdio: "inherit", env }).status ?? 1;
+  });
+}
+
+/** Runs every suite, whatever fails, and prints a summary. Resolves to the exit status. */
+export async function runSuites(suites, flags) {
+  const results = [];
+  for (const suite of suites) {
+    console.log(`\n== ${suite.name}: ${suite.files.length} files`);
+    const began = performance.now();
+    const result = await runSuite(suite, flags).catch(({ message }) => {
+      return { failed: [message], records: [] };
+    });
+    results.push({ ...result, name: suite.name, ms: performance.now() - began });
+  }
+  printSummary(results);
+  return results.some(({ failed }) => failed.length > 0) ? 1 : 0;
+}
+
+async function runSuite({ files, env = {}, atOnce }, flags) {
+  const variables = typeof env === "function" ? await env() : env;
+  return withFolder((folder) => {
+    const report = path.join(folder, "report");
+    writeFileSync(report, "");
+    const reporters = Object.entries({ spec: "stdout", [REPORTER]: report }).flatMap(([name, to]) => {
+      return [`--test-reporter=${name}`, `--test-reporter-destination=${to}`];
+    });
+    const status = runFiles({ files, flags: [...reporters, ...flags], env: variables, atOnce });
+    const lines = readFileSync(report, "utf8").split("\n").slice(0, -1);
+    const records = lines.map((line) => JSON.parse(line));
+    const failed = records.filter(({ passed }) => passed === false).map(({ file }) => path.relative(".", file));
+    if (status !== 0 && failed.length === 0) failed.push(`exit status ${status}`);
+    return { failed, records };
+  });
+}
+
+function printSummary(results) {
+  const seconds = (ms) => `${Math.round(ms / 1000)} s`;
+  console.log("\n== summary");
+  for (const { name, records } of results) {
+    for (const { skipped } of records) if (skipped) console.log(`skipped in ${name}: ${skipped}`);
+  }
+  for (const { name, ms, failed, records } of results) {
+    console.log(`${name.padEnd(16)}${seconds(ms).padStart(7)}  ${failed.length > 0 ? "FAILED" : "passed"}`);
+    const slow = records.filter((each) => each.ms > 30_000).toSorted((a, b) => b.ms - a.ms);
+    for (const each of slow) console.log(`${seconds(each.ms).padStart(23)}  ${path.relative(".", each.file)}`);
+  }
+  for (const { name, failed } of results) {
+    for (const file of failed) console.log(`failed in ${name}: ${file}`);
+  }
+}
+
+/** The same files, some of them behind programs in `folder` that import several each. */
+function grouped(all, folder) {
+  const programs = GROUPS.flatMap(({ packages, files, isCold }, group) => {
+    const shared = all.filter((file) => packages.test(file));
+    return Array.from({ length: Math.ceil(shared.length / files) }, (_, i) => {
+      const imports = shared
+        .slice(i * files, (i + 1) * files)
+        .map((file) => `import ${JSON.stringify(pathToFileURL(path.resolve(file)).href)};\n`);
+      const program = path.join(folder, `${group}-${i}.mjs`);
+      writeFileSync(program, imports.join("") + (isCold ? LESS_INLINING : ""));
+      return program;
+    });
+  });
+  const isGrouped = (file) => GROUPS.some(({ packages }) => packages.test(file));
+  return [...programs, ...all.filter((file) => !isGrouped(file))];
+}
+
+function kindOf(file) {
+  return /\.(long|clients|external)\.test\./.exec(file)?.[1] ?? "unit";
+}
+
+function withFolder(use) {
+  const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
+  try {
+    return use(folder);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
