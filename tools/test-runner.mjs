@@ -83,13 +83,17 @@ async function runSuite({ files, env = {}, atOnce }, flags) {
   return withFolder((folder) => {
     const report = path.join(folder, "report");
     writeFileSync(report, "");
-    const reporters = Object.entries({ spec: "stdout", [REPORTER]: report }).flatMap(([name, to]) => {
-      return [`--test-reporter=${name}`, `--test-reporter-destination=${to}`];
-    });
+    const reporters = Object.entries({ spec: "stdout", [REPORTER]: report }).flatMap(
+      ([name, to]) => {
+        return [`--test-reporter=${name}`, `--test-reporter-destination=${to}`];
+      },
+    );
     const status = runFiles({ files, flags: [...reporters, ...flags], env: variables, atOnce });
     const lines = readFileSync(report, "utf8").split("\n").slice(0, -1);
     const records = lines.map((line) => JSON.parse(line));
-    const failed = records.filter(({ passed }) => passed === false).map(({ file }) => path.relative(".", file));
+    const failed = records
+      .filter(({ passed }) => passed === false)
+      .map(({ file }) => path.relative(".", file));
     if (status !== 0 && failed.length === 0) failed.push(`exit status ${status}`);
     return { failed, records };
   });
@@ -102,9 +106,12 @@ function printSummary(results) {
     for (const { skipped } of records) if (skipped) console.log(`skipped in ${name}: ${skipped}`);
   }
   for (const { name, ms, failed, records } of results) {
-    console.log(`${name.padEnd(16)}${seconds(ms).padStart(7)}  ${failed.length > 0 ? "FAILED" : "passed"}`);
+    console.log(
+      `${name.padEnd(16)}${seconds(ms).padStart(7)}  ${failed.length > 0 ? "FAILED" : "passed"}`,
+    );
     const slow = records.filter((each) => each.ms > 30_000).toSorted((a, b) => b.ms - a.ms);
-    for (const each of slow) console.log(`${seconds(each.ms).padStart(23)}  ${path.relative(".", each.file)}`);
+    for (const each of slow)
+      console.log(`${seconds(each.ms).padStart(23)}  ${path.relative(".", each.file)}`);
   }
   for (const { name, failed } of results) {
     for (const file of failed) console.log(`failed in ${name}: ${file}`);

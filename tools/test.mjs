@@ -89,7 +89,13 @@ function chosenSuites() {
   const chosen = names.length > 0 ? names : known.filter((name) => !SUITES[name].isOnRequest);
   return chosen.map((name) => {
     if (!known.includes(name)) fail(`there is no suite ${name}, only ${known.join(", ")}`);
-    const { kind, only = [], except = [], env, atOnce } = { ...SUITES[name], ...(sample && SUITES[name].sample) };
+    const {
+      kind,
+      only = [],
+      except = [],
+      env,
+      atOnce,
+    } = { ...SUITES[name], ...(sample && SUITES[name].sample) };
     // A file that is renamed must not leave its suite unnoticed.
     const stale = [...only, ...except].find((filter) => testFiles([kind], [filter]).length === 0);
     if (stale !== undefined) fail(`suite ${name}: no test matches ${stale}`);

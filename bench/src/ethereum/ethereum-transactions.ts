@@ -17,7 +17,7 @@ interface Fields {
 }
 
 export const CHAIN_ID = 31_337;
-/** The first funded account of Hardhat, of ganache with its mnemonic, and of this project. */
+/** The first funded account of Hardhat and of this project. */
 const wallet = new Wallet("0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80");
 const RECIPIENT = "0x00000000000000000000000000000000000000aa";
 /** transfer(address,uint256) */

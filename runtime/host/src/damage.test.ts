@@ -106,7 +106,6 @@ async function execute(group: Group<number>, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await group.execute(new Uint8Array(200).fill(i));
 }
 
-
 for (const engine of ["raft", "paxos", "zab"] as const) {
   test(`on ${engine}, a follower with damage in the middle of its log fetches the entries from the others and serves`, () =>
     withCluster(engine, ["n1", "n2", "n3"], async (cluster) => {

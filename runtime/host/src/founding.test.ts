@@ -69,7 +69,6 @@ function stop(nodes: Iterable<Running>): Promise<unknown> {
   return Promise.all([...nodes].map(({ node }) => node.stop({ graceMs: 1 })));
 }
 
-
 async function withDirectory(run: (directory: string) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-founding-"));
   try {

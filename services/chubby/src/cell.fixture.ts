@@ -30,7 +30,11 @@ export interface ServiceOptions {
   readonly settings?: SessionSettings;
 }
 
-function serverOf(group: Group<CellResult>, cell: Cell, { tokens, ...options }: ServiceOptions): ChubbyServer {
+function serverOf(
+  group: Group<CellResult>,
+  cell: Cell,
+  { tokens, ...options }: ServiceOptions,
+): ChubbyServer {
   const identities = new Identities(tokens);
   const common = { settings: SETTINGS, onError: () => {} };
   return new ChubbyServer({ group, cell, identities, ...common, ...options });

@@ -4,6 +4,7 @@ import type { TestContext } from "node:test";
 
 import { type Group, type Node } from "@quorate/host";
 import { router, upgradeRouter } from "@quorate/http";
+import { defaultsOf } from "@quorate/service/settings";
 import { rethrow, startService } from "@quorate/testkit/service";
 import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
@@ -36,16 +37,28 @@ export async function startDocuments(
   options: ServiceOptions = {},
   dataDir?: string,
 ): Promise<RunningService> {
-  const started = await startService(service, ({ node, group: own }) => {
-  const documents = new DocumentStore();
-  const group = node.replicate({ ...own, machine: documents });
-  const server = new DocumentServer({ node, group, documents, presenceId: own.id + 1, onError: rethrow, ...options });
-const http = {
-    handler: router({ routes: () => new Map() }),
-    onUpgrade: upgradeRouter({ upgrades: () => [...server.upgrades], hostNames: () => [] }),
-};
-    return { documents, group, server, http, close: () => server.close(100) };
-  }, dataDir === undefined ? {} : { dataDir });
+  const started = await startService(
+    service,
+    ({ node, group: own }) => {
+      const documents = new DocumentStore();
+      const group = node.replicate({ ...own, machine: documents });
+      const server = new DocumentServer({
+        node,
+        group,
+        documents,
+        presenceId: own.id + 1,
+        onError: rethrow,
+        ...options,
+        settings: { ...defaultsOf(settings), ...options },
+      });
+      const http = {
+        handler: router({ routes: () => new Map() }),
+        onUpgrade: upgradeRouter({ upgrades: () => [...server.upgrades], hostNames: () => [] }),
+      };
+      return { documents, group, server, http, close: () => server.close(100) };
+    },
+    dataDir === undefined ? {} : { dataDir },
+  );
   t.after(started.stop);
   return { ...started, url: `ws://${started.endpoint}/documents` };
 }
@@ -77,4 +90,3 @@ export function openWithYWebsocket(
   });
   return { doc, text: doc.getText("text"), provider };
 }
-

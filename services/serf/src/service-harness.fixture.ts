@@ -56,5 +56,3 @@ export async function run(
   const addresses = { gossip, rpc };
   return { service, addresses, log, address: `127.0.0.1:${gossip.port}` };
 }
-
-

@@ -112,7 +112,7 @@ test("metrics count outcomes, and the branches that recovery ends or finds contr
 
 test("a participant is down while its polls fail", async (t) => {
   const { manager, bob } = await startAccounts(t);
-  const becomes = (name: string, value: number): Promise<void> => {
+  const becomes = (name: string, value: number): Promise<unknown> => {
     const holds = async () => (await sample(manager.metrics.registry, name)) === value;
     return until(`${name} is ${value}`, holds);
   };

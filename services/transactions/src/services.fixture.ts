@@ -122,7 +122,6 @@ export class Account {
   }
 }
 
-
 export interface Manager {
   readonly metrics: Node["metrics"];
   readonly server: TransactionServer;
@@ -150,15 +149,18 @@ export async function startManager(
   keyspaces: ReadonlyMap<string, Keyspace> = new Map(),
 ): Promise<Manager> {
   let denial: string | undefined;
-  const { node, ledger, server, dataDir, endpoint, stop } = await startService(transactions, ({ node, group: own }) => {
-  const ledger = new Ledger();
-  const group = node.replicate({ ...own, machine: ledger });
-  const times = { recoveryMs: 40, graceMs: 100 };
-  const denialOf = (): string | undefined => denial;
-  const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, ...times });
-  const http = { handler: router({ routes: () => server.routes }) };
-  return { ledger, server, http, close: () => server.close() };
-});
+  const { node, ledger, server, dataDir, endpoint, stop } = await startService(
+    transactions,
+    ({ node, group: own }) => {
+      const ledger = new Ledger();
+      const group = node.replicate({ ...own, machine: ledger });
+      const times = { recoveryMs: 40, graceMs: 100 };
+      const denialOf = (): string | undefined => denial;
+      const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, ...times });
+      const http = { handler: router({ routes: () => server.routes }) };
+      return { ledger, server, http, close: () => server.close() };
+    },
+  );
   await until("the ledger has a name", () => ledger.name !== "");
   return {
     metrics: node.metrics,

@@ -13,7 +13,6 @@ import { recover, restore } from "./continued-cluster.ts";
 
 const ETHEREUM = 30;
 
-
 function emptyGroup(id: number, name: string): OpenGroupState {
   // The pieces of a first state are those of an open snapshot.
   return firstState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;

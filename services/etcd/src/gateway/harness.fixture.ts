@@ -14,6 +14,7 @@ import {
 import { type MessageCodec } from "@quorate/grpc";
 import { type Group, type Node } from "@quorate/host";
 import { type Address } from "@quorate/net";
+import { defaultsOf } from "@quorate/service/settings";
 import { ANY_PORT, startService } from "@quorate/testkit/service";
 import { until } from "@quorate/testkit/wait";
 
@@ -58,7 +59,7 @@ export interface Member {
   readonly address: Address;
 }
 
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members">;
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> & Partial<EtcdSettings>;
 
 export class TestCluster {
   readonly members = new Map<string, Member>();
@@ -91,12 +92,17 @@ export class TestCluster {
         { peerUrls: [`http://${each}:2380`], clientUrls: [`http://${each}:2379`] },
       ]),
     );
-    const started = await startService(etcd, ({ node, group: own }) => {
-    const store = new EtcdStore();
-    const group = node.replicate({ ...own, machine: store });
-    const server = new EtcdServer({ node, group, store, members, ...this.options });
-    return { group, store, server, close: () => server.close(0) };
-    }, { name, members: addresses, dataDir: path.join(directory, name) });
+    const started = await startService(
+      etcd,
+      ({ node, group: own }) => {
+        const store = new EtcdStore();
+        const group = node.replicate({ ...own, machine: store });
+        const settings = { ...defaultsOf(table), ...this.options };
+const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
+        return { group, store, server, close: () => server.close(0) };
+      },
+      { name, members: addresses, dataDir: path.join(directory, name) },
+    );
     const member = { ...started, name, address: await started.server.listen(ANY_PORT) };
     this.members.set(name, member);
     return member;

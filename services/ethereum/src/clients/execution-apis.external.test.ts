@@ -52,34 +52,31 @@ function isSame(a: unknown, b: unknown): boolean {
   }
 }
 
-test(
-  "most of the public tests for JSON-RPC pass",
-  async () => {
-    const directory = DIRECTORY ?? assert.fail(HOW);
-    const client = await importChain(directory);
-    const filters = new Filters(client);
-    const send = client.pool.add.bind(client.pool);
-    const methods = rpcMethods({ client, send, version: "quorate", peers: () => 0 }, filters);
-    const dispatcher = new Dispatcher({ methods, onBug: () => {} });
-    const answer = async (request: string): Promise<Response> => {
-      return JSON.parse((await dispatcher.answer(request, ""))!) as Response;
-    };
-    const passed = { simulations: 0, others: 0 };
-    const failed: string[] = [];
-    const folders = readdirSync(directory, { withFileTypes: true }).filter((each) =>
-      each.isDirectory(),
-    );
-    for (const { name } of folders) {
-      for (const file of readdirSync(path.join(directory, name))) {
-        const isPassed = await passes(path.join(directory, name, file), answer);
-        if (!isPassed) failed.push(`${name}/${file}`);
-        else if (name === SIMULATIONS) passed.simulations++;
-        else passed.others++;
-      }
+test("most of the public tests for JSON-RPC pass", async () => {
+  const directory = DIRECTORY ?? assert.fail(HOW);
+  const client = await importChain(directory);
+  const filters = new Filters(client);
+  const send = client.pool.add.bind(client.pool);
+  const methods = rpcMethods({ client, send, version: "quorate", peers: () => 0 }, filters);
+  const dispatcher = new Dispatcher({ methods, onBug: () => {} });
+  const answer = async (request: string): Promise<Response> => {
+    return JSON.parse((await dispatcher.answer(request, ""))!) as Response;
+  };
+  const passed = { simulations: 0, others: 0 };
+  const failed: string[] = [];
+  const folders = readdirSync(directory, { withFileTypes: true }).filter((each) =>
+    each.isDirectory(),
+  );
+  for (const { name } of folders) {
+    for (const file of readdirSync(path.join(directory, name))) {
+      const isPassed = await passes(path.join(directory, name, file), answer);
+      if (!isPassed) failed.push(`${name}/${file}`);
+      else if (name === SIMULATIONS) passed.simulations++;
+      else passed.others++;
     }
-    filters.close();
-    const report = `${JSON.stringify(passed)}\n${failed.join("\n")}`;
-    if (process.env["QUORATE_REPORT"] !== undefined) console.log(report);
-    assert.ok(passed.others >= 125 && passed.simulations >= 85, report);
-  },
-);
+  }
+  filters.close();
+  const report = `${JSON.stringify(passed)}\n${failed.join("\n")}`;
+  if (process.env["QUORATE_REPORT"] !== undefined) console.log(report);
+  assert.ok(passed.others >= 125 && passed.simulations >= 85, report);
+});

@@ -16,7 +16,8 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   const network = await startNetwork(t, { kind });
   const [first, second, third, fourth] = [...network.running.values()] as Running[];
   const one = await transfer(first!.url, 0);
-  for (const { url } of network.running.values()) await until("a block has it", isIn(url, one), CHAIN_MS);
+  for (const { url } of network.running.values())
+    await until("a block has it", isIn(url, one), CHAIN_MS);
   await fourth!.stop();
   const two = await transfer(second!.url, 1);
   await until("three validators go on", isIn(third!.url, two), CHAIN_MS);
@@ -48,11 +49,15 @@ test("clients of a node that restarts at once see none of its earlier blocks as 
   const again = await network.start("n1");
   clock.mock.restore();
   const lowest = new Set<number>();
-  await until("the chain goes on", async () => {
-    const height = Number((await call(again.url, "eth_blockNumber")).result);
-    if (height < Number(last.number)) lowest.add(height);
-    return height > Number(last.number);
-  }, CHAIN_MS);
+  await until(
+    "the chain goes on",
+    async () => {
+      const height = Number((await call(again.url, "eth_blockNumber")).result);
+      if (height < Number(last.number)) lowest.add(height);
+      return height > Number(last.number);
+    },
+    CHAIN_MS,
+  );
   assert.deepEqual([...lowest], []);
 });
 

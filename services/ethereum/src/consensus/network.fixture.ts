@@ -47,22 +47,26 @@ export class Network {
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
-    const started = await startService(ethereum, ({ node, group }) => {
-    const chain = new NetworkNode({
-      node,
-      ids: [group.id, group.id + 1],
-      dataDir: path.join(dataDir, "ethereum"),
-      chain: networkChain(31_337),
-      stateHistory: 8,
-      validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
-      key,
-      origins: [],
-      tls: undefined,
-      version: "test",
-      ...this.settings,
-    });
-    return { chain, close: () => chain.close() };
-}, { name, members: this.addresses, dataDir, onFatal });
+    const started = await startService(
+      ethereum,
+      ({ node, group }) => {
+        const chain = new NetworkNode({
+          node,
+          ids: [group.id, group.id + 1],
+          dataDir: path.join(dataDir, "ethereum"),
+          chain: networkChain(31_337),
+          stateHistory: 8,
+          validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
+          key,
+          origins: [],
+          tls: undefined,
+          version: "test",
+          ...this.settings,
+        });
+        return { chain, close: () => chain.close() };
+      },
+      { name, members: this.addresses, dataDir, onFatal },
+    );
     const { chain } = started;
     const { port } = await chain.listen(ANY_PORT);
     const stop = async (): Promise<void> => {
@@ -90,7 +94,6 @@ export async function startNetwork(t: TestContext, settings: Settings): Promise<
 export function keyOf(name: string): Uint8Array {
   return derivedKey("test", name);
 }
-
 
 /** Sends 1 wei from a funded account of the usual chain. Returns the hash of the transaction. */
 export async function transfer(url: string, nonce: number): Promise<unknown> {

@@ -25,16 +25,24 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
     return validators.find((each) => each.address === address);
   };
   const becomes = (status: string, node = founder) => {
-    return until(`${address} is ${status}`, async () => (await summary(node))?.status === status, CHAIN_MS);
+    return until(
+      `${address} is ${status}`,
+      async () => (await summary(node))?.status === status,
+      CHAIN_MS,
+    );
   };
 
   const fifth = await network.start("n5", key);
   assert.ok(await fifth.chain.inspection!.stake("deposit", STAKE));
   await becomes("active");
-  await until("the newcomer has proposed a block", async () => {
-    const blocks = await founder.chain.inspection!.blocks(20);
-    return blocks.some(({ proposer }) => proposer === address);
-  }, CHAIN_MS);
+  await until(
+    "the newcomer has proposed a block",
+    async () => {
+      const blocks = await founder.chain.inspection!.blocks(20);
+      return blocks.some(({ proposer }) => proposer === address);
+    },
+    CHAIN_MS,
+  );
 
   await fifth.stop();
   await becomes("jailed");
@@ -44,16 +52,24 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
   // A second node with the same key. It has other transactions when both propose a block, and votes for its own.
   const twin = await network.start("n6", key);
   let nonce = 0;
-  await until("there is evidence", async () => {
-    for (let i = 0; i < 20; i++) await transfer(twin.url, nonce++);
-    return (await summary(founder))?.status === "expelled";
-  }, CHAIN_MS);
+  await until(
+    "there is evidence",
+    async () => {
+      for (let i = 0; i < 20; i++) await transfer(twin.url, nonce++);
+      return (await summary(founder))?.status === "expelled";
+    },
+    CHAIN_MS,
+  );
   for (const node of network.running.values()) await becomes("expelled", node);
   const expected = { address, power: 0, stake: "0", status: "expelled", releasedAt: 0 };
   assert.deepEqual(await summary(founder), expected);
   const { height } = (await founder.chain.inspection!.blocks(1))[0]!;
-  await until("the chain goes on", async () => {
-    return (await founder.chain.inspection!.blocks(1))[0]!.height > height + 3;
-  }, CHAIN_MS);
+  await until(
+    "the chain goes on",
+    async () => {
+      return (await founder.chain.inspection!.blocks(1))[0]!.height > height + 3;
+    },
+    CHAIN_MS,
+  );
   assert.deepEqual(network.problems, []);
 });

@@ -115,10 +115,7 @@ test("an agent with a key rejects plain packets and streams", async (t) => {
     c.service.agent.join([a.address], false),
     /Encryption is configured|encryption is not configured|no address/,
   );
-  await until(
-    "the stream was rejected",
-    () => a.service.agent.counters.streamFaults.message > 0,
-  );
+  await until("the stream was rejected", () => a.service.agent.counters.streamFaults.message > 0);
   assert.equal(statuses(a), "a alive, b alive");
   assert.equal(statuses(c), "c alive");
 });
@@ -226,9 +223,6 @@ test("invalid addresses of members do not stop the agent", async (t) => {
     "all are in the member list",
     () => a.service.agent.members().length === 2 + nowhere.length,
   );
-  await until(
-    "packets to them were dropped",
-    () => a.service.agent.counters.packetsDropped > 0,
-  );
+  await until("packets to them were dropped", () => a.service.agent.counters.packetsDropped > 0);
   await a.service.agent.userEvent("still there", new Uint8Array(0), false);
 });

@@ -116,7 +116,7 @@ export function resetSession(branch: MariaDbBranch): Promise<void> {
   return new Promise((resolve) => held.connection.reset(resolve));
 }
 
-export function untilNothingIsInDoubt(): Promise<void> {
+export function untilNothingIsInDoubt(): Promise<unknown> {
   return until("nothing is in doubt", async () => {
     return (await manager.server.list()).transactions.length === 0;
   });

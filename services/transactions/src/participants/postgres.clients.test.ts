@@ -66,7 +66,7 @@ async function countItems(): Promise<number> {
   return Number((await query("SELECT count(*) FROM items")).rows[0].count);
 }
 
-function untilNothingIsPrepared(): Promise<void> {
+function untilNothingIsPrepared(): Promise<unknown> {
   return until("nothing is prepared", async () => {
     return (await query("SELECT FROM pg_prepared_xacts")).rowCount === 0;
   });

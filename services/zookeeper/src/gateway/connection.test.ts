@@ -16,7 +16,6 @@ const watched = (out: JuteWriter): void => {
   out.boolean(true);
 };
 
-
 /** Ends the connection, then executes what it has requested. */
 async function endBeforeReplies(client: RawClient, { server, group }: Served): Promise<void> {
   client.end();
