@@ -31,7 +31,7 @@ const SUITES = {
   // The files of `npm test`, each with as many seeds as it names.
   seeds: {
     kind: "unit",
-    sample: { only: [".sim.", "/simulation"], env: { QUORATE_SEEDS: "10" } },
+    sample: { only: [".sim.", "/simulation/", "specs/"], env: { QUORATE_SEEDS: "10" } },
   },
   // With QUORATE_SEEDS, the tests of faults take the engines in turn, not each test all three.
   long: {

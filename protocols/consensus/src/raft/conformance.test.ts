@@ -5,7 +5,7 @@ import {
   comparedEngineOf,
   playSuite,
   raftEngine,
-} from "../conformance/engines.test.ts";
+} from "../conformance/engines.long.test.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64 };
 

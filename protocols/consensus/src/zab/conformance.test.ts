@@ -7,7 +7,7 @@ import {
   playSuite,
   raftEngine,
   zabEngine,
-} from "../conformance/engines.test.ts";
+} from "../conformance/engines.long.test.ts";
 
 const narrow = { inflightMessages: 1, appendBytes: 64 };
 

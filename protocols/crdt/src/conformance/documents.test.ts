@@ -20,7 +20,7 @@ import {
   textRoot,
 } from "../document/index.ts";
 import { type Model, type Subject } from "./index.ts";
-import { examine } from "./examine.test.ts";
+import { examine } from "./examine.long.test.ts";
 
 /** The suite's replica names as client ids. */
 const CLIENTS: readonly string[] = ["a", "b", "c", "observer", "victim"];
