@@ -116,7 +116,7 @@ test("new connections get the new certificate, without a restart of the port", a
     checkServerIdentity: () => undefined,
   });
   await once(connect, "data");
-  assert.equal(connect.getPeerX509Certificate()?.subject, "CN=a");
+  assert.equal(connect.getPeerX509Certificate()?.subject, "CN=first");
   connect.destroy();
   before.destroy();
 });
