@@ -120,8 +120,12 @@ function printSummary(results) {
 
 /** The same files, some of them behind programs in `folder` that import several each. */
 function grouped(all, folder) {
+  // A cluster that a hook starts would lose its leader while the tests of other files block the process.
+  const sharing = all.filter(
+    (file) => !/^before\(.*Cluster\.start/ms.test(readFileSync(file, "utf8")),
+  );
   const programs = GROUPS.flatMap(({ packages, files, isCold }, group) => {
-    const shared = all.filter((file) => packages.test(file));
+    const shared = sharing.filter((file) => packages.test(file));
     return Array.from({ length: Math.ceil(shared.length / files) }, (_, i) => {
       const imports = shared
         .slice(i * files, (i + 1) * files)
@@ -131,7 +135,8 @@ function grouped(all, folder) {
       return program;
     });
   });
-  const isGrouped = (file) => GROUPS.some(({ packages }) => packages.test(file));
+  const isGrouped = (file) =>
+    sharing.includes(file) && GROUPS.some(({ packages }) => packages.test(file));
   return [...programs, ...all.filter((file) => !isGrouped(file))];
 }
 

@@ -59,7 +59,8 @@ export interface Member {
   readonly address: Address;
 }
 
-type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> & Partial<EtcdSettings>;
+type ServerOptions = Omit<EtcdServerOptions, "node" | "group" | "store" | "members" | "settings"> &
+  Partial<EtcdSettings>;
 
 export class TestCluster {
   readonly members = new Map<string, Member>();
@@ -98,7 +99,7 @@ export class TestCluster {
         const store = new EtcdStore();
         const group = node.replicate({ ...own, machine: store });
         const settings = { ...defaultsOf(table), ...this.options };
-const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
+        const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
         return { group, store, server, close: () => server.close(0) };
       },
       { name, members: addresses, dataDir: path.join(directory, name) },
