@@ -1,4 +1,4 @@
-/** What real Yjs clients need, and other servers do not give them. Each test has a row in docs/guides/documents.md. */
+/** What real Yjs clients need, and other servers do not give them. See docs/guides/documents.md. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

@@ -7,6 +7,7 @@ const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
   ["transactions", () => import("@quorate/transactions/simulation")],
   ["zookeeper", () => import("@quorate/zookeeper/simulation")],
   ["etcd", () => import("@quorate/etcd/simulation")],
+  ["documents", () => import("@quorate/documents/simulation")],
 ]);
 
 export const SUBJECT_NAMES: readonly string[] = [

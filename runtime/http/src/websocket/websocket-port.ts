@@ -62,11 +62,6 @@ export class WebSocketPort {
     return this.server.clients.size;
   }
 
-  /** Sends a close frame to all present clients. */
-  closeAll(code: number, reason: string): void {
-    for (const connection of this.server.clients) connection.close(code, reason);
-  }
-
   /** Ends all connections at once. */
   terminate(): void {
     for (const connection of this.server.clients) connection.terminate();

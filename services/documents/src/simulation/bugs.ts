@@ -1,0 +1,118 @@
+/**
+ * Bugs that the simulation must find. The service had the first five. Each replaces a method of the objects of one run,
+ * so the production code has no switches for them.
+ */
+
+import { Doc, erasureOf, mergeUpdates } from "@quorate/crdt/document";
+import type { Bug } from "@quorate/simulation";
+
+import type { Connection } from "../gateway/connection.ts";
+import type { DocumentGateway } from "../gateway/gateway.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { restoring } from "../state/restoring.ts";
+
+export interface PlantedBug extends Bug {
+  readonly inStore?: (store: DocumentStore) => void;
+  readonly inGateway?: (gateway: DocumentGateway) => void;
+  readonly inConnection?: (connection: Connection) => void;
+}
+
+const SEARCH = { scenarios: ["swarm"], settings: { pauseMs: 200 } };
+
+export const BUGS: readonly PlantedBug[] = [
+  {
+    name: "refused-token-keeps-session",
+    sentence: "a refused token ends the session of its document",
+    breaks: ["access"],
+    ...SEARCH,
+    inConnection(connection) {
+      connection["refuse"] = (address) => connection["ignore"](address);
+    },
+  },
+  {
+    name: "refuses-long-edits",
+    sentence: "an edit that is longer than an entry of the log is stored in parts",
+    breaks: ["acceptance"],
+    ...SEARCH,
+    inGateway({ editing }) {
+      editing.refusalOf = (bytes) =>
+        bytes > editing["calls"].partBytes ? { type: "invalid", reason: "too large" } : undefined;
+    },
+  },
+  {
+    name: "restore-replaces-everything",
+    sentence: "a restore applies only the difference to the version",
+    breaks: ["durability"],
+    ...SEARCH,
+    inGateway(gateway) {
+      const [calls, { documents, randomId }] = [gateway["calls"], gateway["options"]];
+      const execute = calls.execute.bind(calls);
+      calls.execute = (command, reply) => {
+        if (command.type !== "restore") return execute(command, reply);
+        const { packed } = documents.documents.get(command.name)!.versionAt(command.versionMs)!;
+        const copy = restoring(new Doc({ client: 0 }), packed, randomId());
+        execute(
+          { ...command, update: mergeUpdates([erasureOf(documents.read(command.name)), copy]) },
+          reply,
+        );
+      };
+    },
+  },
+  {
+    name: "restore-is-unconditional",
+    sentence: "a restore is computed again if another one was executed first",
+    breaks: ["restore"],
+    ...SEARCH,
+    inStore(store) {
+      const restore = store["restore"].bind(store);
+      store["restore"] = (document, command, timeMs) =>
+        restore(document, { ...command, restores: document.restores }, timeMs);
+    },
+  },
+  {
+    name: "acknowledges-first-queued-edit",
+    sentence: "acknowledgements are withheld until all edits that hocuspocus has queued are stored",
+    breaks: ["durability"],
+    ...SEARCH,
+    inConnection(connection) {
+      const begin = connection["begin"].bind(connection);
+      connection["begin"] = (...opening) => {
+        begin(...opening);
+        for (const session of connection["sessions"].values())
+          session["acknowledgements"].onAsked = () => {};
+      };
+    },
+  },
+  {
+    name: "syncs-from-stale-node",
+    sentence: "a node catches up with the log before it syncs a client",
+    breaks: ["durability"],
+    ...SEARCH,
+    inGateway(gateway) {
+      gateway["calls"].catchUp = (reply) => reply(true);
+    },
+  },
+  {
+    name: "snapshot-reaches-no-client",
+    sentence: "clients get the edits in a snapshot that their node installs",
+    breaks: ["liveness"],
+    scenarios: ["cut-new-leaders", "leader-and-follower"],
+    settings: { pauseMs: 400, editors: 8, checkpointBytes: 500 },
+    inGateway({ rooms }) {
+      rooms.resend = () => {};
+    },
+  },
+  {
+    name: "snapshot-drops-parts",
+    sentence: "a snapshot has the parts of incomplete commands",
+    breaks: ["equal-replicas", "durability", "liveness"],
+    ...SEARCH,
+    inStore(store) {
+      const install = store.install.bind(store);
+      store.install = (state) => {
+        install(state);
+        store["partial"].expire(Infinity);
+      };
+    },
+  },
+];

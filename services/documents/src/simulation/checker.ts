@@ -1,0 +1,148 @@
+/** The guarantees of documents, checked against what clients and operators have done and were told. */
+
+import {
+  type Doc,
+  encodeSnapshot,
+  includes,
+  mergeUpdates,
+  snapshotOf,
+} from "@quorate/crdt/document";
+import type { Guarantee } from "@quorate/simulation";
+
+import { letterOf, lettersOf } from "./notes.ts";
+
+export const GUARANTEES: readonly Guarantee[] = [
+  { name: "strong-convergence", sentence: "copies with the same updates have the same content" },
+  {
+    name: "durability",
+    sentence: "an acknowledged edit is in every copy that is synced later, and is never lost",
+  },
+  {
+    name: "restore",
+    sentence: "a restore brings back a version once, and removes no edit that is sent after it",
+  },
+  {
+    name: "acceptance",
+    sentence: "an edit with a valid token is not refused, whatever its length",
+  },
+  { name: "access", sentence: "an edit after a refused token reaches no other copy" },
+];
+
+export interface ClientEdit {
+  readonly update: Uint8Array;
+  /** The letter that it inserts, or "". */
+  readonly letter: string;
+}
+
+export class Checker {
+  /** Acknowledged edits, in the order of their acknowledgements. */
+  readonly acknowledged: ClientEdit[] = [];
+  /** Letters that have not left their clients. */
+  readonly unsent: Set<string> = new Set();
+  /** Letters that were sent only without a valid token. */
+  readonly forbidden: Set<string> = new Set();
+  private readonly violated: (guarantee: string, text: string) => void;
+  private readonly typed: string[] = [];
+  private deleted = "";
+  /** The letters of the versions that are being restored. */
+  private readonly restoring = new Set<{ readonly version: string }>();
+  /** Letters that earlier restores may have removed. */
+  private readonly reverted = new Set<string>();
+  /** Content by the ids that a copy has received and deleted. */
+  private readonly contents = new Map<string, string>();
+
+  constructor(violated: (guarantee: string, text: string) => void) {
+    this.violated = violated;
+  }
+
+  nextLetter(): string {
+    const letter = letterOf(this.typed.length);
+    this.typed.push(letter);
+    return letter;
+  }
+
+  onDeleted(letter: string): void {
+    this.deleted += letter;
+  }
+
+  /** @param stored - The copy of the acknowledging node, unless that has crashed since. */
+  onAcknowledged(edits: readonly ClientEdit[], stored: Doc | undefined): void {
+    this.acknowledged.push(...edits);
+    if (stored !== undefined && !hasAll(stored, edits)) {
+      this.violated("durability", "a node has acknowledged an edit that it has not applied");
+    }
+  }
+
+  /**
+   * A node with the letters `before` begins to restore a version. Returns the function for its end, which takes the
+   * letters at that time if this restore, and no other, was executed.
+   */
+  onRestore(version: string, before: string): (after: string | undefined) => void {
+    const restore = { version };
+    const deletions = this.deleted.length;
+    this.restoring.add(restore);
+    return (after) => {
+      if (!this.restoring.delete(restore)) return;
+      for (const letter of this.typed)
+        if (this.mayRevert(version, letter)) this.reverted.add(letter);
+      if (after === undefined) return;
+      for (const letter of this.typed) {
+        const isWanted = version.includes(letter);
+        if (before.includes(letter) === isWanted || after.includes(letter) === isWanted) continue;
+        if (isWanted && this.deleted.includes(letter, deletions)) continue;
+        this.violated(
+          "restore",
+          `a restore has not ${isWanted ? "inserted" : "removed"} ${letter}`,
+        );
+      }
+    };
+  }
+
+  /** Checks a copy that must have the first `count` acknowledged edits. */
+  checkCopy(owner: string, doc: Doc, count: number = this.acknowledged.length): void {
+    const edits = this.acknowledged.slice(0, count);
+    if (!hasAll(doc, edits))
+      return this.violated("durability", `${owner} lacks an acknowledged edit`);
+    const letters = lettersOf(doc);
+    if (new Set(letters).size < letters.length)
+      this.violated("restore", `${owner} has a letter twice`);
+    for (const { letter } of edits) {
+      if (letters.includes(letter) || this.mayBeGone(letter)) continue;
+      this.violated(
+        "durability",
+        `${owner} has lost ${letter}, which no client or restore has deleted`,
+      );
+    }
+    const ids = idsOf(doc);
+    if ((this.contents.get(ids) ?? letters) !== letters) {
+      this.violated("strong-convergence", `${owner} differs from a copy with the same updates`);
+    }
+    this.contents.set(ids, letters);
+  }
+
+  /** Checks the copy of a node for edits without a valid token. */
+  checkAccess(node: string, doc: Doc): void {
+    const letters = lettersOf(doc);
+    for (const letter of this.forbidden) {
+      if (letters.includes(letter)) this.violated("access", `${node} has stored ${letter}`);
+    }
+  }
+
+  private mayBeGone(letter: string): boolean {
+    if (this.deleted.includes(letter) || this.reverted.has(letter)) return true;
+    return [...this.restoring].some(({ version }) => this.mayRevert(version, letter));
+  }
+
+  private mayRevert(version: string, letter: string): boolean {
+    return !version.includes(letter) && !this.unsent.has(letter);
+  }
+}
+
+/** Equal for copies with the same updates. */
+export function idsOf(doc: Doc): string {
+  return encodeSnapshot(snapshotOf(doc)).join();
+}
+
+function hasAll(doc: Doc, edits: readonly ClientEdit[]): boolean {
+  return includes(doc, mergeUpdates(edits.map(({ update }) => update)));
+}

@@ -1,0 +1,5 @@
+import { testService } from "@quorate/simulation/testing";
+
+import { subject } from "./subject.ts";
+
+testService(subject, 20);

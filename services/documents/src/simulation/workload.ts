@@ -1,0 +1,188 @@
+/** Users that edit one document through any node, and operators that keep and restore its versions. */
+
+import { type Doc, load } from "@quorate/crdt/document";
+import { encode, type NodeId, Random } from "@quorate/kernel";
+import {
+  type GatewayHost,
+  type Link,
+  type LinkHandler,
+  rethrow,
+  type ServiceWorkload,
+} from "@quorate/simulation";
+
+import type { Permission } from "../gateway/access.ts";
+import { DocumentGateway } from "../gateway/gateway.ts";
+import { commandCodec } from "../state/commands.ts";
+import { DocumentStore } from "../state/document-store.ts";
+import { CLOSE } from "../wire/channel.ts";
+import { BUGS, type PlantedBug } from "./bugs.ts";
+import { Checker, idsOf } from "./checker.ts";
+import { Editor, VALID_TOKEN } from "./editor.ts";
+import { type Down, LinkChannel, type Run, type Up } from "./link-channel.ts";
+import { emptyNotes, FIRST_CLIENT, lettersOf, NAME } from "./notes.ts";
+import { PROVIDERS } from "./providers.ts";
+
+type Host = GatewayHost<DocumentStore>;
+
+const GRANTED: Permission = { type: "granted", canWrite: true, untilMs: Infinity };
+const DENIED: Permission = { type: "denied", reason: "the token is not valid" };
+/** Ids of restores and of long commands are above those of the editors. */
+const FIRST_RANDOM_ID = 1000;
+/** Maximum time between two actions of a burst. */
+const BURST_MS = 60;
+
+export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Down> {
+  private readonly run: Run;
+  private readonly bug: PlantedBug | undefined;
+  private readonly checker: Checker;
+  private readonly editors: readonly Editor[];
+  /** For each node, the functions that end its restores when it has crashed. */
+  private readonly restores = new Map<NodeId, ((after: undefined) => void)[]>();
+  private nextMs = 0;
+  /** The nodes that must serve, once the faults have ended. */
+  private core: readonly NodeId[] | undefined;
+
+  constructor(run: Run) {
+    this.run = run;
+    this.bug = BUGS.find(({ name }) => name === run.bug);
+    this.checker = new Checker((guarantee, text) => run.violated(guarantee, text));
+    this.editors = Array.from({ length: run.settings["editors"]! }, (_, i) => {
+      return new Editor(run, this.checker, FIRST_CLIENT + 1 + i, PROVIDERS[i % PROVIDERS.length]!);
+    });
+  }
+
+  machine(node: NodeId): DocumentStore {
+    for (const end of this.restores.get(node) ?? []) end(undefined);
+    this.restores.set(node, []);
+    const store = new DocumentStore();
+    const edit = {
+      type: "edit",
+      name: NAME,
+      schema: 0,
+      isFirst: false,
+      update: emptyNotes(),
+    } as const;
+    store.apply(encode(commandCodec, edit), { timeMs: 0 });
+    this.bug?.inStore?.(store);
+    return store;
+  }
+
+  gateway(host: Host): (link: Link<Down>) => LinkHandler<Up> {
+    const { group, machine, clock, turn, random } = host;
+    const gateway = new DocumentGateway({
+      group,
+      documents: machine,
+      clock,
+      quotaBytes: Infinity,
+      rate: 500,
+      partBytes: this.run.settings["partBytes"]!,
+      randomId: () => FIRST_RANDOM_ID + random.below(2 ** 30),
+      authorize: (_name, token, reply) =>
+        void clock.soon(() => reply(token === VALID_TOKEN ? GRANTED : DENIED)),
+      atEnd: (task) => turn.atEnd(task),
+      nodes: () => this.run.nodes.length,
+      // The clients have no awareness states.
+      tell: () => {},
+      onOutcome: () => {},
+      onError: rethrow,
+    });
+    this.bug?.inGateway?.(gateway);
+    const { onUpdate } = machine;
+    machine.onUpdate = (name, update) => {
+      if (update.length > this.run.settings["partBytes"]!) this.run.mark("split");
+      if (this.checker.forbidden.size > 0) this.checker.checkAccess(host.node, machine.read(name));
+      onUpdate(name, update);
+    };
+    return (link) => this.accept(host, gateway, link);
+  }
+
+  operate(_op: number, random: Random, node: NodeId): void {
+    const { run, editors, core } = this;
+    if (core !== undefined || run.now < this.nextMs) return;
+    if (this.nextMs === 0) {
+      for (const [i, each] of editors.entries()) each.connect(run.nodes[i % run.nodes.length]!);
+    }
+    // Bursts of three actions on average, so that few actions cause many races.
+    this.nextMs =
+      run.now + 1 + random.below(random.chance(2, 3) ? BURST_MS : 6 * run.settings["pauseMs"]!);
+    const editor = editors[random.below(editors.length)]!;
+    const choice = random.below(12);
+    if (choice === 0) return this.ask(node, { type: "keep" });
+    if (choice === 1) {
+      const restore = { type: "restore", choice: random.below(1000) } as const;
+      if (random.chance(1, 2)) this.ask(run.nodes[random.below(run.nodes.length)]!, restore);
+      return this.ask(node, restore);
+    }
+    if (choice === 2) editor.sendBadToken();
+    else if (choice === 3) editor.disconnect();
+    else if (choice === 4 || (editor.node === undefined && random.chance(2, 3)))
+      editor.connect(node);
+    if (random.chance(1, 8)) editor.paste(random);
+    for (let edits = random.below(3); edits >= 0; edits--) editor.edit(random);
+  }
+
+  /** Eventual delivery: clients that stay connected get all updates without a new sync. */
+  missing(core: readonly NodeId[]): string | undefined {
+    const { editors } = this;
+    if (this.core === undefined) editors[0]!.edit(new Random(0));
+    this.core = core;
+    for (const [i, editor] of editors.entries()) {
+      if (!core.some((node) => node === editor.node)) editor.connect(core[i % core.length]!);
+    }
+    const waiting = editors.find(({ isSynced }) => !isSynced);
+    if (waiting !== undefined) return `${waiting.name} is not synced`;
+    const ids = idsOf(editors[0]!.doc);
+    const other = this.copies().find(([, doc]) => doc === undefined || idsOf(doc) !== ids);
+    return other && `${other[0]} has other updates than ${editors[0]!.name}`;
+  }
+
+  ended(): void {
+    for (const [owner, doc] of this.copies())
+      if (doc !== undefined) this.checker.checkCopy(owner, doc);
+  }
+
+  private copies(): readonly (readonly [owner: string, doc: Doc | undefined])[] {
+    const { run, editors, core = [] } = this;
+    return [
+      ...editors.map(({ name, doc }) => [name, doc] as const),
+      ...core.map((node) => [node, run.host(node)?.machine.read(NAME)] as const),
+    ];
+  }
+
+  private ask(node: NodeId, request: Up): void {
+    const link = this.run.connect(node, { onMessage() {}, onClose() {} });
+    link.send(request);
+    link.close();
+  }
+
+  private accept(host: Host, gateway: DocumentGateway, link: Link<Down>): LinkHandler<Up> {
+    const channel = new LinkChannel(link, host.clock, () => gateway.onClose(channel));
+    const connection = gateway.accept(channel, 0);
+    this.bug?.inConnection?.(connection);
+    return {
+      onMessage: (up) => {
+        if (up instanceof Uint8Array) channel.receive(() => connection.onMessage(up));
+        else if (up.type === "open") connection.openOnly(up.name, up.token);
+        // The command is submitted within the call; nothing depends on its answer.
+        else if (up.type === "keep") void gateway.administration.keep(NAME, "kept");
+        else this.restore(host, gateway, up.choice);
+      },
+      onClose: () => channel.close(CLOSE.restart),
+    };
+  }
+
+  private restore({ node, machine }: Host, gateway: DocumentGateway, choice: number): void {
+    const { versions, restores } = machine.documents.get(NAME)!;
+    const version = versions[choice % versions.length];
+    if (version === undefined) return;
+    const letters = (): string => lettersOf(machine.read(NAME));
+    const end = this.checker.onRestore(lettersOf(load(version.packed, { client: 0 })), letters());
+    this.restores.get(node)!.push(end);
+    gateway.administration.beginRestore(NAME, version.timeMs, ({ type }) => {
+      if (type !== "done") return end(undefined);
+      const isOnly = machine.documents.get(NAME)!.restores === restores + 1;
+      this.run.mark(isOnly ? "version-restored" : "restores-overlap");
+      end(isOnly ? letters() : undefined);
+    });
+  }
+}
