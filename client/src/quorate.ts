@@ -2,8 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 
-import { closed, pause } from "@quorate/calls";
-import type { GrpcTls } from "@quorate/grpc/client";
+import { type ClientTls, closed, pause } from "@quorate/calls";
 
 import { readAddresses } from "./addresses.ts";
 import type { Entry, Keys } from "./keys.ts";
@@ -27,7 +26,7 @@ import { type Transaction, Writes } from "./writes.ts";
 
 export interface ConnectOptions {
   /** Certificates as PEM. Also used if the addresses begin with `https://`, where `ca` may be omitted. */
-  readonly tls?: GrpcTls;
+  readonly tls?: ClientTls;
   readonly user?: string;
   /** At Chubby: the token that proves the client's name. */
   readonly password?: string;

@@ -1,6 +1,7 @@
 /** The service that answers at an address. */
 
-import type { GrpcTls } from "@quorate/grpc/client";
+
+import type { ClientTls } from "@quorate/calls";
 
 import type { Addresses } from "./addresses.ts";
 import { Etcd } from "./etcd/etcd.ts";
@@ -9,7 +10,7 @@ import type { Service } from "./service.ts";
 import { ZooKeeper } from "./zookeeper/zookeeper.ts";
 
 export interface ServiceOptions {
-  readonly tls?: GrpcTls;
+  readonly tls?: ClientTls;
   readonly user?: string;
   readonly password?: string;
   readonly timeoutMs: number;

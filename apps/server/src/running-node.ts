@@ -3,6 +3,7 @@
  * damaged directory), and stops in one that lets running calls finish.
  */
 
+import { pause } from "@quorate/calls";
 import { type Group, type GroupOptions, mutualTls, Node } from "@quorate/host";
 import { HttpPort, upgradeRouter } from "@quorate/http";
 import {
@@ -13,7 +14,7 @@ import {
   RenewableTls,
 } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
-import { type Operation, pause, type PreparedService, type Service } from "@quorate/service";
+import type { Operation, PreparedService, Service } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 import type { Disk } from "@quorate/storage";
 
@@ -34,7 +35,7 @@ import type { CompleteSettings } from "./settings/node-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
-import { clientCertificates, type ClientTls, portTls, requestTls } from "./tls.ts";
+import { clientCertificates, type ClientPortTls, portTls, requestTls } from "./tls.ts";
 import { version } from "./version.ts";
 
 /** `host:port` by the name of the port: `http`, `peer` and those of the services. */
@@ -84,7 +85,7 @@ export class RunningNode {
   private readonly reporter: Reporter;
   private readonly history: History;
   /** For all ports for clients. */
-  private clientTls: ClientTls | undefined;
+  private clientTls: ClientPortTls | undefined;
   private readonly tls: RenewableTls | undefined;
   /** To the http ports of the other nodes. */
   private readonly request: RequestOptions;
@@ -388,7 +389,7 @@ export class RunningNode {
     const { groups } = this.node;
     while (performance.now() < deadline && !this.stopping.signal.aborted) {
       if (groups.every((group) => group.status().leader !== undefined)) return;
-      await pause(10, this.stopping.signal);
+      await pause(10, { signal: this.stopping.signal });
     }
   }
 }

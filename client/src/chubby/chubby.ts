@@ -1,8 +1,7 @@
 /** The service behind the client on Chubby, for keys that are small and rarely change. */
 
-import { pause, QuorateError } from "@quorate/calls";
+import { type ClientTls, pause, QuorateError } from "@quorate/calls";
 import { Chubby, type ChubbyOptions, type OpenFile } from "@quorate/chubby/client";
-import type { GrpcTls } from "@quorate/grpc/client";
 
 import type { Keys } from "../keys.ts";
 import type {
@@ -24,7 +23,7 @@ import { readLocks, withoutLocks } from "./locks.ts";
 export interface ChubbyServiceOptions {
   /** `host:port` of the nodes' HTTP ports. */
   readonly endpoints: readonly string[];
-  readonly tls: GrpcTls | undefined;
+  readonly tls: ClientTls | undefined;
   /** The client's token. */
   readonly password: string | undefined;
   readonly timeoutMs: number;

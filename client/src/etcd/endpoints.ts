@@ -1,30 +1,17 @@
 /** Calls to any node of an etcd cluster. A write is repeated only if it was certainly not executed. */
 
-import {
-  type Backoff,
-  closed,
-  Connections,
-  Failover,
-  NodeFailure,
-  type PauseOptions,
-  QuorateError,
-} from "@quorate/calls";
+import { type Backoff, type ClientTls, closed, Connections, Failover, NodeFailure, type PauseOptions, QuorateError } from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";
-import {
-  type CallStatus,
-  GrpcConnection,
-  type GrpcStream,
-  type GrpcTls,
-} from "@quorate/grpc/client";
+import { type CallStatus, GrpcConnection, type GrpcStream } from "@quorate/grpc/client";
 
 import { adviceFor } from "../addresses.ts";
 
 export interface EndpointsOptions {
   /** `host:port`. */
   readonly endpoints: readonly string[];
-  readonly tls: GrpcTls | undefined;
+  readonly tls: ClientTls | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
   /** Time for a call with all its attempts. */

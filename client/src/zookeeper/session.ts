@@ -1,8 +1,7 @@
 /** A session with an ensemble, over one connection after the other. */
 
-import { closed, Connections, Failover, NodeFailure, pause, QuorateError } from "@quorate/calls";
+import { type ClientTls, closed, Connections, Failover, NodeFailure, pause, QuorateError } from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
-import type { GrpcTls } from "@quorate/grpc/client";
 import {
   ClientConnection,
   type Operation,
@@ -15,7 +14,7 @@ import {
 export interface EnsembleOptions {
   /** `host:port`. */
   readonly endpoints: readonly string[];
-  readonly tls: GrpcTls | undefined;
+  readonly tls: ClientTls | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
   /** Time for a call with all its attempts. */

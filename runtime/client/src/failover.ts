@@ -131,7 +131,12 @@ export class Failover {
     if (this.isClosed) return closed(outcome);
     if (unavailable !== undefined) return unavailable(reported, outcome);
     if (reported.type !== "absent")
-      return new QuorateError("unavailable", reported.message, outcome);
+      return new QuorateError(
+        "unavailable",
+        reported.message,
+        outcome,
+        reported.cause === undefined ? {} : { cause: reported.cause },
+      );
     const advice = this.options.advice === undefined ? "" : `: ${this.options.advice}`;
     const reason = `no node answers at ${this.endpoints.join(", ")}${advice} (${reported.message})`;
     return new QuorateError("unavailable", reason);

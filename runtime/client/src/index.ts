@@ -8,3 +8,4 @@ export {
 } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";
+export type { ClientTls } from "./tls.ts";

@@ -2,7 +2,6 @@ export { type HttpResponse, json, send } from "./response.ts";
 export { readJson, readText } from "./body.ts";
 export { type AllowedOrigins, type AllowedPages, pageRefusal } from "./allowed-pages.ts";
 export { HttpPort, type HttpPortOptions } from "./http-port.ts";
-export { type ClientTls, JsonClient, type TextResponse } from "./json-client.ts";
 export {
   createOperatorToken,
   defaultTokenFile,

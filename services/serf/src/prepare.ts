@@ -5,9 +5,10 @@
 
 import { lookup } from "node:dns/promises";
 
+import { pause } from "@quorate/calls";
 import { type Address, isLoopback } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
-import { pause, type PreparedService, type ServiceHost } from "@quorate/service";
+import type { PreparedService, ServiceHost } from "@quorate/service";
 
 import { agentConfig } from "./agent/config.ts";
 import { readKeyring } from "./agent/files.ts";
@@ -103,7 +104,7 @@ class NodeAgent {
     return joinAll(agent, {
       addresses: new Map(others.map((other) => [other.name, () => addressOf(other, "serf")])),
       signal,
-      pause: (ms) => pause(ms, signal),
+      pause: (ms) => pause(ms, { signal }),
       warn: (reason) => node.warnings.warn("serf", reason),
     });
   }
@@ -115,7 +116,10 @@ class NodeAgent {
     if (graceMs > 0) {
       // A pending timer would delay the exit of the process.
       const left = new AbortController();
-      await Promise.race([service.leave().catch(() => {}), pause(LEAVE_MS, left.signal)]);
+      await Promise.race([
+        service.leave().catch(() => {}),
+        pause(LEAVE_MS, { signal: left.signal }),
+      ]);
       left.abort();
     }
     service.stop();

@@ -1,10 +1,6 @@
-/** Pauses and timeouts. */
+/** Timeouts. */
 
 import { QuorateError } from "@quorate/calls";
-
-export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
 
 export class TimeLimit extends QuorateError {
   override readonly name = "TimeLimit";

@@ -1,8 +1,8 @@
 /** The nodes that a command connects to, from its flags. */
 
+import type { ClientTls } from "@quorate/calls";
 import { readOperatorToken } from "@quorate/http";
 import { formatAddress, parseAddress } from "@quorate/net";
-import type { RequestTls } from "@quorate/server/client";
 import {
   type NamedPort,
   nodeTable,
@@ -33,7 +33,7 @@ export interface Endpoints {
    * which may not exist.
    */
   readonly given: boolean;
-  readonly tls: RequestTls | undefined;
+  readonly tls: ClientTls | undefined;
   readonly tokenFile?: string | undefined;
 }
 
@@ -80,7 +80,7 @@ export function localEndpoints(portBase: string | undefined, port: NamedPort): r
 }
 
 /** Undefined for unencrypted connections. @throws ServerError for unusable files. */
-export function tlsOf(flags: ClusterFlags, isSecure: boolean): RequestTls | undefined {
+export function tlsOf(flags: ClusterFlags, isSecure: boolean): ClientTls | undefined {
   const { cacert, cert, key } = flags;
   if (!isSecure && cacert === undefined && cert === undefined && key === undefined) {
     return undefined;

@@ -1,5 +1,6 @@
 /** Runs an operation on a cluster through any of its nodes. */
 
+import { Failover, NodeFailure } from "@quorate/calls";
 import { callOperation, type OperationResult } from "@quorate/server/client";
 import { HTTP } from "@quorate/server/settings";
 import * as v from "valibot";
@@ -40,20 +41,23 @@ export async function operate(
   body: object,
   call: typeof callOperation = callOperation,
 ): Promise<unknown> {
-  let refusal: CliError | undefined;
-  let unanswered = { reason: "", absent: true };
-  for (const endpoint of endpoints) {
+  const attempt = async (endpoint: string): Promise<unknown> => {
     const result = await call(endpoint, path, body, { timeoutMs: TIMEOUT_MS, tls, tokenFile });
     if (result.type === "done") return result.value;
     if (result.type === "noAnswer" && !result.sent) {
-      unanswered = result;
-      continue;
+      const { reason, absent } = result;
+      const cause = new CliError({ code: "unreachable", endpoints, reason, absent });
+      throw new NodeFailure("absent", reason, { isFinal: true, cause });
     }
-    refusal = refusalOf(endpoint, path, result);
-    if (!isUnable(result)) throw refusal;
-  }
-  const { reason, absent } = unanswered;
-  throw refusal ?? new CliError({ code: "unreachable", endpoints, reason, absent });
+    const cause = refusalOf(endpoint, path, result);
+    throw isUnable(result)
+      ? new NodeFailure("rejected", cause.message, { isFinal: true, cause })
+      : cause;
+  };
+  return new Failover(endpoints).run(attempt, {
+    effect: "once",
+    unavailable: ({ cause }) => cause,
+  });
 }
 
 /** Whether the node could not run the operation, which had no effect. Another node may be able to. */

@@ -1,6 +1,6 @@
 /** `quorate consensus status | move`: the consensus protocol of each group. */
 
-import { pause } from "@quorate/server/client";
+import { pause } from "@quorate/calls";
 import { HTTP } from "@quorate/server/settings";
 import * as v from "valibot";
 

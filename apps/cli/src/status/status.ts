@@ -1,7 +1,8 @@
 /** `quorate status`: the nodes, and whether each service can commit. */
 
+import { pause } from "@quorate/calls";
 import { STALLED_SECONDS } from "@quorate/ethereum/service";
-import { type GroupReport, type NodeReport, pause } from "@quorate/server/client";
+import type { GroupReport, NodeReport } from "@quorate/server/client";
 import { HTTP, reasonOf } from "@quorate/server/settings";
 
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";
@@ -41,7 +42,7 @@ async function watch(endpoints: Endpoints, json: boolean, terminal: Terminal): P
     const screen = await frame(endpoints, json, terminal);
     // Cleared as late as possible, to avoid flickering.
     terminal.write(terminal.interactive && !json ? CLEAR + screen : screen);
-    await pause(WATCH_MS, stop.signal);
+    await pause(WATCH_MS, { signal: stop.signal });
   }
   return EXIT.fine;
 }

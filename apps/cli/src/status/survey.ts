@@ -3,11 +3,11 @@
  * outdated.
  */
 
+import type { ClientTls } from "@quorate/calls";
 import {
   fetchStatus,
   type GroupReport,
   type NodeReport,
-  type RequestTls,
   type StatusResult,
 } from "@quorate/server/client";
 
@@ -101,7 +101,7 @@ interface Asked {
 
 async function fetchAll(
   endpoints: readonly string[],
-  tls: RequestTls | undefined,
+  tls: ClientTls | undefined,
 ): Promise<readonly Asked[]> {
   const results = endpoints.map((endpoint) =>
     fetchStatus(endpoint, { timeoutMs: TIMEOUT_MS, tls }),

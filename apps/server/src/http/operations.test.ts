@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { TlsOptions } from "node:tls";
 
+import type { ClientTls } from "@quorate/calls";
 import { HostError } from "@quorate/host";
 import { HttpPort, OPERATOR_HEADER, operatorHeaders } from "@quorate/http";
 import { formatAddress, PeerWarnings } from "@quorate/net";
@@ -10,7 +11,7 @@ import { Authority } from "@quorate/testkit/authority";
 import * as v from "valibot";
 
 import { operatorRules } from "../operators.ts";
-import { callOperation, type RequestTls } from "./requests.ts";
+import { callOperation } from "./requests.ts";
 import { routes } from "./routes.ts";
 
 const CERTIFICATES = new Authority("authority").credentials("127.0.0.1", "n1", "n2", "n3", "n4");
@@ -135,7 +136,7 @@ test("the status of a failed operation shows whether it may have had an effect",
 test("with client certificates, operations require one, but reading does not", async (t) => {
   const tls = { ...CERTIFICATES, requestCert: true, rejectUnauthorized: false };
   const endpoint = await serve(t, tls);
-  const ask = (shown: RequestTls) => {
+  const ask = (shown: ClientTls) => {
     return callOperation(endpoint, "/greet", { name: "n1" }, { timeoutMs: 60_000, tls: shown });
   };
   const { ca } = CERTIFICATES;

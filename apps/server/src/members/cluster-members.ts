@@ -6,6 +6,7 @@
  * are running to form a quorum, and a leader transfers leadership first.
  */
 
+import { pause } from "@quorate/calls";
 import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
 import {
   type Group,
@@ -15,7 +16,7 @@ import {
   type MemberProblem,
   type Ports,
 } from "@quorate/host";
-import { type Member, type NamedPort, pause } from "@quorate/service";
+import type { Member, NamedPort } from "@quorate/service";
 
 import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import { HTTP } from "../ports.ts";

@@ -1,6 +1,6 @@
 /** Repeats the steps of a node that joins a cluster until they succeed. */
 
-import { pause } from "@quorate/service";
+import { pause } from "@quorate/calls";
 
 export interface WaitOptions {
   /** Called with a description of what the node waits for, whenever that changes. */
@@ -25,7 +25,7 @@ export async function persist<T>(
     if (step.type === "done") return step.value;
     if (step.waitingFor !== waitingFor) onWait(step.waitingFor);
     waitingFor = step.waitingFor;
-    await pause(RETRY_MS, signal);
+    await pause(RETRY_MS, { signal });
   }
   return undefined;
 }

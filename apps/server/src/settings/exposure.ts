@@ -6,7 +6,7 @@ import type { Member } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 import { servicesNamed } from "../catalogue.ts";
-import type { ClientTls } from "../tls.ts";
+import type { ClientPortTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
 export interface Exposure extends Pick<
@@ -15,7 +15,7 @@ export interface Exposure extends Pick<
 > {
   readonly cluster: readonly Member[];
   readonly membership: "founder" | "joined" | "joining";
-  readonly clientTls: ClientTls | undefined;
+  readonly clientTls: ClientPortTls | undefined;
   readonly peerTls: PeerTls | undefined;
   readonly hostTls?: object | undefined;
   readonly ofService: ReadonlyMap<string, object>;

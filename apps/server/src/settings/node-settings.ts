@@ -13,7 +13,7 @@ import { isAnyAddress } from "../members/members.ts";
 import { latestMember } from "../members/rejoin.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
-import type { ClientTls } from "../tls.ts";
+import type { ClientPortTls } from "../tls.ts";
 import {
   type NamedFile,
   readAuthorities,
@@ -43,7 +43,7 @@ export interface CompleteSettings extends NodeSettings {
   readonly kept: KeptSettings;
   /** The cluster that has just accepted the node, which saves it at its start. */
   readonly joinedCluster?: SavedCluster;
-  readonly clientTls: ClientTls | undefined;
+  readonly clientTls: ClientPortTls | undefined;
   readonly peerTls: PeerTls | undefined;
   /** Mutual TLS at both the peer port and the HTTP port, in place of the two above. */
   readonly hostTls?: HostTls | undefined;
@@ -215,7 +215,7 @@ function checkMembership(
   throw new ServerError({ code: "settings", reason });
 }
 
-function readClientTls(resolved: ResolvedNode): ClientTls | undefined {
+function readClientTls(resolved: ResolvedNode): ClientPortTls | undefined {
   const { certFile, keyFile, trustedCaFile, clientCrlFile, clientCertAuth } = resolved.values;
   const anything = certFile + keyFile + trustedCaFile + clientCrlFile !== "" || clientCertAuth;
   if (!anything) return undefined;

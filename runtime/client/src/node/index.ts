@@ -1,1 +1,2 @@
-export { type NoAnswer, noAnswer, notConnected } from "./no-answer.ts";
+export { JsonClient } from "./json-client.ts";
+export { mayBeSent, type NoAnswer, noAnswer, notConnected } from "./no-answer.ts";

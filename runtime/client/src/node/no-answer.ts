@@ -36,6 +36,11 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   return because(tlsFault(error) ?? message, UNSENT.has(code));
 }
 
+/** Whether the node may have received a request that failed with this error. None is sent before the handshake is complete. */
+export function mayBeSent(error: unknown): boolean {
+  return !UNSENT.has(codeOf(error)) && tlsFault(error) === undefined;
+}
+
 /** The failure of an attempt to connect. It is always final if the server uses another protocol. */
 export function notConnected(
   endpoint: string,

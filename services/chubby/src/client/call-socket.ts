@@ -1,6 +1,6 @@
 /** A WebSocket connection to a node, with many calls at a time. The server's part is in `call-port.ts`. */
 
-import type { ClientTls } from "@quorate/http";
+import type { ClientTls } from "@quorate/calls";
 import { checkServerIdentity } from "@quorate/net";
 import { type ClientOptions, WebSocket } from "ws";
 

@@ -1,5 +1,7 @@
 /** A WebSocket to one of several nodes: connects again, and to the next one, whenever it ends. */
 
+import { Failover, NodeFailure, pause } from "@quorate/calls";
+
 /** The part of a browser's WebSocket that is used. */
 export interface Socket {
   binaryType: string;
@@ -28,7 +30,7 @@ export interface Links {
 }
 
 const OPEN = 1;
-const FIRST_RETRY_MS = 100;
+const PAUSE_MS = 100;
 const MOST_RETRY_MS = 3000;
 /** The server sends something at least every 25 s. */
 const SILENT_MS = 40_000;
@@ -39,20 +41,17 @@ export class NodeLink {
   private readonly links: Links;
   private readonly given: SocketClass | undefined;
   private socket: Socket | undefined;
-  private next: number;
-  private failures = 0;
-  private openedMs = 0;
-  private isWanted = false;
-  private retrying: ReturnType<typeof setTimeout> | undefined;
+  private readonly failover: Failover;
+  /** Present while a connection is wanted. */
+  private wanted: AbortController | undefined;
+  /** Ends the attempt of the current socket. */
+  private onEnd = (): void => {};
   private watching: ReturnType<typeof setTimeout> | undefined;
 
   constructor(links: Links, given?: SocketClass) {
-    if (links.endpoints.length === 0)
-      throw new RangeError("no endpoints: give the address of a node");
     this.links = links;
     this.given = given;
-    // Spreads clients over the nodes.
-    this.next = Math.floor(Math.random() * links.endpoints.length);
+    this.failover = new Failover(links.endpoints, { isRandom: true, mostPauseMs: MOST_RETRY_MS });
   }
 
   get isOpen(): boolean {
@@ -60,8 +59,9 @@ export class NodeLink {
   }
 
   connect(): void {
-    this.isWanted = true;
-    if (this.socket === undefined && this.retrying === undefined) void this.open();
+    if (this.wanted !== undefined) return;
+    this.wanted = new AbortController();
+    void this.stayConnected(this.wanted.signal);
   }
 
   send(message: Uint8Array): void {
@@ -69,9 +69,8 @@ export class NodeLink {
   }
 
   close(): void {
-    this.isWanted = false;
-    clearTimeout(this.retrying);
-    this.retrying = undefined;
+    this.wanted?.abort();
+    this.wanted = undefined;
     this.end();
   }
 
@@ -80,11 +79,28 @@ export class NodeLink {
     this.end();
   }
 
-  private async open(): Promise<void> {
-    const { endpoints, query, onOpen, onMessage } = this.links;
+  private async stayConnected(signal: AbortSignal): Promise<void> {
     const WebSocket = this.given ?? (await socketClass());
-    if (!this.isWanted || this.socket !== undefined) return;
-    const endpoint = endpoints[this.next++ % endpoints.length]!;
+    const attempt = async (endpoint: string): Promise<void> => {
+      const hasServed = await this.use(WebSocket, endpoint);
+      // All clients of a failed node arrive here together.
+      await pause(PAUSE_MS * (0.5 + Math.random()), { signal });
+      if (!hasServed && !signal.aborted)
+        throw new NodeFailure("absent", "the connection has ended");
+    };
+    while (!signal.aborted) {
+      await this.failover.run(attempt, { effect: "idempotent", signal }).catch((error: unknown) => {
+        if (!signal.aborted) throw error;
+      });
+      this.failover.leave();
+    }
+  }
+
+  /** Connects. Resolves when the connection has ended, to whether the node has served for a while. */
+  private use(WebSocket: SocketClass, endpoint: string): Promise<boolean> {
+    const { query, onOpen, onMessage } = this.links;
+    let openedMs = 0;
+    let hasServed = false;
     const url = /^\w+:\/\//.test(endpoint) ? endpoint.replace(/^http/, "ws") : `ws://${endpoint}`;
     const address = `${url.replace(/\/+$/, "")}/documents${query}`;
     const socket = new WebSocket(address);
@@ -95,14 +111,14 @@ export class NodeLink {
     const isCurrent = (): boolean => this.socket === socket;
     socket.addEventListener("open", () => {
       if (!isCurrent()) return;
-      this.openedMs = Date.now();
+      openedMs = Date.now();
       this.watch(SILENT_MS);
       onOpen();
     });
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent()) return;
       // A node without room for edits answers, and then ends the connection.
-      if (Date.now() - this.openedMs > MOST_RETRY_MS) this.failures = 0;
+      if (Date.now() - openedMs > MOST_RETRY_MS) hasServed = true;
       this.watch(SILENT_MS);
       // The server sends binary messages only.
       onMessage(new Uint8Array(data as ArrayBuffer));
@@ -117,6 +133,7 @@ export class NodeLink {
     socket.addEventListener("error", () => {
       // The event `close` follows.
     });
+    return new Promise((resolve) => (this.onEnd = () => resolve(hasServed)));
   }
 
   /** Gives the connection up if nothing happens for a while. */
@@ -131,16 +148,8 @@ export class NodeLink {
     this.socket = undefined;
     clearTimeout(this.watching);
     socket.close();
+    this.onEnd();
     this.links.onClose();
-    if (!this.isWanted) return;
-    const waitMs = Math.min(MOST_RETRY_MS, FIRST_RETRY_MS * 2 ** this.failures++);
-    this.retrying = setTimeout(
-      () => {
-        this.retrying = undefined;
-        void this.open();
-      },
-      waitMs * (0.5 + Math.random()),
-    );
   }
 }
 

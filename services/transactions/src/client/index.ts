@@ -1,6 +1,6 @@
 export { TransactionAborted } from "./aborted.ts";
 export type { KeyspaceWork, PutOptions } from "./keyspace-work.ts";
-export type { ClientTls } from "@quorate/http";
+export type { ClientTls } from "@quorate/calls";
 export type { HttpWork, MariaDbWork, PostgresWork, Transaction } from "./transaction.ts";
 export {
   type ParticipantAddress,

@@ -3,20 +3,22 @@
  * so that a node of another cluster rejects it.
  */
 
+import { type ClientTls, Failover, NodeFailure, QuorateError } from "@quorate/calls";
+import { JsonClient } from "@quorate/calls/node";
 import type { Outcome, TxId } from "@quorate/commit";
 import {
   type DecidedAnswer,
+  messageOf,
   parseTxId,
   PARTICIPANT_TYPES,
   type Registration,
 } from "@quorate/commit/ledger";
-import { type ClientTls, JsonClient, operatorHeaders } from "@quorate/http";
+import { operatorHeaders } from "@quorate/http";
 import * as v from "valibot";
 
 import type { KeyRange } from "../participants/keyspace.ts";
-import { codeOf } from "../participants/participant.ts";
-import { pause } from "../time.ts";
 import { LEDGER_HEADER, WRONG_LEDGER } from "../ledger-header.ts";
+import { codeOf } from "../participants/participant.ts";
 import { SilentNodes } from "./silent-nodes.ts";
 
 export interface ClusterView {
@@ -71,6 +73,12 @@ const outcomeSchema = v.object({
   by: v.optional(v.string(), ""),
 });
 
+/** A node without the outcome may be partitioned from the others, so its response counts as a lost one. */
+const decidedSchema = v.object({
+  ...outcomeSchema.entries,
+  outcome: v.picklist(["committed", "aborted", "forgotten"], "the ledger does not answer"),
+});
+
 /** The revision of the key space, and its values in Base64. */
 export interface KeyAnswer {
   readonly revision: number;
@@ -88,6 +96,8 @@ const valuesSchema = v.union([
   v.object({ refused: v.string() }),
 ]);
 
+/** All other repeated requests are reads. */
+const CHANGES = /\/(commit|abort|settle)$/;
 const POLL_MS = 100;
 /** After this time without an answer, the client tries another node. */
 const NODE_MS = 8000;
@@ -99,8 +109,8 @@ export class LedgerClient {
   lostAnswers = 0;
   private readonly endpoints: readonly string[];
   private readonly http: JsonClient;
-  /** Index of the leader's endpoint if it is known, otherwise of the one that answered last. */
-  private preferred = 0;
+  /** Its current node is the leader if that is known, otherwise the one that answered last. */
+  private readonly failover: Failover;
   /** The ledger of the last view. The client stays with it until all endpoints belong to other clusters. */
   private ledger: string | undefined;
   private readonly onlyLedger: string | undefined;
@@ -123,6 +133,8 @@ export class LedgerClient {
     this.isOwn = isOwn;
     this.onlyLedger = onlyLedger;
     this.endpoints = endpoints;
+    const next = (index: number): number => this.silent.next(endpoints, index);
+    this.failover = new Failover(endpoints, { mostPauseMs: POLL_MS, next });
     this.http = new JsonClient(tls);
   }
 
@@ -145,7 +157,7 @@ export class LedgerClient {
       const endpoint = this.endpoints[index]!;
       const deadlineMs = performance.now() + NODE_MS;
       const answer = await this.exchange(endpoint, "/transactions", undefined, deadlineMs);
-      if (v.parse(clusterSchema, answer).isLeader) this.preferred = index;
+      if (v.parse(clusterSchema, answer).isLeader) this.failover.prefer(index);
     } catch {
       // Every node can answer, so a failure here does not matter.
     }
@@ -169,7 +181,7 @@ export class LedgerClient {
     const transactions = requests.map(({ tx, key, participants, keyspaces }) => {
       return { tx, key, participants, keyspaces: hasKeys(keyspaces) ? keyspaces : undefined };
     });
-    const endpoint = this.endpoints[this.preferred]!;
+    const endpoint = this.failover.current;
     try {
       const path = "/transactions/commit-all";
       const answer = await this.exchange(endpoint, path, { transactions }, endMs);
@@ -207,7 +219,7 @@ export class LedgerClient {
     const body = { keyspace, ...range };
     const path = "/transactions/read";
     const answer = await this.ask(path, body, valuesSchema, deadlineMs, this.onlyLedger, failures);
-    if ("refused" in answer) throw new Error(`${keyspace}: ${answer.refused}`);
+    if ("refused" in answer) throw new QuorateError("refused", `${keyspace}: ${answer.refused}`);
     return answer;
   }
 
@@ -224,18 +236,24 @@ export class LedgerClient {
     work: KeyWorkRequest,
     deadlineMs: number,
   ): Promise<string> {
-    const { endpoints, preferred, onlyLedger } = this;
+    const { endpoints, onlyLedger } = this;
     const path = "/transactions/branch/prepare";
     const body = { keyspace, tx, work };
-    for (const endpoint of new Set([endpoints[preferred]!, ...endpoints])) {
+    const attempt = async (endpoint: string): Promise<string> => {
       try {
         const answer = await this.exchange(endpoint, path, body, deadlineMs, onlyLedger);
         return v.parse(voteSchema, answer).vote;
       } catch (error) {
         if (!(error instanceof OtherCluster)) throw error;
+        throw new NodeFailure("rejected", error.message, { isFinal: true });
       }
-    }
-    throw new OtherCluster(endpoints, onlyLedger);
+    };
+    // Unlike other requests, this one also tries silent nodes, so that it ends.
+    const nodes = new Failover([...new Set([this.failover.current, ...endpoints])]);
+    return nodes.run(attempt, {
+      effect: "once",
+      unavailable: () => new OtherCluster(endpoints, onlyLedger),
+    });
   }
 
   async settleBranch(
@@ -273,17 +291,7 @@ export class LedgerClient {
     deadlineMs: number,
   ): Promise<DecidedAnswer> {
     const { ledger } = parseTxId(body.tx)!;
-    for (;;) {
-      const endpoint = this.endpoints[this.preferred]!;
-      const answer = await this.ask(path, body, outcomeSchema, deadlineMs, ledger);
-      const { outcome } = answer;
-      if (outcome !== "unknown") return { ...answer, outcome };
-      this.lostAnswers++;
-      // The node may be partitioned from the others.
-      this.leave(endpoint);
-      if (performance.now() > deadlineMs) throw new Error("the ledger does not answer");
-      await pause(POLL_MS);
-    }
+    return this.ask(path, body, decidedSchema, deadlineMs, ledger);
   }
 
   /**
@@ -301,8 +309,7 @@ export class LedgerClient {
     failures?: Map<string, unknown>,
   ): Promise<T> {
     const others = new Set<string>();
-    for (;;) {
-      const endpoint = this.endpoints[this.preferred]!;
+    const attempt = async (endpoint: string): Promise<T> => {
       const wanted = ledger ?? this.ledger;
       try {
         return v.parse(schema, await this.exchange(endpoint, path, body, deadlineMs, wanted));
@@ -315,10 +322,12 @@ export class LedgerClient {
           if (ledger !== undefined) throw new OtherCluster(this.endpoints, ledger);
           others.clear();
         }
-        if (error instanceof BadRequest || performance.now() >= deadlineMs) throw error;
-        await pause(POLL_MS / this.endpoints.length);
+        if (error instanceof BadRequest) throw error;
+        throw new NodeFailure("unknown", messageOf(error), { cause: error });
       }
-    }
+    };
+    const effect = CHANGES.test(path) ? "idempotent" : "none";
+    return this.failover.run(attempt, { effect, deadline: deadlineMs });
   }
 
   private async exchange(
@@ -352,7 +361,8 @@ export class LedgerClient {
     } catch (error) {
       if (error instanceof BadRequest) throw error;
       this.silent.onError(endpoint, error);
-      this.leave(endpoint);
+      // Also for the requests that are sent only once.
+      if (this.failover.current === endpoint) this.failover.leave();
       throw error;
     }
   }
@@ -361,12 +371,6 @@ export class LedgerClient {
   private countIfLost(error: unknown): void {
     if (!(error instanceof OtherCluster) && codeOf(error) !== "ECONNREFUSED") this.lostAnswers++;
   }
-
-  /** Prefers the next endpoint that is not silent, unless another request has already switched. */
-  private leave(endpoint: string): void {
-    if (this.endpoints[this.preferred] !== endpoint) return;
-    this.preferred = this.silent.next(this.endpoints, this.preferred);
-  }
 }
 
 export function hasKeys(keyspaces: CommitRequest["keyspaces"]): boolean {
@@ -374,11 +378,16 @@ export function hasKeys(keyspaces: CommitRequest["keyspaces"]): boolean {
 }
 
 /** A refusal that every node would repeat. */
-export class BadRequest extends Error {}
+export class BadRequest extends QuorateError {
+  constructor(reason: string) {
+    super("refused", reason);
+  }
+}
 
-export class OtherCluster extends Error {
+export class OtherCluster extends QuorateError {
   constructor(endpoints: readonly string[], ledger: string = "") {
     super(
+      "refused",
       `the nodes at ${endpoints.join(", ")} belong to another cluster: set endpoints to nodes of the cluster with the ledger ${ledger}`,
     );
   }

@@ -8,10 +8,10 @@ import { mock } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
-import { JsonClient } from "@quorate/http";
+import { pause } from "@quorate/calls";
+import { JsonClient } from "@quorate/calls/node";
 
 import { Participants } from "../participants/participants.ts";
-import { pause } from "../time.ts";
 import { type RunOptions, type Transaction, Transactions } from "./index.ts";
 
 export const TIMEOUT_MS = 10_000;

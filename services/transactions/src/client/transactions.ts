@@ -5,6 +5,7 @@
 
 import { randomInt } from "node:crypto";
 
+import { type ClientTls, closed, pause } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
 import {
   Commit,
@@ -16,16 +17,15 @@ import {
   resolveOutcome,
   txIdOf,
 } from "@quorate/commit/ledger";
-import type { ClientTls } from "@quorate/http";
 
 import { Participants } from "../participants/participants.ts";
+import { within } from "../time.ts";
 import { TransactionAborted } from "./aborted.ts";
 import { BadRequest, type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
 import type { ReadKeys } from "./keyspace-work.ts";
 import { SharedRequests } from "./shared-requests.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { perform, systemTimers } from "../tasks.ts";
-import { pause, within } from "../time.ts";
 import { Transaction } from "./transaction.ts";
 
 export interface TransactionsOptions {
@@ -147,7 +147,7 @@ export class Transactions {
   }
 
   private async whileOpen<T>(start: () => Promise<T>): Promise<T> {
-    if (this.isClosed) throw new Error("the client is closed");
+    if (this.isClosed) throw closed();
     const call = start();
     this.calls.add(call);
     try {

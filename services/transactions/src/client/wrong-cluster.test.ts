@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 
+import { JsonClient } from "@quorate/calls/node";
 import { branchId } from "@quorate/commit/ledger";
-import { JsonClient } from "@quorate/http";
 import { until } from "@quorate/testkit/wait";
 
 import { Account, type Manager, startManager } from "../services.fixture.ts";

@@ -4,8 +4,8 @@
 
 import fs from "node:fs";
 
+import type { ClientTls } from "@quorate/calls";
 import { messageOf } from "@quorate/commit/ledger";
-import type { ClientTls } from "@quorate/http";
 import { parseAddress } from "@quorate/net";
 
 import { ParticipantError } from "./participant.ts";

@@ -1,0 +1,126 @@
+/** Requests with JSON bodies to the HTTP ports of nodes. */
+
+import http from "node:http";
+import https from "node:https";
+
+import { checkServerIdentity } from "@quorate/net";
+
+
+export interface TextResponse {
+  readonly status: number;
+  readonly text: string;
+}
+
+export interface JsonClientOptions {
+  /** False for a connection per request. The failure to connect then proves that nothing was sent. Default true. */
+  readonly keepAlive?: boolean;
+  /** The longest response of `send`. Default: no limit. */
+  readonly responseBytes?: number;
+}
+
+type Headers = Readonly<Record<string, string>>;
+
+const CONNECT_MS = 3000;
+
+export class JsonClient {
+  private readonly isSecure: boolean;
+  private readonly keepAlive: boolean;
+  private readonly responseBytes: number;
+  private readonly agent: http.Agent;
+
+  /** @param tls - Undefined if the nodes do not use TLS. */
+  constructor(
+    tls: https.AgentOptions | undefined,
+    { keepAlive = true, responseBytes = Infinity }: JsonClientOptions = {},
+  ) {
+    this.isSecure = tls !== undefined;
+    this.keepAlive = keepAlive;
+    this.responseBytes = responseBytes;
+    this.agent =
+      tls === undefined
+        ? new http.Agent({ keepAlive })
+        : new https.Agent({ keepAlive, checkServerIdentity, ...tls });
+  }
+
+  /**
+   * Sends a POST, or a GET without a body, to the node at `host:port`.
+   * @throws Error with the code `ETIMEDOUT` without a whole response within `waitMs`. The node may have received the request.
+   */
+  send(
+    endpoint: string,
+    path: string,
+    body: object | undefined,
+    waitMs: number,
+    headers?: Headers,
+  ): Promise<TextResponse> {
+    return new Promise((resolve, reject) => {
+      const request = this.begin(endpoint, path, body, headers).on("error", reject);
+      const timer = setTimeout(() => request.destroy(timedOut(endpoint)), waitMs);
+      request.on("close", () => clearTimeout(timer));
+      request.on("response", (response) => {
+        const chunks: Buffer[] = [];
+        let bytes = 0;
+        response.on("data", (chunk: Buffer) => {
+          bytes += chunk.length;
+          if (bytes > this.responseBytes) response.destroy(new Error("the answer is too long"));
+          else chunks.push(chunk);
+        });
+        response.on("error", reject);
+        response.on("end", () => {
+          resolve({
+            status: response.statusCode ?? 0,
+            text: Buffer.concat(chunks).toString("utf8"),
+          });
+        });
+      });
+    });
+  }
+
+  /** As {@link send}, for a long response that the caller reads. `idleMs` is the longest pause in it. */
+  open(
+    endpoint: string,
+    path: string,
+    body: object,
+    idleMs: number,
+    headers?: Headers,
+  ): Promise<http.IncomingMessage> {
+    return new Promise((resolve, reject) => {
+      const request = this.begin(endpoint, path, body, headers);
+      request.on("error", reject).on("response", resolve);
+      request.setTimeout(idleMs, () => request.destroy(timedOut(endpoint)));
+    });
+  }
+
+  close(): void {
+    this.agent.destroy();
+  }
+
+  private begin(
+    endpoint: string,
+    path: string,
+    body: object | undefined,
+    more: Headers | undefined,
+  ): http.ClientRequest {
+    const { agent, isSecure } = this;
+    const url = `${isSecure ? "https" : "http"}://${endpoint}${path}`;
+    const method = body === undefined ? "GET" : "POST";
+    const headers = { "Content-Type": "application/json", ...more };
+    const request = (isSecure ? https : http).request(url, { agent, headers, method });
+    if (!this.keepAlive) limitConnecting(request);
+    return request.end(body && JSON.stringify(body));
+  }
+}
+
+/** A machine that is down does not answer at all. */
+function limitConnecting(request: http.ClientRequest): void {
+  const late = setTimeout(() => {
+    const error = new Error(`no connection within ${CONNECT_MS} ms`);
+    request.destroy(Object.assign(error, { code: "EHOSTUNREACH" }));
+  }, CONNECT_MS).unref();
+  request.once("socket", (socket) => socket.once("connect", () => clearTimeout(late)));
+  request.once("close", () => clearTimeout(late));
+}
+
+function timedOut(endpoint: string): Error {
+  return Object.assign(new Error(`${endpoint} does not answer`), { code: "ETIMEDOUT" });
+}

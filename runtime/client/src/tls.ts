@@ -1,0 +1,6 @@
+/** Certificates as PEM. */
+export interface ClientTls {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
