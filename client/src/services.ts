@@ -1,6 +1,5 @@
 /** The service that answers at an address. */
 
-
 import type { ClientTls } from "@quorate/calls";
 
 import type { Addresses } from "./addresses.ts";

@@ -2,6 +2,7 @@
 
 export {
   type AcquireOptions,
+  Cells,
   Chubby,
   ChubbyError,
   type ChubbyReason,
@@ -11,5 +12,6 @@ export {
   type LockStatus,
   type OpenFile,
   type OpenOptions,
+  parseSequencer,
   type SessionEvent,
 } from "@quorate/chubby/client";

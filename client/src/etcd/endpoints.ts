@@ -1,6 +1,15 @@
 /** Calls to any node of an etcd cluster. A write is repeated only if it was certainly not executed. */
 
-import { type Backoff, type ClientTls, closed, Connections, Failover, NodeFailure, type PauseOptions, QuorateError } from "@quorate/calls";
+import {
+  type Backoff,
+  type ClientTls,
+  closed,
+  Connections,
+  Failover,
+  NodeFailure,
+  type PauseOptions,
+  QuorateError,
+} from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";

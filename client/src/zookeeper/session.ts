@@ -1,6 +1,14 @@
 /** A session with an ensemble, over one connection after the other. */
 
-import { type ClientTls, closed, Connections, Failover, NodeFailure, pause, QuorateError } from "@quorate/calls";
+import {
+  type ClientTls,
+  closed,
+  Connections,
+  Failover,
+  NodeFailure,
+  pause,
+  QuorateError,
+} from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import {
   ClientConnection,

@@ -73,7 +73,11 @@ export class Cluster {
     );
   }
 
-  /** Resolves when the cluster serves. */
+  /**
+   * Resolves when the cluster serves.
+   * @example
+   * await using cluster = await Cluster.start({ nodes: 3 });
+   */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = new Cluster(options);
     try {
@@ -96,14 +100,22 @@ export class Cluster {
     return this.nodes.map((name) => this.address(name));
   }
 
-  /** `host:port` of a node, by the name of the port: `etcd`, `http`, `zookeeper`, `ethereum`. */
+  /**
+   * `host:port` of a node, by the name of the port: `etcd`, `http`, `zookeeper`, `ethereum`.
+   * @example
+   * cluster.address("n1", "http");
+   */
   address(name: string, port: string = "etcd"): string {
     const address = this.node(name).addresses[port];
     if (address === undefined) throw new RangeError(`the nodes have no port ${port}`);
     return address;
   }
 
-  /** A client of all nodes for keys and locks. It is closed when the cluster stops. */
+  /**
+   * A client of all nodes for keys and locks. It is closed when the cluster stops.
+   * @example
+   * await cluster.connect().put("a", "1");
+   */
   connect(): Quorate {
     const client = connect(this.endpoints);
     this.clients.push(client);
@@ -113,6 +125,8 @@ export class Cluster {
   /**
    * The node that leads a service, once there is one that runs and is connected to the others.
    * @param service - Default: the first service with a replicated log.
+   * @example
+   * const name = await cluster.leader();
    */
   async leader(service: string = this.firstReplicated()): Promise<string> {
     const deadline = performance.now() + LEADER_MS;
@@ -124,7 +138,11 @@ export class Cluster {
     throw new Error(`the cluster has elected no leader within ${LEADER_MS / 1000} s`);
   }
 
-  /** Ends a node as `kill -9` does. */
+  /**
+   * Ends a node as `kill -9` does.
+   * @example
+   * await cluster.crash(await cluster.leader());
+   */
   async crash(name: string): Promise<void> {
     await this.node(name).kill();
     // It can only lead again in a later term.
@@ -133,34 +151,58 @@ export class Cluster {
     }
   }
 
-  /** Starts a node again, with its data and its addresses. One that runs crashes first. */
+  /**
+   * Starts a node again, with its data and its addresses. One that runs crashes first.
+   * @example
+   * await cluster.restart("n1");
+   */
   async restart(name: string): Promise<void> {
     await this.crash(name);
     await this.launch(name);
   }
 
-  /** Lets a node stand still, with open connections, until {@link heal}. */
+  /**
+   * Lets a node stand still, with open connections, until {@link heal}.
+   * @example
+   * await cluster.pause("n1");
+   */
   async pause(name: string): Promise<void> {
     await this.node(name).pause();
   }
 
-  /** Separates nodes from all others until {@link heal}. Clients still reach them. */
+  /**
+   * Separates nodes from all others until {@link heal}. Clients still reach them.
+   * @example
+   * await cluster.cut("n1");
+   */
   async cut(...names: readonly string[]): Promise<void> {
     for (const name of names) this.separated.add(this.node(name).name);
     await Promise.all(names.map((name) => this.separate(name)));
   }
 
-  /** Lets all operations of a node's disk hang until {@link heal}. */
+  /**
+   * Lets all operations of a node's disk hang until {@link heal}.
+   * @example
+   * await cluster.stallDisk("n1");
+   */
   async stallDisk(name: string): Promise<void> {
     await this.node(name).ask({ type: "disk", state: "stalled" });
   }
 
-  /** Fills a node's disk: the next write fails and stops the node. {@link restart} starts it with free space. */
+  /**
+   * Fills a node's disk: the next write fails and stops the node. {@link restart} starts it with free space.
+   * @example
+   * await cluster.fillDisk("n1");
+   */
   async fillDisk(name: string): Promise<void> {
     await this.node(name).ask({ type: "disk", state: "full" });
   }
 
-  /** Ends all pauses, partitions and faults of disks. Crashed nodes stay as they are. */
+  /**
+   * Ends all pauses, partitions and faults of disks. Crashed nodes stay as they are.
+   * @example
+   * await cluster.heal();
+   */
   async heal(): Promise<void> {
     this.separated.clear();
     const running = [...this.byName.values()].filter(({ isRunning }) => isRunning);
@@ -169,7 +211,11 @@ export class Cluster {
     await Promise.all(running.map((node) => node.ask({ type: "separate", members: [] })));
   }
 
-  /** Ends all nodes and deletes their data. */
+  /**
+   * Ends all nodes and deletes their data.
+   * @example
+   * await cluster.stop();
+   */
   async stop(): Promise<void> {
     await Promise.all(Array.from(this.clients, (client) => client.close()));
     await Promise.all(Array.from(this.byName.values(), (node) => node.kill()));

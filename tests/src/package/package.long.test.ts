@@ -46,6 +46,26 @@ test("the package has the licences of what it bundles", () => {
   }
 });
 
+test("no link in the package's page leads out of the package", () => {
+  const page = fs.readFileSync(
+    path.join(installed.directory, "node_modules/quorate/README.md"),
+    "utf8",
+  );
+  assert.doesNotMatch(page, /\]\((?!#)/);
+});
+
+test("the watchdog ends the command of a killed lock holder", async (t) => {
+  const flags = "--name n1 --data-dir locks --port-base 0 --services etcd";
+  const node = installed.start(`npx quorate serve ${flags}`);
+  t.after(() => node.kill());
+  const [, address] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
+  installed.write("job.sh", 'trap "echo ended; exit" TERM; kill -9 $PPID; sleep 100 & wait');
+  const { stdout } = await installed.shell(
+    `npx quorate lock run job --endpoints ${address} sh job.sh | cat`,
+  );
+  assert.equal(stdout, "ended\n");
+});
+
 test("the package requires drivers with the functions that transactions use", () => {
   const file = path.join(installed.directory, "node_modules/quorate/package.json");
   const { pg, mysql2 } = JSON.parse(fs.readFileSync(file, "utf8")).peerDependencies;
@@ -163,9 +183,11 @@ test("types and values are the same for every kind of module", async () => {
       const q = node.connect();
       await q.close();
       console.log(await q.get("a").catch((error) => error instanceof QuorateError));
+      const cell = new Chubby({ endpoints: ["127.0.0.1:1"], patienceMs: 1 });
+      console.log(await cell.list("/").catch((error) => error instanceof QuorateError));
       await node.stop();
     });`,
   );
   const { stdout } = await installed.shell("node all.cjs");
-  assert.equal(stdout, "connect Cluster Transactions Chubby Node\ntrue\n");
+  assert.equal(stdout, "connect Cluster Transactions Chubby Node\ntrue\ntrue\n");
 });

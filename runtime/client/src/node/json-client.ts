@@ -5,7 +5,6 @@ import https from "node:https";
 
 import { checkServerIdentity } from "@quorate/net";
 
-
 export interface TextResponse {
   readonly status: number;
   readonly text: string;
