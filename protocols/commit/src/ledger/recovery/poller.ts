@@ -235,13 +235,17 @@ export class Poller {
     this.missing = missing;
   }
 
+  /** @throws if a heuristic outcome may not be recorded, since later steps could remove its evidence */
   private *report(reports: readonly BranchReport[]): Task<void> {
     const { coordinator, onEvent } = this.options;
     for (let start = 0; start < reports.length; start += BATCH) {
       const branches = reports.slice(start, start + BATCH);
-      yield* coordinator.execute({ type: "report", branches });
+      const { type } = yield* coordinator.execute({ type: "report", branches });
       for (const { participant, tx, state } of branches) {
-        if (state === "contrary") onEvent({ type: "heuristic", participant, tx });
+        if (state !== "contrary") continue;
+        if (type === "unanswered")
+          throw new Error(`${tx} has a heuristic outcome, and the ledger does not answer`);
+        onEvent({ type: "heuristic", participant, tx });
       }
     }
   }

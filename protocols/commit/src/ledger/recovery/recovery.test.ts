@@ -102,6 +102,21 @@ test("all old marker rows are removed, and those of heuristic outcomes are repor
   assert.deepEqual([rows.size, node.commands], [0, [{ type: "report", branches }]]);
 });
 
+test("the marker row of a heuristic outcome stays until the ledger has recorded that", () => {
+  const node = new TestNode();
+  const tx = node.newTx("1");
+  const rows = new Set([tx]);
+  node.recover({
+    stock: { markers: () => Future.of([...rows]), forget: () => Future.of(rows.clear()) },
+  });
+  node.apply({ type: "abort", tx });
+  for (const hasQuorum of [false, true]) {
+    node.hasQuorum = hasQuorum;
+    node.pass(SWEEPS_MS);
+  }
+  assert.deepEqual([rows.size, node.ledger.unfinished.has(tx)], [0, true]);
+});
+
 test("a database keeps an old decision until a prepared branch has followed it", () => {
   const node = new TestNode();
   const [orders, stock] = [deciding(), following(node.newTx("1", -2 * DAY_MS))];
