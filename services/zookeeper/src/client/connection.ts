@@ -40,7 +40,7 @@ export interface ConnectionOptions {
   /** Time for the handshake. */
   readonly timeoutMs: number;
   /** Called for each event of a watch. */
-  readonly onEvent: (path: string) => void;
+  readonly onEvent: (path: string, type: number) => void;
   readonly onClose: () => void;
 }
 
@@ -199,10 +199,10 @@ export class ClientConnection {
     const zxid = body.long();
     const code = body.int();
     if (xid !== NOTIFICATION_XID) return this.settle(xid, zxid, code, body);
-    // The type of the event, and a state that is always the same.
+    const type = body.int();
+    // The state is always the same.
     body.int();
-    body.int();
-    this.options.onEvent(body.text());
+    this.options.onEvent(body.text(), type);
   }
 
   private settle(xid: number, zxid: number, code: number, body: JuteReader): void {

@@ -16,10 +16,12 @@ export {
   EPHEMERAL,
   multi,
   type Operation,
+  operation,
   read,
   remove,
   SEQUENTIAL,
   setData,
   sync,
   watchTree,
+  writeAcl,
 } from "./requests.ts";

@@ -1,0 +1,19 @@
+/** Reads `tests/differences.yaml`, the list of all known differences from the originals. */
+
+import { readFileSync } from "node:fs";
+
+import { parse } from "yaml";
+
+interface Difference {
+  readonly case: string;
+  readonly original: string;
+  readonly quorate: string;
+  readonly source?: string;
+  /** A regular expression for the mismatches that the differential test reports. */
+  readonly matches?: string;
+}
+
+/** By service. */
+export const DIFFERENCES: Readonly<Record<string, readonly Difference[]>> = parse(
+  readFileSync(new URL("../../differences.yaml", import.meta.url), "utf8"),
+);
