@@ -1,3 +1,24 @@
 etcd: []
-zookeeper: []
-ethereum: []
+zookeeper:
+  - case: a client watches a malformed path
+    original: registers a watch that never fires
+    quorate: registers none; `addWatch` is rejected (-8)
+    source: 3.9.4, measured
+    matches: '"(addWatch|checkWatches|removeWatches)","/a/(/b|\.)?"'
+ethereum:
+  - case: the proof of a slot in empty storage
+    original: has the node `0x80`
+    quorate: has no node
+    matches: 'proof\.0: Quorate undefined, original "0x80"'
+  - case: "`totalDifficulty` of a block"
+    original: is 0
+    quorate: is absent
+    matches: '\.totalDifficulty: Quorate undefined'
+  - case: the first poll of a log filter
+    original: returns earlier logs, too
+    quorate: returns logs since its creation; `eth_getFilterLogs` has the earlier ones
+    matches: '\.firstPoll\.\d+: Quorate undefined'
+  - case: estimates of gas
+    original: are exact, where both agree
+    quorate: have a small margin
+    matches: '"eth_estimateGas".* Quorate "0x\w+", original "0x'

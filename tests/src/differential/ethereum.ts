@@ -43,7 +43,10 @@ export const ethereum: Protocol<Request> = {
       }
       const result = await send(url, [method, ...params]);
       if (result === "error") return result;
-      if (method === "eth_newFilter") return results.filter.push(result);
+      if (method === "eth_newFilter") {
+results.filter.push(result);
+return { firstPoll: await send(url, ["eth_getFilterChanges", result]) };
+}
       if (method === "eth_sendTransaction") {
         results.tx.push(result);
         // anvil answers before it mines.

@@ -13,6 +13,9 @@ import { pipeline, type Protocol } from "./driver.ts";
 /** Names of the operations with their numbers on the wire. */
 const OPS = { create: 1, delete: 2, exists: 3, getData: 4, setData: 5, getAcl: 6, setAcl: 7, getChildren: 8, sync: 9, getChildren2: 12, check: 13, multi: 14, create2: 15, checkWatches: 17, removeWatches: 18, getEphemerals: 103, getAllChildrenNumber: 104, addWatch: 106 };
 
+/** Calls that are not pipelined. */
+const ALONE = new Set(["close", "setAcl"]);
+
 /** The fields of the record after its path. `permissions` stands for an access control list. */
 type Field = string | number | boolean | { readonly permissions: number };
 type Single = readonly [keyof typeof OPS, path: string, ...Field[]];
@@ -34,7 +37,7 @@ export const zookeeper: Protocol<Request> = {
     const sessions = [await open(endpoint), await open(endpoint)];
     const { zxid } = await sessions[0]!.connection.request(zk.create(root));
     const zxids = new Map([[zxid, -1]]);
-    const overlaps = ([a, [x]]: Request, [b, [y]]: Request) => a === b && x !== "close" && y !== "close";
+    const overlaps = ([a, [x]]: Request, [b, [y]]: Request) => a === b && !ALONE.has(x) && !ALONE.has(y);
     const answers = await pipeline(requests, overlaps, async ([session, call], index) => {
       const { connection, events } = sessions[session]!;
       if (call[0] === "close") {

@@ -158,7 +158,8 @@ function callOf(message: Message): Call {
   const call = delegatecall ? "DELEGATECALL" : isStatic ? "STATICCALL" : "CALL";
   return {
     type: to === undefined ? creation : call,
-    from: caller.toString(),
+    // In a delegated call, `caller` is that of the calling contract.
+    from: String(delegatecall ? to : caller),
     ...(to && { to: delegatecall ? message.codeAddress.toString() : to.toString() }),
     ...(!isStatic && { value: hex(value) }),
     gas: hex(gasLimit),

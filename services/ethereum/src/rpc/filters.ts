@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 
 import type { HeadChange } from "../chain/chain.ts";
+import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { hashOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { type LogFilter, logsOf } from "./log-filter.ts";
@@ -101,7 +102,7 @@ export class Filters {
   private onHead(change: HeadChange): void {
     this.removeIdle();
     this.push("blocks", () => change.added.map(({ hash }) => hash));
-    this.push("logs", (kind) => (kind.type === "logs" ? changedLogs(change, kind.filter) : []));
+    this.push("logs", (kind) => (kind.type === "logs" ? changedLogs(between(change, kind.from, kind.to), kind.filter) : []));
   }
 
   private push(
@@ -124,6 +125,13 @@ export class Filters {
     const limitMs = performance.now() - IDLE_MS;
     for (const [id, { polledMs }] of this.open) if (polledMs < limitMs) this.remove(id);
   }
+}
+
+/** The part of a change within a range. A tag such as `latest` moves with the chain, so it is no bound. */
+function between(change: HeadChange, from: Height, to: Height): HeadChange {
+  const isWithin = (block: ExecutedBlock): boolean =>
+    (typeof from !== "number" || numberOf(block) >= from) && (typeof to !== "number" || numberOf(block) <= to);
+  return { ...change, removed: change.removed.filter(isWithin), added: change.added.filter(isWithin) };
 }
 
 /** Removed logs, the last one first, then added ones. */

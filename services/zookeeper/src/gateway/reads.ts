@@ -78,7 +78,7 @@ export class Reads {
   private exists(record: JuteReader, out: JuteWriter, reader: Watcher): Code {
     const path = record.text();
     const watch = record.boolean();
-    if (!isValidPath(path)) return Code.badArguments;
+    if (!isValidPath(path)) return Code.noNode;
     const row = this.tree.find(path);
     if (row !== undefined && !this.allowed(row, reader)) return Code.noAuth;
     // A watch on a missing node is registered, too: it fires when the node is created.
