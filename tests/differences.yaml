@@ -22,3 +22,11 @@ ethereum:
     original: are exact, where both agree
     quorate: have a small margin
     matches: '"eth_estimateGas".* Quorate "0x\w+", original "0x'
+  - case: "`size` of a block"
+    original: can be a few bytes less
+    quorate: is the length of its encoding
+    matches: '\.size: Quorate "0x'
+  - case: "`eth_getLogs` beyond the last block"
+    original: returns the logs so far
+    quorate: is rejected, since a node that lags would omit logs
+    matches: '"eth_getLogs".*"toBlock":"0x.* Quorate "error"'

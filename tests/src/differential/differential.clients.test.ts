@@ -19,8 +19,15 @@ const SEEDS = Math.max(30, Number(process.env["QUORATE_SEEDS"] ?? 0));
 /** A test ends after so many failed seeds. */
 const REPORTS = 8;
 
-async function compare<Request>(service: string, protocol: Protocol<Request>, ours: string, ...originals: readonly string[]): Promise<void> {
-  const known = DIFFERENCES[service]!.flatMap(({ matches }) => (matches === undefined ? [] : new RegExp(matches)));
+async function compare<Request>(
+  service: string,
+  protocol: Protocol<Request>,
+  ours: string,
+  ...originals: readonly string[]
+): Promise<void> {
+  const known = DIFFERENCES[service]!.flatMap(({ matches }) =>
+    matches === undefined ? [] : new RegExp(matches),
+  );
   const reports: string[] = [];
   for (let seed = 1; seed <= SEEDS && reports.length < REPORTS; seed++) {
     const report = await compareSeed({ protocol, ours, originals, known }, seed);
@@ -32,7 +39,9 @@ async function compare<Request>(service: string, protocol: Protocol<Request>, ou
 test(`${SEEDS} random cases have the answers of etcd 3.5`, async (t) => {
   const original = await EtcdCluster.start({ version: "3.5" });
   atEnd(t, () => original.stop());
-  await withCluster({ names: ["n1"] }, (ours) => compare("etcd", etcd, ours.etcd("n1"), original.endpoint()));
+  await withCluster({ names: ["n1"] }, (ours) =>
+    compare("etcd", etcd, ours.etcd("n1"), original.endpoint()),
+  );
 });
 
 test(`${SEEDS} random cases have the answers of ZooKeeper 3.9`, async (t) => {
@@ -50,5 +59,12 @@ test(`${SEEDS} random cases have the answers on which anvil and Hardhat agree`, 
   const hardhat = await EthereumPeer.hardhat({ throwOnTransactionFailures: false });
   atEnd(t, () => hardhat.stop());
   await withCluster({ names: ["n1"], services: "ethereum" }, (ours) =>
-    compare("ethereum", ethereum, `http://${ours.host}:${ours.base("n1") + 7}`, anvil.url, hardhat.url));
+    compare(
+      "ethereum",
+      ethereum,
+      `http://${ours.host}:${ours.base("n1") + 7}`,
+      anvil.url,
+      hardhat.url,
+    ),
+  );
 });

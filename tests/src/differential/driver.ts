@@ -23,11 +23,14 @@ export interface Comparison<Request> {
 }
 
 /** Returns a report for an unknown mismatch, with requests of which none can be omitted. */
-export async function compareSeed<Request>(comparison: Comparison<Request>, seed: number): Promise<string | undefined> {
+export async function compareSeed<Request>(
+  comparison: Comparison<Request>,
+  seed: number,
+): Promise<string | undefined> {
   let requests = comparison.protocol.generate(new Dice(seed));
   let mismatch = await firstMismatch(comparison, requests);
   if (mismatch === undefined) return undefined;
-  for (let size = requests.length >> 1; size > 0; ) {
+  for (let size = requests.length >> 1; size > 0;) {
     const before = requests.length;
     for (let at = requests.length - size; at >= 0; at -= size) {
       const fewer = requests.toSpliced(at, size);
@@ -36,20 +39,39 @@ export async function compareSeed<Request>(comparison: Comparison<Request>, seed
     }
     if (size > 1 || requests.length === before) size >>= 1;
   }
-  return [`seed ${seed}: ${mismatch}`, ...requests.map((each) => JSON.stringify(each))].join("\n  ");
+  return [`seed ${seed}: ${mismatch}`, ...requests.map((each) => JSON.stringify(each))].join(
+    "\n  ",
+  );
 }
 
-async function firstMismatch<Request>({ protocol, ours, originals, known }: Comparison<Request>, requests: readonly Request[]): Promise<string | undefined> {
-  const [own, ...theirs] = await Promise.all([ours, ...originals].map((endpoint) => protocol.play(endpoint, requests)));
+async function firstMismatch<Request>(
+  { protocol, ours, originals, known }: Comparison<Request>,
+  requests: readonly Request[],
+): Promise<string | undefined> {
+  const [own, ...theirs] = await Promise.all(
+    [ours, ...originals].map((endpoint) => protocol.play(endpoint, requests)),
+  );
   return requests
-    .flatMap((request, i) => mismatches(`${JSON.stringify(request)} `, own![i], theirs.map((answers) => answers[i])))
+    .flatMap((request, i) =>
+      mismatches(
+        `${JSON.stringify(request)} `,
+        own![i],
+        theirs.map((answers) => answers[i]),
+      ),
+    )
     .find((text) => !known.some((pattern) => pattern.test(text)));
 }
 
 function mismatches(path: string, own: unknown, theirs: readonly unknown[]): readonly string[] {
   if (isObject(own) && theirs.every(isObject)) {
     const keys = new Set([own, ...theirs].flatMap(Object.keys));
-    return [...keys].flatMap((key) => mismatches(`${path}.${key}`, own[key], theirs.map((each) => each[key])));
+    return [...keys].flatMap((key) =>
+      mismatches(
+        `${path}.${key}`,
+        own[key],
+        theirs.map((each) => each[key]),
+      ),
+    );
   }
   const [first] = theirs;
   const agree = theirs.every(isObject) || theirs.every((each) => isDeepStrictEqual(each, first));
@@ -62,7 +84,11 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 /** Sends requests in order. @param overlaps - Whether a request is sent without waiting for the answer to the previous one. */
-export async function pipeline<Request>(requests: readonly Request[], overlaps: (request: Request, previous: Request) => boolean, send: (request: Request, index: number) => Promise<unknown>): Promise<unknown[]> {
+export async function pipeline<Request>(
+  requests: readonly Request[],
+  overlaps: (request: Request, previous: Request) => boolean,
+  send: (request: Request, index: number) => Promise<unknown>,
+): Promise<unknown[]> {
   const answers: Promise<unknown>[] = [];
   for (const [i, request] of requests.entries()) {
     if (i > 0 && !overlaps(request, requests[i - 1]!)) await Promise.all(answers);
@@ -70,4 +96,3 @@ export async function pipeline<Request>(requests: readonly Request[], overlaps: 
   }
   return Promise.all(answers);
 }
-

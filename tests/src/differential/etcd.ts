@@ -10,7 +10,16 @@ import { Etcd3, type IWatchResponse } from "etcd3";
 import type { Dice } from "./dice.ts";
 import { pipeline, type Protocol } from "./driver.ts";
 
-type Call = "put" | "range" | "deleteRange" | "txn" | "compact" | "leaseGrant" | "leaseRevoke" | "leaseTimeToLive" | "watch";
+type Call =
+  | "put"
+  | "range"
+  | "deleteRange"
+  | "txn"
+  | "compact"
+  | "leaseGrant"
+  | "leaseRevoke"
+  | "leaseTimeToLive"
+  | "watch";
 type Request = readonly [Call, object];
 
 const KEYS = ["a", "ab", "b", "c"];
@@ -31,14 +40,21 @@ export const etcd: Protocol<Request> = {
       const drain = async (): Promise<void> => {
         for (const finish of watches.splice(0)) await finish();
       };
-      const answers = await pipeline(requests, ([a], [b]) => a === "range" && b === "range", async ([call, fields]) => {
-        const message = encode(fields, base);
-        if (call === "watch") return watch(client, message, watches);
-        // A compaction would race with watchers that catch up.
-        if (call === "compact") await drain();
-        const sent = call === "leaseGrant" || call === "leaseRevoke" || call === "leaseTimeToLive" ? client.leaseClient[call](message) : client.kv[call](message);
-        return sent.catch((error: Error) => error.message);
-      });
+      const answers = await pipeline(
+        requests,
+        ([a], [b]) => a === "range" && b === "range",
+        async ([call, fields]) => {
+          const message = encode(fields, base);
+          if (call === "watch") return watch(client, message, watches);
+          // A compaction would race with watchers that catch up.
+          if (call === "compact") await drain();
+          const sent =
+            call === "leaseGrant" || call === "leaseRevoke" || call === "leaseTimeToLive"
+              ? client.leaseClient[call](message)
+              : client.kv[call](message);
+          return sent.catch((error: Error) => error.message);
+        },
+      );
       await drain();
       return decode(answers, base);
     } finally {
@@ -58,7 +74,17 @@ function request(dice: Dice): Request {
     ["leaseTimeToLive", { ID, keys: true }],
     ["watch", { ...span(dice), ...options }],
   );
-  return dice.pick<Request[]>(rare, rare, ["put", put(dice)], ["put", put(dice)], ["put", put(dice)], ["range", range(dice)], ["range", range(dice)], ["deleteRange", deletion(dice)], ["txn", transaction(dice, true)]);
+  return dice.pick<Request[]>(
+    rare,
+    rare,
+    ["put", put(dice)],
+    ["put", put(dice)],
+    ["put", put(dice)],
+    ["range", range(dice)],
+    ["range", range(dice)],
+    ["deleteRange", deletion(dice)],
+    ["txn", transaction(dice, true)],
+  );
 }
 
 function revision(dice: Dice): number {
@@ -66,7 +92,10 @@ function revision(dice: Dice): number {
 }
 
 function span(dice: Dice): object {
-  return { key: dice.pick(...KEYS), ...dice.some(2, { range_end: dice.pick("\0", "\0", "b", "c") }) };
+  return {
+    key: dice.pick(...KEYS),
+    ...dice.some(2, { range_end: dice.pick("\0", "\0", "b", "c") }),
+  };
 }
 
 function put(dice: Dice): object {
@@ -86,8 +115,18 @@ function range(dice: Dice): object {
   const bound = `${dice.pick("min", "max")}_${dice.pick("mod", "create")}_revision`;
   return {
     ...span(dice),
-    ...dice.some(3, { limit: dice.below(3), sort_order: dice.below(3), sort_target: dice.below(5) }),
-    ...dice.some(6, { revision: revision(dice), [bound]: revision(dice), keys_only: true, count_only: true, serializable: true }),
+    ...dice.some(3, {
+      limit: dice.below(3),
+      sort_order: dice.below(3),
+      sort_target: dice.below(5),
+    }),
+    ...dice.some(6, {
+      revision: revision(dice),
+      [bound]: revision(dice),
+      keys_only: true,
+      count_only: true,
+      serializable: true,
+    }),
   };
 }
 
@@ -95,24 +134,43 @@ function transaction(dice: Dice, mayNest: boolean): object {
   const compare = (): object => ({
     ...span(dice),
     result: dice.below(4),
-    ...dice.pick({ target: 0, version: dice.below(3) }, { target: 1, create_revision: dice.below(6) }, { target: 2, mod_revision: dice.below(6) }, { target: 3, value: dice.pick("", "x") }, { target: 4, lease: dice.below(3) }),
+    ...dice.pick(
+      { target: 0, version: dice.below(3) },
+      { target: 1, create_revision: dice.below(6) },
+      { target: 2, mod_revision: dice.below(6) },
+      { target: 3, value: dice.pick("", "x") },
+      { target: 4, lease: dice.below(3) },
+    ),
   });
   const operation = (): object => {
     if (mayNest && dice.below(6) === 0) return { request_txn: transaction(dice, false) };
-    return dice.pick({ request_put: put(dice) }, { request_range: range(dice) }, { request_delete_range: deletion(dice) });
+    return dice.pick(
+      { request_put: put(dice) },
+      { request_range: range(dice) },
+      { request_delete_range: deletion(dice) },
+    );
   };
-  return { compare: dice.list(0, 2, compare), success: dice.list(0, 3, operation), failure: dice.list(0, 2, operation) };
+  return {
+    compare: dice.list(0, 2, compare),
+    success: dice.list(0, 3, operation),
+    failure: dice.list(0, 2, operation),
+  };
 }
 
 /** Leaves no key and one lease. Returns the revision. */
 async function reset({ kv, leaseClient }: Etcd3): Promise<number> {
-  for (const { ID } of (await leaseClient.leaseLeases()).leases) await leaseClient.leaseRevoke({ ID });
+  for (const { ID } of (await leaseClient.leaseLeases()).leases)
+    await leaseClient.leaseRevoke({ ID });
   await leaseClient.leaseGrant({ ID: 1, TTL: 600 });
   return Number((await kv.deleteRange(ALL)).header.revision);
 }
 
 /** Starts a watch. The function that it adds to `watches` fills the returned list with the events until then. */
-async function watch({ kv, watchClient }: Etcd3, create: { readonly key: Buffer }, watches: (() => Promise<void>)[]): Promise<unknown> {
+async function watch(
+  { kv, watchClient }: Etcd3,
+  create: { readonly key: Buffer },
+  watches: (() => Promise<void>)[],
+): Promise<unknown> {
   const stream = await watchClient.watch();
   const responses = on(stream as never, "data");
   const next = async (): Promise<IWatchResponse> => (await responses.next()).value[0];
@@ -129,7 +187,7 @@ async function watch({ kv, watchClient }: Etcd3, create: { readonly key: Buffer 
     for (let i = 0; i < 2; i++) await kv.put({ key });
     const end = Number((await kv.put({ key })).header.revision);
     await kv.deleteRange({ key });
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const { events: all, canceled, compact_revision } = await next();
       const earlier = all.filter((event) => Number(event.kv.mod_revision) < end);
       events.push(...(canceled ? [{ compact_revision }] : earlier));

@@ -11,7 +11,10 @@ import { pipeline, type Protocol } from "./driver.ts";
 
 type Request = readonly [method: string, ...params: unknown[]];
 
-const SENDERS = ["0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266", "0x70997970c51812dc3a010c7d01b50e0d17dc79c8"];
+const SENDERS = [
+  "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266",
+  "0x70997970c51812dc3a010c7d01b50e0d17dc79c8",
+];
 /** At the addresses from 0x1000 on. The input is a slot and a value. */
 const CONTRACTS = [
   // Stores the value, logs both as topics, and returns the previous value.
@@ -32,28 +35,36 @@ export const ethereum: Protocol<Request> = {
 
   async play(url, requests) {
     const snapshot = await send(url, ["evm_snapshot"]);
-    for (const [i, code] of CONTRACTS.entries()) await send(url, ["hardhat_setCode", address(i), code]);
+    for (const [i, code] of CONTRACTS.entries())
+      await send(url, ["hardhat_setCode", address(i), code]);
     await send(url, ["evm_mine"]);
     const results = { tx: [] as unknown[], filter: [] as unknown[] };
-    const answers = await pipeline(requests, ([a], [b]) => READS.test(a) && READS.test(b), async ([method, ...params]) => {
-      const [, kind, n] = /^"(tx|filter):(\d)"$/.exec(JSON.stringify(params[0] ?? "")) ?? [];
-      if (kind === "tx" || kind === "filter") {
-        params[0] = results[kind][Number(n) % results[kind].length];
-        if (params[0] === undefined) return "not sent";
-      }
-      const result = await send(url, [method, ...params]);
-      if (result === "error") return result;
-      if (method === "eth_newFilter") {
-results.filter.push(result);
-return { firstPoll: await send(url, ["eth_getFilterChanges", result]) };
-}
-      if (method === "eth_sendTransaction") {
-        results.tx.push(result);
-        // anvil answers before it mines.
-        await until("a receipt", async () => (await send(url, ["eth_getTransactionReceipt", result])) !== null);
-      }
-      return result;
-    });
+    const answers = await pipeline(
+      requests,
+      ([a], [b]) => READS.test(a) && READS.test(b),
+      async ([method, ...params]) => {
+        const [, kind, n] = /^"(tx|filter):(\d)"$/.exec(JSON.stringify(params[0] ?? "")) ?? [];
+        if (kind === "tx" || kind === "filter") {
+          params[0] = results[kind][Number(n) % results[kind].length];
+          if (params[0] === undefined) return "not sent";
+        }
+        const result = await send(url, [method, ...params]);
+        if (result === "error") return result;
+        if (method === "eth_newFilter") {
+          results.filter.push(result);
+          return { firstPoll: await send(url, ["eth_getFilterChanges", result]) };
+        }
+        if (method === "eth_sendTransaction") {
+          results.tx.push(result);
+          // anvil answers before it mines.
+          await until(
+            "a receipt",
+            async () => (await send(url, ["eth_getTransactionReceipt", result])) !== null,
+          );
+        }
+        return result;
+      },
+    );
     for (const filter of results.filter) await send(url, ["eth_uninstallFilter", filter]);
     await send(url, ["evm_revert", snapshot]);
     return answers;
@@ -69,20 +80,41 @@ function request(dice: Dice): Request {
   const message = { from, ...target, ...dice.some(3, { value: "0x7" }) };
   const price = hex(10 ** 10);
   const fees = dice.pick({ gasPrice: price }, { maxFeePerGas: price, maxPriorityFeePerGas: price });
-  const transaction: Request = ["eth_sendTransaction", { ...message, ...fees, gas: hex(dice.pick(60_000, 200_000)) }];
+  const transaction: Request = [
+    "eth_sendTransaction",
+    { ...message, ...fees, gas: hex(dice.pick(60_000, 200_000)) },
+  ];
   const topics = dice.list(1, 2, () => dice.pick(null, word(), [word(), word()]));
   const filter = { fromBlock: "0x1", ...dice.some(3, { toBlock: block(), address: to, topics }) };
   const tx = `tx:${dice.below(4)}`;
   return dice.pick<Request[]>(
-    transaction, transaction, transaction,
+    transaction,
+    transaction,
+    transaction,
     ["eth_call", message, block()],
-    [dice.pick("eth_getBalance", "eth_getTransactionCount", "eth_getCode"), dice.pick(from, to), block()],
-    dice.pick<Request[]>(["eth_getStorageAt", to, word(), block()], ["eth_getProof", to, [word()], "latest"]),
+    [
+      dice.pick("eth_getBalance", "eth_getTransactionCount", "eth_getCode"),
+      dice.pick(from, to),
+      block(),
+    ],
+    dice.pick<Request[]>(
+      ["eth_getStorageAt", to, word(), block()],
+      ["eth_getProof", to, [word()], "latest"],
+    ),
     [dice.pick("eth_getTransactionReceipt", "eth_getTransactionByHash"), tx],
-    dice.pick<Request[]>(["eth_getBlockByNumber", block(), dice.pick(true, false)], ["eth_getBlockTransactionCountByNumber", block()], ["eth_getTransactionByBlockNumberAndIndex", block(), hex(dice.below(2))]),
+    dice.pick<Request[]>(
+      ["eth_getBlockByNumber", block(), dice.pick(true, false)],
+      ["eth_getBlockTransactionCountByNumber", block()],
+      ["eth_getTransactionByBlockNumberAndIndex", block(), hex(dice.below(2))],
+    ),
     [dice.pick("eth_getLogs", "eth_newFilter"), filter],
     ["eth_getFilterChanges", `filter:${dice.below(2)}`],
-    dice.pick<Request[]>(["evm_mine"], ["eth_blockNumber"], ["eth_estimateGas", message], ["debug_traceTransaction", tx, { tracer: "callTracer" }]),
+    dice.pick<Request[]>(
+      ["evm_mine"],
+      ["eth_blockNumber"],
+      ["eth_estimateGas", message],
+      ["debug_traceTransaction", tx, { tracer: "callTracer" }],
+    ),
   );
 }
 
@@ -92,7 +124,13 @@ function address(index: number): string {
 
 async function send(url: string, [method, ...params]: Request): Promise<unknown> {
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
-  const response = await fetch(url, { method: "POST", headers: { "Content-Type": "application/json" }, body });
-  const answer = JSON.parse(await response.text(), (name, value) => (TIMES.test(name) ? "time" : value));
+  const response = await fetch(url, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body,
+  });
+  const answer = JSON.parse(await response.text(), (name, value) =>
+    TIMES.test(name) ? "time" : value,
+  );
   return "error" in answer ? "error" : answer.result;
 }

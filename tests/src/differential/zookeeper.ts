@@ -11,7 +11,26 @@ import type { Dice } from "./dice.ts";
 import { pipeline, type Protocol } from "./driver.ts";
 
 /** Names of the operations with their numbers on the wire. */
-const OPS = { create: 1, delete: 2, exists: 3, getData: 4, setData: 5, getAcl: 6, setAcl: 7, getChildren: 8, sync: 9, getChildren2: 12, check: 13, multi: 14, create2: 15, checkWatches: 17, removeWatches: 18, getEphemerals: 103, getAllChildrenNumber: 104, addWatch: 106 };
+const OPS = {
+  create: 1,
+  delete: 2,
+  exists: 3,
+  getData: 4,
+  setData: 5,
+  getAcl: 6,
+  setAcl: 7,
+  getChildren: 8,
+  sync: 9,
+  getChildren2: 12,
+  check: 13,
+  multi: 14,
+  create2: 15,
+  checkWatches: 17,
+  removeWatches: 18,
+  getEphemerals: 103,
+  getAllChildrenNumber: 104,
+  addWatch: 106,
+};
 
 /** Calls that are not pipelined. */
 const ALONE = new Set(["close", "setAcl"]);
@@ -37,7 +56,8 @@ export const zookeeper: Protocol<Request> = {
     const sessions = [await open(endpoint), await open(endpoint)];
     const { zxid } = await sessions[0]!.connection.request(zk.create(root));
     const zxids = new Map([[zxid, -1]]);
-    const overlaps = ([a, [x]]: Request, [b, [y]]: Request) => a === b && !ALONE.has(x) && !ALONE.has(y);
+    const overlaps = ([a, [x]]: Request, [b, [y]]: Request) =>
+      a === b && !ALONE.has(x) && !ALONE.has(y);
     const answers = await pipeline(requests, overlaps, async ([session, call], index) => {
       const { connection, events } = sessions[session]!;
       if (call[0] === "close") {
@@ -47,7 +67,11 @@ export const zookeeper: Protocol<Request> = {
       }
       const { code, zxid, body } = await connection.request(encode(root, call));
       if (!zxids.has(zxid)) zxids.set(zxid, index);
-      return { code, events: events.splice(0).toSorted(), result: code === 0 ? result(OPS[call[0]], body) : undefined };
+      return {
+        code,
+        events: events.splice(0).toSorted(),
+        result: code === 0 ? result(OPS[call[0]], body) : undefined,
+      };
     });
     for (const { connection } of sessions) await connection.endSession();
     return JSON.parse(JSON.stringify(answers).replaceAll(root, ""), (name, value) => {
@@ -65,9 +89,17 @@ function call(dice: Dice): Call {
     ["addWatch", path(dice), dice.below(2)],
     ["setAcl", path(dice), { permissions: dice.below(32) }, version(dice)],
   );
-  const read: Call = [dice.pick("exists", "getData", "getChildren", "getChildren2"), path(dice), dice.pick(true, false)];
-  const part = (): Single => dice.below(4) === 0 ? ["check", path(dice), version(dice)] : write(dice);
-  return dice.pick<Call[]>(write(dice), write(dice), write(dice), read, read, rare, ["multi", dice.list(0, 3, part)]);
+  const read: Call = [
+    dice.pick("exists", "getData", "getChildren", "getChildren2"),
+    path(dice),
+    dice.pick(true, false),
+  ];
+  const part = (): Single =>
+    dice.below(4) === 0 ? ["check", path(dice), version(dice)] : write(dice);
+  return dice.pick<Call[]>(write(dice), write(dice), write(dice), read, read, rare, [
+    "multi",
+    dice.list(0, 3, part),
+  ]);
 }
 
 function write(dice: Dice): Single {
@@ -75,7 +107,12 @@ function write(dice: Dice): Single {
   const permissions = dice.below(8) === 0 ? dice.below(32) : 31;
   const flags = dice.pick(0, 0, 0, 0, 1, 2, 3);
   const create: Single = [dice.pick("create", "create2"), path(dice), data, { permissions }, flags];
-  return dice.pick<Single[]>(create, create, ["setData", path(dice), data, version(dice)], ["delete", path(dice), version(dice)]);
+  return dice.pick<Single[]>(
+    create,
+    create,
+    ["setData", path(dice), data, version(dice)],
+    ["delete", path(dice), version(dice)],
+  );
 }
 
 function path(dice: Dice): string {
@@ -90,7 +127,9 @@ function version(dice: Dice): number {
 async function open(endpoint: string) {
   const events: string[] = [];
   const { connection } = await zk.ClientConnection.open(endpoint, {
-    sessionMs: 30_000, timeoutMs: 30_000, lastZxid: 0,
+    sessionMs: 30_000,
+    timeoutMs: 30_000,
+    lastZxid: 0,
     // Replies arrive through promises, so events take the same queue.
     onEvent: (path, type) => queueMicrotask(() => events.push(`${type} ${path}`)),
     onClose: () => {},
@@ -98,7 +137,10 @@ async function open(endpoint: string) {
   return { connection, events };
 }
 
-function encode(root: string, [name, path, ...fields]: Exclude<Call, readonly ["close"]>): zk.Operation {
+function encode(
+  root: string,
+  [name, path, ...fields]: Exclude<Call, readonly ["close"]>,
+): zk.Operation {
   if (typeof path !== "string") return zk.multi(...path.map((part) => encode(root, part)));
   return zk.operation(OPS[name], (out) => {
     for (const field of [root + path, ...fields]) {
@@ -112,16 +154,30 @@ function encode(root: string, [name, path, ...fields]: Exclude<Call, readonly ["
 
 function result(op: number, body: Body): unknown {
   switch (op) {
-    case OPS.create: case OPS.sync: return body.text();
-    case OPS.create2: return [body.text(), zk.readStat(body)];
-    case OPS.exists: case OPS.setData: case OPS.setAcl: return zk.readStat(body);
-    case OPS.getData: return zk.readNode(body);
-    case OPS.getAcl: return [body.vector(() => [body.int(), body.text(), body.text()]), zk.readStat(body)];
-    case OPS.getChildren: case OPS.getEphemerals: return zk.readChildren(body).toSorted();
-    case OPS.getChildren2: return [zk.readChildren(body).toSorted(), zk.readStat(body)];
-    case OPS.getAllChildrenNumber: return body.int();
-    case OPS.multi: return [...parts(body)];
-    default: return "done";
+    case OPS.create:
+    case OPS.sync:
+      return body.text();
+    case OPS.create2:
+      return [body.text(), zk.readStat(body)];
+    case OPS.exists:
+    case OPS.setData:
+    case OPS.setAcl:
+      return zk.readStat(body);
+    case OPS.getData:
+      return zk.readNode(body);
+    case OPS.getAcl:
+      return [body.vector(() => [body.int(), body.text(), body.text()]), zk.readStat(body)];
+    case OPS.getChildren:
+    case OPS.getEphemerals:
+      return zk.readChildren(body).toSorted();
+    case OPS.getChildren2:
+      return [zk.readChildren(body).toSorted(), zk.readStat(body)];
+    case OPS.getAllChildrenNumber:
+      return body.int();
+    case OPS.multi:
+      return [...parts(body)];
+    default:
+      return "done";
   }
 }
 

@@ -102,7 +102,9 @@ export class Filters {
   private onHead(change: HeadChange): void {
     this.removeIdle();
     this.push("blocks", () => change.added.map(({ hash }) => hash));
-    this.push("logs", (kind) => (kind.type === "logs" ? changedLogs(between(change, kind.from, kind.to), kind.filter) : []));
+    this.push("logs", (kind) =>
+      kind.type === "logs" ? changedLogs(between(change, kind.from, kind.to), kind.filter) : [],
+    );
   }
 
   private push(
@@ -130,8 +132,13 @@ export class Filters {
 /** The part of a change within a range. A tag such as `latest` moves with the chain, so it is no bound. */
 function between(change: HeadChange, from: Height, to: Height): HeadChange {
   const isWithin = (block: ExecutedBlock): boolean =>
-    (typeof from !== "number" || numberOf(block) >= from) && (typeof to !== "number" || numberOf(block) <= to);
-  return { ...change, removed: change.removed.filter(isWithin), added: change.added.filter(isWithin) };
+    (typeof from !== "number" || numberOf(block) >= from) &&
+    (typeof to !== "number" || numberOf(block) <= to);
+  return {
+    ...change,
+    removed: change.removed.filter(isWithin),
+    added: change.added.filter(isWithin),
+  };
 }
 
 /** Removed logs, the last one first, then added ones. */

@@ -70,10 +70,10 @@ export function stateMethods({ client }: RpcNode): Methods {
       const given = list(required(params, 1), "storage keys", KEYS);
       const proof = await (await state(params[2])).proof(owner, given.map(slot));
       const storageProof = given.map((key, i) => {
-// The library has no entries for a missing account, and writes values as bytes.
-const { value = "0x", proof: nodes = [] } = proof.storageProof[i] ?? {};
-return { key: keyAs(key), value: `0x${value.replace(/^0x0*/, "") || "0"}`, proof: nodes };
-});
+        // The library has no entries for a missing account, and writes values as bytes.
+        const { value = "0x", proof: nodes = [] } = proof.storageProof[i] ?? {};
+        return { key: keyAs(key), value: `0x${value.replace(/^0x0*/, "") || "0"}`, proof: nodes };
+      });
       return { ...proof, storageProof };
     },
   };
