@@ -98,7 +98,10 @@ async function emit(options) {
     const { code, errors } = minifySync(file, text, { compress: false, mangle });
     if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
     // Node prints the whole line of an uncaught error.
-    writeFileSync(file, transformSync(code, { minifyWhitespace: true, lineLimit: 160 }).code);
+    const wrapped = transformSync(code, { minifyWhitespace: true, lineLimit: 160 }).code;
+    // That has removed the dead code in which Node finds the names that a CommonJS file exports.
+    const names = /^0 && \(module\.exports = \{[^}]*\}\);\n/m.exec(text)?.[0] ?? "";
+    writeFileSync(file, wrapped + names);
   }
 }
 
