@@ -76,7 +76,7 @@ export function engineChoices(): string {
  */
 export function parseServices(names: readonly unknown[]): readonly string[] | undefined {
   if (names.length === 1 && names[0] === "all") return catalogue.map(({ name }) => name);
-  const known = names.filter((name) => catalogue.some((row) => row.name === name));
+  const known = names.filter((name) => catalogue.some((service) => service.name === name));
   const isValid = known.length === names.length && new Set(names).size === names.length;
   // All names were found in the catalogue.
   return isValid && names.length > 0 ? (known as readonly string[]) : undefined;
@@ -87,8 +87,8 @@ export function parseEngines(text: string): ReadonlyMap<string, EngineName> | un
   const engines = new Map<string, EngineName>();
   for (const part of text.split(",")) {
     const [name = "", asked = "", ...rest] = part.split("=").map((each) => each.trim());
-    const row = catalogue.find((each) => each.name === name);
-    const engine = row?.engines.find((each) => each === asked);
+    const service = catalogue.find((each) => each.name === name);
+    const engine = service?.engines.find((each) => each === asked);
     if (engine === undefined || rest.length > 0 || engines.has(name)) return undefined;
     engines.set(name, engine);
   }

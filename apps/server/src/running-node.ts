@@ -78,7 +78,7 @@ export class RunningNode {
   private readonly logger: Logger;
   private readonly node: Node;
   private readonly members: ClusterMembers;
-  private readonly rows: readonly Service[];
+  private readonly definitions: readonly Service[];
   private readonly services = new Map<string, PreparedService>();
   private readonly bound = new Map<string, Address>();
   private readonly stopping = new AbortController();
@@ -112,7 +112,7 @@ export class RunningNode {
         return ownTls();
       },
     };
-    this.rows = servicesNamed(settings.services);
+    this.definitions = servicesNamed(settings.services);
     this.logger = createLogger(name, settings.logLevel);
     this.rules = operatorRules(settings, (text) => this.logger.warn(text));
     this.node = new Node({
@@ -141,7 +141,13 @@ export class RunningNode {
       announced: (member) => this.node.announced.ports.get(member),
       request: this.request,
     });
-    this.reporter = new Reporter(this.node, settings, this.members, this.rows, this.services);
+    this.reporter = new Reporter(
+      this.node,
+      settings,
+      this.members,
+      this.definitions,
+      this.services,
+    );
   }
 
   /**
@@ -150,24 +156,24 @@ export class RunningNode {
    */
   async start(): Promise<Addresses> {
     // Replicated services start first, so that they serve while the others are still loading.
-    const replicated = this.rows.filter(({ groupId }) => groupId > 0);
-    const others = this.rows.filter(({ groupId }) => groupId === 0);
+    const replicated = this.definitions.filter(({ groupId }) => groupId > 0);
+    const others = this.definitions.filter(({ groupId }) => groupId === 0);
     for (const door of openDoors(this.options.settings)) this.logger.warn(door);
     try {
       // Opened first, so that a second process with the same settings fails before it writes.
       this.bound.set(HTTP.name, await this.listenHttp());
-      for (const row of replicated) await this.prepare(row);
+      for (const definition of replicated) await this.prepare(definition);
       this.bound.set(PEER.name, await this.node.start());
       this.save();
       this.options.onListening?.(this.addresses);
-      for (const row of replicated) await this.listen(row);
+      for (const definition of replicated) await this.listen(definition);
       this.announce();
       this.history.start();
       this.watchGroups();
       if (others.length > 0) await this.hasLeaders();
-      for (const row of others) {
-        await this.prepare(row);
-        await this.listen(row);
+      for (const definition of others) {
+        await this.prepare(definition);
+        await this.listen(definition);
       }
       this.announce();
       if (this.reporter.phase === "starting") this.reporter.phase = "serving";
@@ -248,22 +254,22 @@ export class RunningNode {
     if (joinedCluster !== undefined) saveCluster(dataDir, joinedCluster);
   }
 
-  private async prepare(row: Service): Promise<void> {
+  private async prepare(definition: Service): Promise<void> {
     const { settings } = this.options;
-    const { name, groupId, ports } = row;
+    const { name, groupId, ports } = definition;
     const { electionMs, heartbeatMs, checkpointBytes, host, portOf } = settings;
-    const rowOf = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
-    const { prepare } = await load(row);
+    const byName = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
+    const { prepare } = await load(definition);
     const service = await prepare(
       {
         node: this.node,
         logger: this.logger.child({ service: name }),
-        listenAt: (port) => ({ host, port: portOf(rowOf.get(port)!) }),
+        listenAt: (port) => ({ host, port: portOf(byName.get(port)!) }),
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
         founders: settings.founders,
-        addressOf: (member, port) => this.members.addressOf(member, rowOf.get(port)!),
+        addressOf: (member, port) => this.members.addressOf(member, byName.get(port)!),
         denialOf: (client, header) => denialOf(client, header, this.rules),
         changeMembers: async (change) => (await this.members.change([change]))?.problem,
         clusterToken: settings.clusterToken,
@@ -271,7 +277,7 @@ export class RunningNode {
         group: {
           id: groupId,
           name,
-          engine: engineOf(row, settings.consensus) || undefined,
+          engine: engineOf(definition, settings.consensus) || undefined,
           log: { electionMs, heartbeatMs },
           replica: { checkpointBytes },
         },
@@ -355,11 +361,11 @@ export class RunningNode {
     const isListed = cluster.some((member) => member.name === name && member.port > 0);
     const peer = isListed ? portOf(PEER) : 0;
     const portBase = peer === 0 ? 0 : peer - PEER.offset;
-    const rows = [...NODE_PORTS, ...this.rows.flatMap(({ ports }) => ports)];
-    const ports = rows.flatMap((row): [string, number][] => {
-      const port = this.bound.get(row.name)?.port;
-      const isDerived = port === undefined || port === portIn(portBase, row);
-      return isDerived ? [] : [[row.name, port]];
+    const all = [...NODE_PORTS, ...this.definitions.flatMap(({ ports }) => ports)];
+    const ports = all.flatMap((named): [string, number][] => {
+      const port = this.bound.get(named.name)?.port;
+      const isDerived = port === undefined || port === portIn(portBase, named);
+      return isDerived ? [] : [[named.name, port]];
     });
     const clientUrls = [...this.services.values()].flatMap((service) => service.clientUrls ?? []);
     this.node.announce(Object.fromEntries(ports), clientUrls);

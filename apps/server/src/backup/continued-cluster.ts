@@ -168,7 +168,7 @@ export async function recover(
       peers: others.filter(({ port }) => port > 0),
       services,
       isEmpty: survivor.groups.every(({ isEmpty }) => isEmpty),
-      left: left.map((row) => row.name),
+      left: left.map((service) => service.name),
       keySpaces: keySpaces.map((group) => group.name),
     };
     if (!(await confirm(remains))) return undefined;
@@ -181,14 +181,14 @@ export async function recover(
         throw error;
       },
     );
-    const rows = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
+    const withData = catalogue.filter(({ groupId }) => services.some(({ id }) => id === groupId));
     const running = saved?.services ?? USUAL_SERVICES;
     saveKept(fresh, kept);
     saveCluster(fresh, {
       clusterToken,
       founders: [founder],
       members: [founder],
-      services: [...new Set([...running, ...rows.map((row) => row.name)])],
+      services: [...new Set([...running, ...withData.map((service) => service.name)])],
       consensus: enginesOf(services),
     });
     return swap(dataDir);
@@ -218,9 +218,9 @@ function formerAddress(
 function enginesOf(
   groups: readonly Pick<SavedGroup, "id" | "engine">[],
 ): ReadonlyMap<string, EngineName> {
-  const rows = catalogue.flatMap(({ groupId, name }) => {
+  const engines = catalogue.flatMap(({ groupId, name }) => {
     const group = groups.find(({ id }) => id === groupId);
     return group === undefined ? [] : [[name, group.engine] as const];
   });
-  return new Map(rows);
+  return new Map(engines);
 }

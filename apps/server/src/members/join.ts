@@ -146,7 +146,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   }
   const own = report.members.find(({ name }) => givenName(name) === self.name);
   // A service shows in the report by its group, by its ports, or by both.
-  const rows = catalogue.filter(({ name, ports }) => {
+  const services = catalogue.filter(({ name, ports }) => {
     const hasGroup = report.groups.some((group) => group.name === name);
     return hasGroup || ports.some((port) => own?.services[port.name] !== undefined);
   });
@@ -156,7 +156,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
     members: report.members
       .filter(({ name }) => !isUnstartedMember(name))
       .map((member) => memberOf(member, report)),
-    services: rows.map(({ name }) => name),
+    services: services.map(({ name }) => name),
     consensus,
     kept: keptOf(report.groups, report.accessFlags),
   };

@@ -15,11 +15,11 @@ export function isAnyAddress(host: string): boolean {
 export const NODE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 
 /** `host:port` of one of a member's ports, given the ports that it has announced. */
-export function addressOf(member: Member, row: NamedPort, announced: Ports = {}): string {
+export function addressOf(member: Member, port: NamedPort, announced: Ports = {}): string {
   const { host, port: peer } = member;
-  if (row.name === PEER.name && peer !== 0) return formatAddress(member);
-  const inBlock = peer === 0 ? 0 : portIn(peer - PEER.offset, row);
-  return formatAddress({ host, port: announced[row.name] ?? inBlock });
+  if (port.name === PEER.name && peer !== 0) return formatAddress(member);
+  const inBlock = peer === 0 ? 0 : portIn(peer - PEER.offset, port);
+  return formatAddress({ host, port: announced[port.name] ?? inBlock });
 }
 
 /** Reads `n1=HOST:PEERPORT,n2=…`. */

@@ -34,7 +34,7 @@ export function checkExposure(exposure: Exposure, source: string): void {
     missingForClients(exposure),
     needsPeerTls(exposure) ? "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file" : "",
     ...servicesNamed(services).map(
-      (row) => row.missingForExposure?.(ofService.get(row.name)!) ?? "",
+      (service) => service.missingForExposure?.(ofService.get(service.name)!) ?? "",
     ),
   ].filter((flags) => flags !== "");
   if (missing.length === 0) return;

@@ -37,7 +37,7 @@ export interface CompleteSettings extends NodeSettings {
     Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">
   >;
   /** Returns the port to listen on, or 0. */
-  readonly portOf: (row: NamedPort) => number;
+  readonly portOf: (port: NamedPort) => number;
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
@@ -80,7 +80,7 @@ export function nodeSettings(sources: Sources): CompleteSettings {
     throw new ServerError({ code: "settings", reason });
   }
   const ofService = new Map(
-    catalogue.map((row) => [row.name, resolveSettings(row.settings, sources).values]),
+    catalogue.map((service) => [service.name, resolveSettings(service.settings, sources).values]),
   );
   const settings: CompleteSettings = {
     ...values,
@@ -181,19 +181,22 @@ function nameIn({ members }: SavedCluster, name: string): string {
  * The explicitly configured ports, or those of the block that begins at `--port-base` or the peer
  * address.
  */
-function readPorts({ values, given }: ResolvedNode, sources: Sources): (row: NamedPort) => number {
+function readPorts({ values, given }: ResolvedNode, sources: Sources): (port: NamedPort) => number {
   const { values: own } = resolveSettings(portTable, sources);
   const listed = values.cluster.find(({ name }) => name === values.name)?.port ?? 0;
   const derived = listed - PEER.offset;
   const isDerived = !given("portBase") && derived > 0 && derived <= LAST_PORT_BASE;
   const portBase = isDerived ? derived : values.portBase;
-  return (row) => own[portSetting(row.name)] ?? portIn(portBase, row);
+  return (port) => own[portSetting(port.name)] ?? portIn(portBase, port);
 }
 
 /** The chosen services that run on a single node only, with their settings. */
 export function servicesForOneNode(names: readonly string[], sources: Sources): readonly string[] {
   return servicesNamed(names)
-    .filter((row) => row.isForOneNode?.(resolveSettings(row.settings, sources).values) === true)
+    .filter(
+      (service) =>
+        service.isForOneNode?.(resolveSettings(service.settings, sources).values) === true,
+    )
     .map(({ name }) => name);
 }
 

@@ -62,7 +62,10 @@ export interface NodeSettings {
   readonly logLevel: (typeof LOG_LEVELS)[number];
 }
 
-const ports: readonly NamedPort[] = [...NODE_PORTS, ...catalogue.flatMap((row) => row.ports)];
+const ports: readonly NamedPort[] = [
+  ...NODE_PORTS,
+  ...catalogue.flatMap((service) => service.ports),
+];
 const layout = ports
   .toSorted((a, b) => a.offset - b.offset)
   .map(({ name, offset }) => `+${offset} ${name}`)

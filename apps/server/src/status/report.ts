@@ -35,7 +35,7 @@ export class Reporter {
     "clusterToken" | "founders" | "kept" | "removed"
   >;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
-  private readonly rows: readonly Service[];
+  private readonly definitions: readonly Service[];
   private readonly services: ReadonlyMap<string, PreparedService>;
   private readonly startedMs = performance.now();
 
@@ -43,13 +43,13 @@ export class Reporter {
     node: Node,
     settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept" | "removed">,
     members: Pick<ClusterMembers, "list" | "addressOf">,
-    rows: readonly Service[],
+    definitions: readonly Service[],
     services: ReadonlyMap<string, PreparedService>,
   ) {
     this.node = node;
     this.settings = settings;
     this.members = members;
-    this.rows = rows;
+    this.definitions = definitions;
     this.services = services;
   }
 
@@ -108,13 +108,15 @@ export class Reporter {
   }
 
   private memberReport(member: Member): MemberReport {
-    const { members, rows } = this;
-    const ports = rows.flatMap((row) => row.ports);
+    const { members, definitions } = this;
+    const ports = definitions.flatMap((definition) => definition.ports);
     return {
       name: member.name,
       peer: members.addressOf(member, PEER),
       http: members.addressOf(member, HTTP),
-      services: Object.fromEntries(ports.map((row) => [row.name, members.addressOf(member, row)])),
+      services: Object.fromEntries(
+        ports.map((port) => [port.name, members.addressOf(member, port)]),
+      ),
     };
   }
 
