@@ -74,9 +74,7 @@ const inputs = await site();
 mkdirSync(`${STAGE}/dist`);
 await bundleCode();
 writeFileSync(`${STAGE}/THIRD-PARTY-LICENSES`, licences(inputs));
-for (const pages of ["apps/server/page", "apps/web/dist/site"]) {
-  cpSync(pages, `${STAGE}/dist/${path.basename(pages)}`, { recursive: true });
-}
+cpSync("apps/web/dist/site", `${STAGE}/dist/site`, { recursive: true });
 copyFileSync("LICENSE", `${STAGE}/LICENSE`);
 copyFileSync("client/README.md", `${STAGE}/README.md`);
 writeManifest();

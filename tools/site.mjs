@@ -31,6 +31,7 @@ export async function site() {
   const { metafile } = await build({
     entryPoints: {
       main: "apps/web/src/page/main.tsx",
+      status: "apps/web/src/status/page.tsx",
       custody: "apps/web/src/custody/page.tsx",
     },
     outdir: OUT,

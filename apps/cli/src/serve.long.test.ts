@@ -71,12 +71,9 @@ test("a single node", async (t) => {
     assert.ok(histories[0]!.events.some(({ text }) => text === "started"));
     const types = {
       "/": "html",
-      "/page.css": "css",
-      "/page.js": "javascript",
-      "/history.js": "javascript",
-      "/actions.js": "javascript",
-      "/elements.js": "javascript",
-      "/icon.svg": "svg",
+      "/lab/status.css": "css",
+      "/lab/status.js": "javascript",
+      "/lab/icon.svg": "svg",
       "/lab": "html",
       "/lab/main.js": "javascript",
     };

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Chubby } from "@quorate/chubby/client";
+import { defaultTokenFile, readOperatorToken } from "@quorate/http";
 import { NAMES, withCluster } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
@@ -40,6 +41,9 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
       assert.ok(await address.evaluate((element) => element.isConnected));
 
       await page.getByLabel("Member", { exact: true }).selectOption(leader);
+      await page.getByText("The buttons need an operator").waitFor();
+      assert.ok(await page.getByRole("button", { name: "Transfer leadership" }).isDisabled());
+      await page.getByLabel("Operator token").fill(readOperatorToken(defaultTokenFile()));
       await page.getByRole("button", { name: "Transfer leadership" }).click();
       const result = page.locator("#result:not(:empty)");
       assert.equal(await result.textContent(), `Done: transfer leadership, ${leader}`);
@@ -84,6 +88,8 @@ test("the status page does not guess about nodes that do not answer", () =>
       await page.getByRole("heading", { name: "Working, but no node can be lost" }).waitFor();
       hasLog = false;
       await page.getByRole("heading", { name: "2 of 3 nodes work" }).waitFor();
+      await page.route("**/cluster", (route) => route.abort());
+      await page.getByRole("heading", { name: "Not known" }).waitFor();
     } finally {
       await browser.close();
     }

@@ -1,4 +1,4 @@
-/** Serves the lab of `@quorate/web`: static files that run a simulator in the browser. */
+/** Serves the static files of `@quorate/web`: the status page and the lab. */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -46,6 +46,11 @@ export function labRoutes(base: string): readonly (readonly [string, Route])[] {
     [base.slice(0, -1), { method: "GET", answer: () => moved }],
     ...files,
   ];
+}
+
+/** The status page, and the lab below `/lab/`, where the files of both are. */
+export function pageRoutes(): readonly (readonly [string, Route])[] {
+  return [["/", fileRoute(path.join(LAB_DIRECTORY, "status.html"))], ...labRoutes("/lab/")];
 }
 
 /** The file is read on each request, so that the page takes no memory of a node. */

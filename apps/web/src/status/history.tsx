@@ -1,0 +1,103 @@
+/** Charts of the samples that the nodes keep, their values at any moment, and the events of all nodes. */
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+
+import { Chart, type Line } from "./chart.tsx";
+import { decimal, duration, size } from "./format.ts";
+import { type Monitor, SAMPLE_MS } from "./monitor.ts";
+import type { Measure, MemberHistory } from "./reports.ts";
+
+/** The charts show the time since the first sample, but at least this much. */
+const LEAST_SECONDS = 120;
+const STEP_SECONDS = SAMPLE_MS / 1000;
+
+export function History({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
+  const { histories, nowMs, events } = monitor;
+  const [chosenMs, choose] = useState<number | undefined>(undefined);
+  const firstMs = Math.min(...histories.map(({ samples }) => samples[0]?.atMs ?? nowMs));
+  // The steps of the slider begin at its minimum, so its length is a multiple of them.
+  const seconds = Math.max(LEAST_SECONDS, STEP_SECONDS * Math.ceil((nowMs - firstMs) / SAMPLE_MS));
+  const agoMs = Math.min(nowMs - (chosenMs ?? nowMs), 1000 * seconds);
+  return (
+    <>
+      <section class="card">
+        <h2>History</h2>
+        <div class="charts">
+          {chartsOf(histories).map((chart) => (
+            <Chart key={chart.title} {...chart} span={{ nowMs, agoMs, seconds }} />
+          ))}
+        </div>
+        <p class="row">
+          <label for="moment">Values at</label>
+          <input
+            id="moment"
+            type="range"
+            min={-seconds}
+            max={0}
+            step={STEP_SECONDS}
+            value={-agoMs / 1000}
+            onInput={({ currentTarget: { valueAsNumber: at } }) =>
+              choose(at === 0 ? undefined : nowMs + 1000 * at)
+            }
+          />
+          <output for="moment" aria-live="off">
+            {agoMs === 0 ? "now" : `${timeOf(nowMs - agoMs, nowMs)}, ${duration(agoMs)} ago`}
+          </output>
+        </p>
+      </section>
+      <section class="card">
+        <h2>Events</h2>
+        <ol id="events">
+          {events.map(({ atMs, text }) => (
+            <li key={`${atMs} ${text}`}>
+              <time class="hint">{timeOf(atMs, nowMs)}</time> {text}
+            </li>
+          ))}
+        </ol>
+        {events.length === 0 && <p class="hint">None yet.</p>}
+      </section>
+    </>
+  );
+}
+
+function chartsOf(histories: readonly MemberHistory[]) {
+  const ms = (value: number): string => `${decimal(value)} ms`;
+  const byNode = (measure: Measure): readonly Line[] =>
+    histories.map(({ name, samples, memoryBytes }) => ({
+      name,
+      points: samples.flatMap(({ atMs, [measure]: value }) =>
+        value === null ? [] : { atMs, value },
+      ),
+      limit: measure === "residentBytes" ? memoryBytes : undefined,
+    }));
+  const latency = [
+    highest("median", byNode("medianMs")),
+    highest("99th percentile", byNode("p99Ms")),
+  ];
+  return [
+    { title: "Applied entries per second", format: decimal, lines: byNode("entries") },
+    { title: "Latency of writes, slowest node", format: ms, lines: latency },
+    { title: "Durable write of the log, mean", format: ms, lines: byNode("syncMs") },
+    { title: "Memory", format: size, lines: byNode("residentBytes") },
+  ];
+}
+
+/** The highest value of all lines in each interval. */
+function highest(name: string, lines: readonly Line[]): Line {
+  const values = new Map<number, number>();
+  for (const { atMs, value } of lines.flatMap(({ points }) => points)) {
+    const interval = Math.floor(atMs / SAMPLE_MS) * SAMPLE_MS;
+    values.set(interval, Math.max(value, values.get(interval) ?? 0));
+  }
+  const points = Array.from(values, ([atMs, value]) => ({ atMs, value }));
+  return { name, points: points.toSorted((a, b) => a.atMs - b.atMs) };
+}
+
+/** With the date unless it is today: the last election may have been weeks ago. */
+function timeOf(atMs: number, nowMs: number): string {
+  const date = new Date(atMs);
+  const day = date.toDateString();
+  const time = date.toTimeString().slice(0, 8);
+  return day === new Date(nowMs).toDateString() ? time : `${day.slice(4)} ${time}`;
+}

@@ -1,0 +1,123 @@
+/**
+ * The table of members, with a row for each of their groups. ARIA roles are explicit, since the narrow layout removes
+ * the display of a table, and with it its meaning.
+ */
+
+import type { ComponentChildren } from "preact";
+
+import { count, duration, size } from "./format.ts";
+import type { ClusterStatus, Group, Member } from "./reports.ts";
+import { alarmsOf, type Summary } from "./summary.ts";
+
+interface MembersProps {
+  readonly cluster: ClusterStatus;
+  readonly groups: readonly Summary[];
+}
+
+const COLUMNS = [
+  "Health",
+  "Group",
+  "Role",
+  "Term",
+  "Commit",
+  "Applied",
+  "Lag",
+  "Sends to",
+  "Uptime",
+  "Addresses",
+] as const;
+const NUMBERS = new Set(["Term", "Commit", "Applied", "Lag", "Uptime"]);
+
+type Cells = Partial<Record<(typeof COLUMNS)[number], ComponentChildren>>;
+
+export function Members({ cluster, groups }: MembersProps): ComponentChildren {
+  return (
+    <section class="card">
+      <h2 id="members-title">Members</h2>
+      <table role="table" aria-labelledby="members-title">
+        <thead role="rowgroup">
+          <tr role="row">
+            {["Node", ...COLUMNS].map((column) => (
+              <th key={column} role="columnheader" scope="col" class={classOf(column)}>
+                {column}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody role="rowgroup" id="members">
+          {cluster.members.flatMap((member) => rowsOf(member, groups))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+/** The cells of the node span all its rows. */
+function rowsOf(member: Member, summaries: readonly Summary[]): readonly ComponentChildren[] {
+  const ofNode = nodeCells(member);
+  const [first = {}, ...others] =
+    member.report?.groups.map((group) => groupCells(group, summaries)) ?? [];
+  const rows = others.length + 1;
+  return [{ ...ofNode, ...first }, ...others].map((cells, row) => (
+    <tr key={`${member.name} ${row}`} role="row" class={row === 0 ? "first" : undefined}>
+      {row === 0 && (
+        <th role="rowheader" scope="row" rowSpan={rows}>
+          {member.name}
+        </th>
+      )}
+      {COLUMNS.filter((column) => row === 0 || column in cells).map((column) => (
+        <td
+          key={column}
+          role="cell"
+          data-label={column}
+          class={classOf(column)}
+          rowSpan={column in ofNode ? rows : 1}
+        >
+          {cells[column]}
+        </td>
+      ))}
+    </tr>
+  ));
+}
+
+function nodeCells({ report, reason, http, services }: Member): Cells {
+  const ports = Object.entries({ http, ...services }).map((port) => port.join(" "));
+  const Addresses = <div class="addresses">{ports.join("\n")}</div>;
+  if (report === undefined) return { Health: health("unreachable", reason), Addresses };
+  const { residentBytes = 0, memoryBytes } = report.counters;
+  const memory =
+    memoryBytes === undefined ? "" : `${size(residentBytes)} of ${size(memoryBytes)} memory`;
+  return {
+    Health: health(report.healthy ? alarmsOf(report.groups) : report.reason, memory),
+    "Sends to": Object.entries(report.peers).map(([peer, isUp]) => {
+      return isUp ? `${peer} ` : <span key={peer} class="bad">{`not ${peer} `}</span>;
+    }),
+    Uptime: duration(report.uptimeMs),
+    Addresses,
+  };
+}
+
+function health(fault: string | undefined, note: string | undefined): ComponentChildren {
+  return (
+    <>
+      <span class={fault === undefined ? "good" : "bad"}>{fault ?? "ok"}</span>
+      <div class="hint">{note}</div>
+    </>
+  );
+}
+
+function groupCells(group: Group, summaries: readonly Summary[]): Cells {
+  const highest = summaries.find(({ name }) => name === group.name)?.commitIndex ?? 0;
+  return {
+    Group: group.name,
+    Role: <span class={group.role}>{group.role}</span>,
+    Term: group.term,
+    Commit: count(group.commitIndex),
+    Applied: count(group.appliedIndex),
+    Lag: count(Math.max(0, highest - group.appliedIndex)),
+  };
+}
+
+function classOf(column: string): string | undefined {
+  return NUMBERS.has(column) ? "number" : undefined;
+}

@@ -1,0 +1,96 @@
+/** A card for each service, with its stats and its held locks. */
+
+import type { ComponentChildren } from "preact";
+
+import { count, decimal, size } from "./format.ts";
+import type { Monitor } from "./monitor.ts";
+import type { Lock, Member, Stats } from "./reports.ts";
+import { groupsOf, type Summary } from "./summary.ts";
+
+interface Service {
+  readonly name: string;
+  readonly note: string;
+  /** Texts by their labels. */
+  readonly values: ReadonlyMap<string, string>;
+  readonly locks: readonly Lock[];
+}
+
+interface ServicesProps {
+  readonly members: readonly Member[];
+  readonly monitor: Monitor;
+}
+
+/** Stats that count what is at one node, and are added up. */
+const LOCAL = new Set([
+  "watchers",
+  "pending",
+  "clients",
+  "connections",
+  "subscribers",
+  "hashesPerSecond",
+]);
+
+export function Services({ members, monitor }: ServicesProps): ComponentChildren {
+  const services = monitor.groups.map((group) => withLog(group, members, monitor.rateOf(group)));
+  return (
+    <div class="services">
+      {[...services, ...withoutLog(members)].map(({ name, note, values, locks }) => (
+        <section key={name} class="service card">
+          <h2>
+            <b>{name}</b> {note}
+          </h2>
+          <dl>
+            {Array.from(values, ([label, value]) => (
+              <div key={label}>
+                <dt class="hint">{label}</dt>
+                <dd>{value}</dd>
+              </div>
+            ))}
+          </dl>
+          <ul class="locks">
+            {locks.map(({ name: lock, mode, holders, waiting }) => (
+              <li key={lock}>
+                <code>{lock}</code>
+                {` ${mode}, held by ${holders.join(", ")}`}
+                {waiting > 0 && `; ${count(waiting)} waiting`}
+              </li>
+            ))}
+          </ul>
+        </section>
+      ))}
+    </div>
+  );
+}
+
+function withLog(group: Summary, members: readonly Member[], rate: number | undefined): Service {
+  const { name, engine, leader, term, stats, size: state, locks = [] } = group;
+  const all = groupsOf(members).flatMap((each) => (each.name === name ? [each.stats] : []));
+  const values = new Map([
+    ["entries/s", rate === undefined ? "–" : decimal(rate)],
+    ...Object.entries(stats).map(([stat, value]) => labelled(stat, value, all)),
+  ]);
+  if (state !== undefined) values.set("data", `${size(state.bytes)} of ${size(state.maxBytes)}`);
+  const led = leader === null ? "no leader" : `led by ${leader} in term ${term}`;
+  return { name, note: `${engine}, ${led}`, values, locks };
+}
+
+/** Services such as blockchains. Their nodes may differ, so the highest value is shown. */
+function withoutLog(members: readonly Member[]): readonly Service[] {
+  const nodes = members.map(({ report }) => report?.stats ?? {});
+  return Array.from(new Set(nodes.flatMap(Object.keys)), (name) => {
+    const all = nodes.flatMap<Stats>((services) => services[name] ?? []);
+    const values = all.flatMap(Object.keys).map((stat) => {
+      return labelled(stat, Math.max(...all.map((each) => each[stat] ?? 0)), all);
+    });
+    const note = `on ${all.length} ${all.length === 1 ? "node" : "nodes"}`;
+    return { name, note, values: new Map(values), locks: [] };
+  });
+}
+
+/** The name of a stat in words, and its value with a unit: `shared`, or the sum over `nodes`. */
+function labelled(stat: string, shared: number, nodes: readonly Stats[]): [string, string] {
+  const value = LOCAL.has(stat) ? nodes.reduce((sum, each) => sum + (each[stat] ?? 0), 0) : shared;
+  const label = stat.replaceAll(/_|(?=[A-Z])/g, " ").toLowerCase();
+  if (!label.endsWith("bytes")) return [label, count(value)];
+  return [label.replace(/ ?bytes$/, "") || "data", size(value)];
+}
