@@ -1,3 +1,4 @@
+export { isAllowed } from "./cell/access.ts";
 export { Cell, FILE_BYTES } from "./cell/cell.ts";
 export {
   type CellOp,

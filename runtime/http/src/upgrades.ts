@@ -19,8 +19,16 @@ export function upgradeRouter({ upgrades, hostNames }: UpgradeOptions): AcceptUp
   return (request, socket, head) => {
     const [path = "/"] = (request.url ?? "/").split("?", 1);
     const found = upgrades().find(([start]) => path === start || path.startsWith(`${start}/`));
-    if (found === undefined)
-      return refuseUpgrade(socket, "404 Not Found", `${path} accepts no WebSocket`);
+    if (found === undefined) {
+      const paths = upgrades()
+        .map(([start]) => start)
+        .join(" ");
+      return refuseUpgrade(
+        socket,
+        "404 Not Found",
+        `${path} accepts no WebSocket; paths that do: ${paths || "none"}`,
+      );
+    }
     const fault = foreignHost(request, hostNames);
     if (fault !== undefined) return refuseUpgrade(socket, "403 Forbidden", fault);
     found[1](request, socket, head);

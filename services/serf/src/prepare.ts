@@ -6,6 +6,7 @@
 import { lookup } from "node:dns/promises";
 
 import { pause } from "@quorate/calls";
+import { OPERATOR_HEADER } from "@quorate/http";
 import { type Address, isLoopback } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 import type { PreparedService, ServiceHost } from "@quorate/service";
@@ -74,15 +75,17 @@ class NodeAgent {
         keyringFile,
         protocol: PROTOCOL,
       }),
-      // Serf's RPC protocol has no TLS and no users. So the port is accessible from this machine only, and is
-      // disabled on a node with a gossip key, since each local user could read the key.
+      // Serf's RPC protocol has no TLS. So the port is on loopback, and closed where it would bypass a gossip key or
+      // the certificates of clients.
       rpc:
-        keyringFile !== undefined
+        keyringFile !== undefined || host.clientCertificates === "required"
           ? undefined
           : {
               host: isLoopback(bind.host) ? bind.host : "127.0.0.1",
               port: host.listenAt("serf-rpc").port,
             },
+      isOperatorKey: (key, client) =>
+        host.denialOf(client, (name) => name === OPERATOR_HEADER && key) === undefined,
       // The logger was created with one of these levels.
       logLevel: logger.level as LogLevel,
       onStopped: (reason) => {

@@ -11,8 +11,9 @@ import { type EventHandler, EventHandlers } from "./agent/handlers.ts";
 import { LogHub } from "./agent/log-hub.ts";
 import { registerMetrics } from "./metrics.ts";
 import { RpcServer } from "./rpc/server.ts";
+import type { SessionOptions } from "./rpc/session.ts";
 
-export interface SerfServiceOptions {
+export interface SerfServiceOptions extends Pick<SessionOptions, "isOperatorKey"> {
   readonly config: AgentConfig;
   /** Address for clients such as the `serf` command; `undefined` for no RPC port. */
   readonly rpc: Address | undefined;
@@ -41,7 +42,7 @@ export class SerfService {
   private readonly rpc: RpcServer;
 
   constructor(options: SerfServiceOptions) {
-    const { config, rpcAuthKey: authKey, onStopped } = options;
+    const { config, rpcAuthKey: authKey, isOperatorKey, onStopped } = options;
     this.options = options;
     const { logLevel = "info", logSink = toStandardError } = options;
     this.logs = new LogHub(config.name, logLevel, logSink);
@@ -68,7 +69,14 @@ export class SerfService {
       this.stop();
       onStopped(undefined);
     };
-    this.rpc = new RpcServer({ agent, logs: this.logs, handlers: this.handlers, authKey, onLeft });
+    this.rpc = new RpcServer({
+      agent,
+      logs: this.logs,
+      handlers: this.handlers,
+      authKey,
+      isOperatorKey,
+      onLeft,
+    });
     agent.subscribe((event) => this.handlers.handle(event));
   }
 

@@ -66,7 +66,7 @@ export function prepare(
       return { nodes: tree.size, bytes: tree.bytes, sessions: sessions.size, clients };
     },
     // A `zoo.cfg` decides whether there is an AdminServer, and where.
-    routes: zooConfig ? new Map() : adminRoutes(server),
+    routes: zooConfig ? new Map() : adminRoutes(server, "/commands", host.denialOf),
   };
 }
 
@@ -97,13 +97,14 @@ function settingsOn(
 }
 
 async function listen(
-  { listenAt, tls }: ServiceHost,
+  { listenAt, tls, clientCertificates }: ServiceHost,
   server: ZooKeeperServer,
 ): Promise<Record<string, Address>> {
   const plain = listenAt("zookeeper");
   if (tls === undefined) return { zookeeper: await server.listen(plain) };
-  // With certificates, unencrypted clients are accepted from this machine only.
+  const secure = { "zookeeper-tls": await server.listen(listenAt("zookeeper-tls"), tls) };
+  if (clientCertificates === "required") return secure;
+  // Unencrypted connections must not leave this machine.
   const host = isLoopback(plain.host) ? plain.host : "127.0.0.1";
-  const zookeeper = await server.listen({ ...plain, host });
-  return { zookeeper, "zookeeper-tls": await server.listen(listenAt("zookeeper-tls"), tls) };
+  return { zookeeper: await server.listen({ ...plain, host }), ...secure };
 }

@@ -6,7 +6,7 @@
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { isIPv4, isIPv6 } from "node:net";
 
-import type { Cell } from "@quorate/locks";
+import { type Cell, isAllowed } from "@quorate/locks";
 import { type Address, ListenError } from "@quorate/net";
 import {
   type Answer,
@@ -104,12 +104,13 @@ function fitting(answers: readonly Answer[], bytes: number): Answer[] {
   return end < 0 ? [...answers] : answers.slice(0, end);
 }
 
-/** Undefined if there is no such name. */
+/** Undefined if there is no such name. A query has no credentials, so it reads as an anonymous client. */
 function linesOf({ files }: Cell, name: string): readonly string[] | undefined {
   const node = files.get(`${DIRECTORY}/${name}`);
-  if (node === undefined) return undefined;
+  if (node === undefined || !isAllowed(files, node, "read", [])) return undefined;
   const nodes = node.isDirectory ? files.in(node.path) : [node];
   return nodes
+    .filter((each) => isAllowed(files, each, "read", []))
     .flatMap(({ contents }) => {
       const lines = Buffer.from(contents.subarray(0, READ_BYTES)).toString("utf8").split("\n");
       // The last one may be incomplete.

@@ -28,6 +28,9 @@ export interface HttpServiceOptions {
 
 type Answer = (status: number, type: string, body: string, headers?: OutgoingHttpHeaders) => void;
 
+/** The first parts of the paths that answer GET. */
+export const PAGES: readonly string[] = ["health", "livez", "readyz", "metrics", "version"];
+
 const TEXT = "text/plain; charset=utf-8";
 /** Scripts of any web page may read these pages. Metrics and keys are not among them, unlike in etcd. */
 const PUBLIC_PAGES: ReadonlySet<string> = new Set(["health", "livez", "readyz", "version"]);
@@ -99,7 +102,7 @@ export class HttpService {
     };
     // Health checks of load balancers, such as HAProxy's default one.
     if (request.method === "OPTIONS") return answer(200, "text/plain", "");
-    const respond = this.pageAt(place, check);
+    const respond = PAGES.includes(place) ? this.pageAt(place, check) : undefined;
     if (respond === undefined) return answer(404, TEXT, "404 page not found\n");
     if (request.method !== "GET") {
       return answer(405, TEXT, "Method Not Allowed\n", { allow: "GET" });

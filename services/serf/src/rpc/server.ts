@@ -23,7 +23,7 @@ export class RpcServer {
           warnings,
           onRequest: (request) => session.handle(request),
         });
-        const session = new Session(connection, options);
+        const session = new Session(connection, incoming.socket, options);
       },
       // All clients may be on this machine.
       limits: { connections: CLIENTS, connectionsPerAddress: CLIENTS },

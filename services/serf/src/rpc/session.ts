@@ -1,6 +1,7 @@
 /** The state of one client, and its commands. */
 
 import { createHash, timingSafeEqual } from "node:crypto";
+import type { Socket } from "node:net";
 
 import type { KeyOperation, QueryFilter, Tags } from "@quorate/gossip";
 
@@ -16,6 +17,7 @@ import { AgentError, decodeBase64 } from "../agent/files.ts";
 import type { EventHandlers } from "../agent/handlers.ts";
 import { type LogHub, SERF_LEVELS, type SerfLevel } from "../agent/log-hub.ts";
 import { agentStats } from "../agent/stats.ts";
+import { COMMANDS } from "./commands.ts";
 import type { Connection, Request } from "./connection.ts";
 import { type BodyCommand, type BodyOf, replies } from "./messages.ts";
 import { memberFilter } from "./member-filter.ts";
@@ -33,6 +35,8 @@ export interface SessionOptions {
   readonly handlers: EventHandlers;
   /** Password of the clients, if they need one. */
   readonly authKey: string | undefined;
+  /** Whether a password is that of operators. Without this function, every client is one. */
+  readonly isOperatorKey?: ((key: string, client: Socket) => boolean) | undefined;
   /** A client made the agent leave. */
   readonly onLeft: () => void;
 }
@@ -42,15 +46,19 @@ const NO_COORDINATE = { vector: [], error: 0, adjustment: 0, height: 0 };
 export class Session {
   private readonly options: SessionOptions;
   private readonly connection: Connection;
+  private readonly socket: Socket;
   private hasHandshake = false;
   private isAuthenticated: boolean;
+  private isOperator: boolean;
   /** Functions that end the subscriptions, by sequence number. */
   private readonly streams = new Map<number, () => void>();
   private monitor: { readonly seq: number; readonly end: () => void } | undefined;
   private readonly pending = new Map<number, PendingQuery>();
   private queries = 0;
 
-  constructor(connection: Connection, options: SessionOptions) {
+  constructor(connection: Connection, socket: Socket, options: SessionOptions) {
+    this.socket = socket;
+    this.isOperator = options.isOperatorKey === undefined;
     this.connection = connection;
     this.options = options;
     this.isAuthenticated = options.authKey === undefined;
@@ -66,6 +74,12 @@ export class Session {
     if (command !== "handshake" && !this.hasHandshake)
       return this.refuse(seq, "Handshake required");
     if (command !== "handshake" && command !== "auth" && !this.isAuthenticated) {
+      this.connection.reply(seq, "Authentication required");
+      return true;
+    }
+    if (!COMMANDS.has(command)) return this.refuse(seq, "Unsupported command");
+    if (COMMANDS.get(command) === "operator" && !this.isOperator) {
+      // Serf's client expects a body after any other text.
       this.connection.reply(seq, "Authentication required");
       return true;
     }
@@ -178,9 +192,11 @@ export class Session {
   }
 
   private authenticate(seq: number, key: string): boolean {
-    const { authKey } = this.options;
+    const { authKey, isOperatorKey } = this.options;
+    const isOperator = isOperatorKey?.(key, this.socket) === true;
+    if (isOperator) this.isOperator = true;
     // As in Serf, an agent without a password accepts an empty one.
-    const right = sameSecret(key, authKey ?? "");
+    const right = isOperator || sameSecret(key, authKey ?? "");
     if (right) this.isAuthenticated = true;
     this.connection.reply(seq, right ? "" : "Invalid authentication token");
     // A wrong password after the right one ends the connection, and so its streams.

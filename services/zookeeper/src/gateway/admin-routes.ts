@@ -8,6 +8,7 @@ import { buffer } from "node:stream/consumers";
 
 import { type HttpResponse, json, type Route } from "@quorate/http";
 import { MalformedInput } from "@quorate/kernel";
+import type { OperatorDenial } from "@quorate/net";
 
 import { readSnapshotFile } from "../migration/snapshot-file.ts";
 import { SUPER } from "../state/acl.ts";
@@ -15,18 +16,38 @@ import { adminCommands } from "./admin-commands.ts";
 import { authenticate } from "./credentials.ts";
 import type { ZooKeeperServer } from "./server.ts";
 
+/** Commands that show paths regardless of their ACLs, or change the server. */
+const FOR_OPERATORS = new Set([
+  "dump",
+  "watches",
+  "watches_by_path",
+  "set_trace_mask",
+  "stat_reset",
+  "connection_stat_reset",
+  "observer_connection_stat_reset",
+]);
+
 /**
  * The routes by path, for an HTTP port.
  * @param root - The path of the list of commands.
+ * @param denialOf - Default: every client is an operator, as at the AdminServer of ZooKeeper.
  */
 export function adminRoutes(
   server: ZooKeeperServer,
   root: string = "/commands",
+  denialOf: OperatorDenial = () => undefined,
 ): ReadonlyMap<string, Route> {
   const commands = adminCommands.flatMap(({ names, answer }) => {
     const route: Route = {
       method: "GET",
-      answer: (request) => json(200, answer(server.view, parametersOf(request))),
+      answer: (request) => {
+        const { socket, headers } = request;
+        const error = FOR_OPERATORS.has(names[0]!)
+          ? denialOf(socket, (name) => headers[name])
+          : undefined;
+        if (error !== undefined) return json(403, { error, code: "forbidden" });
+        return json(200, answer(server.view, parametersOf(request)));
+      },
     };
     return names.map((name): [string, Route] => [`${root}/${name}`, route]);
   });

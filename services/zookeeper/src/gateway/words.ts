@@ -20,7 +20,7 @@ type Word = (view: ServerView, mask: number) => string;
 const ALWAYS: ReadonlySet<string> = new Set(["envi", "gtmk", "ruok", "stmk"]);
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
 
-const WORDS: Readonly<Record<string, Word>> = {
+export const WORDS: Readonly<Record<string, Word>> = {
   conf: ({ configuration, store }) => {
     const settings = Object.entries(configuration).map((pair) => pair.join("="));
     const members = store.isConfigured ? ["membership: ", store.configuration] : [];

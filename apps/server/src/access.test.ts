@@ -1,0 +1,157 @@
+/** Every route and call of every port, in every role, against the rules that the node and its services declare. */
+
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { text } from "node:stream/consumers";
+import { test, type TestContext } from "node:test";
+import tls from "node:tls";
+
+import { parseAddress } from "@quorate/net";
+import {
+  type AccessTable,
+  byStatus,
+  OPERATOR_TOKEN,
+  ROLES,
+  type RouteSet,
+} from "@quorate/testkit/access";
+import { Authority } from "@quorate/testkit/authority";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { labRoutes } from "./http/pages.ts";
+import { type Addresses, RunningNode } from "./running-node.ts";
+import * as services from "./services.ts";
+import { nodeSettings } from "./settings/node-settings.ts";
+
+const NODE_RULES = {
+  anonymous: `/ /health /status /history /cluster /cluster/history /metrics
+    ${labRoutes("/lab/")
+      .map(([file]) => file)
+      .join(" ")}`,
+  operator: `/backup /consensus/move /members/add /members/promote /members/step-down /members/remove /members/update
+    /members/claim /members/replace`,
+};
+
+/** Ports for members, which have certificates and a key of their own; and a second name of the first key space's port. */
+const WITHOUT_ROUTES = new Set(["peer", "serf", "keyspaces"]);
+
+function filesOf(t: TestContext): (content: string) => string {
+  const directory = temporaryDirectory(t);
+  return (content) => {
+    const file = path.join(directory, randomUUID());
+    fs.writeFileSync(file, content, { mode: 0o600 });
+    return file;
+  };
+}
+
+function start(t: TestContext, flags: object): Promise<Addresses> {
+  const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0 };
+  const settings = nodeSettings({
+    flags: { ...place, services: "all", logLevel: "fatal", ...flags },
+  });
+  const node = new RunningNode({ settings, onFatal: assert.ifError });
+  atEnd(t, () => node.stop());
+  return node.start();
+}
+
+/** A service without routes and ports needs no table. */
+async function accessTables(): Promise<readonly AccessTable[]> {
+  const files = Object.values(services)
+    .map(
+      ({ name }) => new URL("access.fixture.js", import.meta.resolve(`@quorate/${name}/service`)),
+    )
+    .filter((file) => fs.existsSync(file));
+  return Promise.all(
+    files.map(async ({ href }) => ((await import(href)) as { access: AccessTable }).access),
+  );
+}
+
+/** Both routers of the http port list their paths when they refuse an unknown one. */
+async function ownRoutes(address: string): Promise<readonly RouteSet[]> {
+  const { paths } = (await (await fetch(`http://${address}/unknown`)).json()) as {
+    paths: string[];
+  };
+  const headers = { connection: "upgrade", upgrade: "websocket" };
+  const [refusal] = await once(http.get(`http://${address}/unknown`, { headers }), "response");
+  const upgrades = (await text(refusal as http.IncomingMessage)).match(/(?<= )\/\S*/g) ?? [];
+  const admits = byStatus(address);
+  return [
+    { port: "http", routes: paths, rules: NODE_RULES, admits },
+    { port: "http websocket", routes: upgrades, rules: {}, admits },
+  ];
+}
+
+function rulesOf({ rules }: RouteSet): readonly (readonly [route: string, lowest: string])[] {
+  return Object.entries(rules).flatMap(([lowest, names]) => {
+    return names
+      .trim()
+      .split(/\s+/)
+      .map((route) => [route, lowest] as const);
+  });
+}
+
+async function violationsOf(set: RouteSet): Promise<readonly string[]> {
+  const violations: string[] = [];
+  for (const [route, lowest] of rulesOf(set)) {
+    let isAllowed = false;
+    for (const role of ROLES) {
+      isAllowed ||= role === lowest;
+      const found = await set.admits(route, role).catch(String);
+      if (found !== isAllowed) violations.push(`${route} as ${role}: ${found}, not ${isAllowed}`);
+    }
+  }
+  return violations;
+}
+
+test("each route of each port admits the roles that its rule names, and no others", async (t) => {
+  const file = filesOf(t);
+  const tables = (await accessTables()).map((table) => table(t, file));
+  const flags = Object.fromEntries(tables.flatMap((table) => Object.entries(table.flags ?? {})));
+  const addresses = await start(t, { ...flags, operatorTokenFile: file(OPERATOR_TOKEN) });
+  await until(async () => (await fetch(`http://${addresses["http"]}/health`)).ok);
+  const opened = await Promise.all(tables.map((table) => table.open(addresses)));
+  const sets = [...(await ownRoutes(addresses["http"]!)), ...opened.flat()];
+
+  await t.test("each port and route has a rule, and each rule a route", () => {
+    const ports = new Set([...WITHOUT_ROUTES, ...sets.map(({ port }) => port.split(" ")[0])]);
+    const served = sets.flatMap(({ port, routes = [] }) =>
+      Array.from(routes, (route) => `${port} ${route}`),
+    );
+    const ruled = sets.flatMap((set) => rulesOf(set).map(([route]) => `${set.port} ${route}`));
+    const missing = [
+      ...Object.keys(addresses).filter((port) => !ports.has(port)),
+      ...served.filter((route) => !ruled.includes(route)),
+    ];
+    assert.equal(
+      missing.length,
+      0,
+      `no rule in a service's src/access.fixture.ts for:\n${missing.join("\n")}`,
+    );
+    assert.deepEqual(
+      ruled.filter((route) => !served.includes(route)),
+      [],
+    );
+    t.diagnostic(`${served.length} routes`);
+  });
+  for (const set of sets) {
+    await t.test(set.port, async () => assert.equal((await violationsOf(set)).join("\n"), ""));
+  }
+});
+
+test("a node that requires certificates serves no client without one, even on its own machine", async (t) => {
+  const file = filesOf(t);
+  const authority = new Authority("authority");
+  const { cert, key } = authority.issue({ names: ["n1", "127.0.0.1"] });
+  const files = { certFile: file(cert), keyFile: file(key), trustedCaFile: file(authority.pem) };
+  const addresses = await start(t, { ...files, clientCertAuth: true, keyspaces: "space" });
+  for (const [port, address] of Object.entries(addresses)) {
+    // DNS has no credentials, and serves only files that every client may read.
+    if (WITHOUT_ROUTES.has(port) || port === "dns") continue;
+    const socket = tls.connect({ ...parseAddress(address)!, ca: authority.pem }).resume();
+    await assert.rejects(once(socket, "close"), /certificate required/, port);
+  }
+});

@@ -1,0 +1,131 @@
+/** The rights to a file with an ACL, over HTTP, WebSocket and DNS. */
+
+import assert from "node:assert/strict";
+import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
+
+import {
+  type AccessTable,
+  byStatus,
+  type Headers,
+  headersOf,
+  post,
+  type Role,
+  SECRET,
+} from "@quorate/testkit/access";
+import { until } from "@quorate/testkit/wait";
+import { WebSocket } from "ws";
+
+import { CALL_NAMES } from "./gateway/calls.ts";
+
+const CALLS = {
+  // These concern the client's own session, or show the state of a lock without the contents of its file.
+  anonymous: "begin keepAlive keepAlives end close setSequencer lock check",
+  user: "open get list set setAcl delete acquire release",
+};
+const TOKENS: Partial<Record<Role, string>> = {
+  user: "Bearer a",
+  admin: "Bearer o",
+  operator: "Bearer o",
+};
+const acl = { read: "team", write: "team", change: "team" };
+
+type Answer = readonly [status: number, body: { readonly session?: string }];
+type Send = (name: string, body: object, headers: Headers) => Promise<Answer>;
+
+export const access: AccessTable = (_t, file) => ({
+  flags: { chubbyTokensFile: file("ann a\noperator o\n") },
+  open: async ({ http = "", dns = "" }) => {
+    const overHttp: Send = async (name, body, headers) => {
+      const response = await post(`${http}/chubby/${name}`, body, headers);
+      return [response.status, (await response.json()) as Answer[1]];
+    };
+    const overSocket: Send = async (name, body, headers) => {
+      const socket = new WebSocket(`ws://${http}/chubby`, { headers });
+      await once(socket, "open");
+      socket.send(JSON.stringify([1, name, body]));
+      const [data] = await once(socket, "message").finally(() => socket.terminate());
+      const [, ...answer] = JSON.parse(String(data)) as [number, ...Answer];
+      return answer;
+    };
+    await create(overHttp, "/acl/team", { contents: btoa("ann") });
+    await create(overHttp, "/dns/open", { contents: btoa("text") });
+    await create(overHttp, "/dns/protected", { contents: btoa(SECRET), acl });
+    const resolver = new Resolver();
+    resolver.setServers([dns]);
+    const paths = (names: string): string => names.replaceAll(/\w+/g, "/chubby/$&");
+    return [
+      { port: "http", rules: { operator: "/chubby/break" }, admits: byStatus(http, TOKENS) },
+      {
+        port: "http",
+        rules: { anonymous: paths(CALLS.anonymous), user: paths(CALLS.user) },
+        admits: (path, role) => admits(overHttp, path.split("/")[2]!, role),
+      },
+      {
+        port: "http websocket",
+        rules: { anonymous: "/chubby" },
+        admits: (_path, role) => admits(overSocket, "begin", role),
+      },
+      {
+        port: "http chubby",
+        routes: [...CALL_NAMES, "keepAlives"],
+        rules: CALLS,
+        admits: (name, role) => admits(overSocket, name, role),
+      },
+      {
+        port: "dns",
+        routes: ["open", "protected"],
+        rules: { anonymous: "open", none: "protected" },
+        admits: async (name) => (await resolver.resolveTxt(name).catch(() => [])).length > 0,
+      },
+    ];
+  },
+});
+
+async function create(send: Send, path: string, more: object): Promise<void> {
+  const headers = headersOf("admin", TOKENS.admin);
+  const session = await until(async () => (await send("begin", {}, headers))[1].session);
+  const [status, body] = await send(
+    "open",
+    { session, handle: 1, path, create: "ifAbsent", ...more },
+    headers,
+  );
+  assert.equal(status, 200, JSON.stringify(body));
+}
+
+let files = 0;
+
+/** Makes a call about a new protected file. A client without rights to it tries with a handle that has none. */
+async function admits(send: Send, name: string, role: Role): Promise<boolean> {
+  const path = `/${SECRET}${files++}`;
+  await create(send, path, { acl, isDirectory: name === "list" });
+  const headers = headersOf(role, TOKENS[role]);
+  const [, { session }] = await send("begin", {}, headers);
+  const handle = { session, handle: 1 };
+  const [opened] = await send(
+    "open",
+    { ...handle, path, rights: ["read", "write", "change"] },
+    headers,
+  );
+  if (opened !== 200) await send("open", { ...handle, path, rights: [] }, headers);
+  const change = { ...handle, sequence: 1 };
+  const sequencer = `${path}:1:1:exclusive`;
+  const bodies: Readonly<Record<string, object>> = {
+    begin: {},
+    keepAlive: { session, epoch: 0, seen: 0, leftMs: 0 },
+    keepAlives: { calls: [] },
+    end: { session },
+    open: { session, handle: 2, path },
+    close: handle,
+    set: { ...change, contents: "" },
+    setAcl: { ...change, acl },
+    setSequencer: { ...change, sequencer },
+    get: { path },
+    list: { path },
+    lock: { path },
+    check: { sequencer },
+  };
+  const [status, body] = await send(name, bodies[name] ?? change, headers);
+  assert.ok([200, 403, 409].includes(status), JSON.stringify(body));
+  return status !== 403;
+}

@@ -1,0 +1,23 @@
+/** The commands of the RPC port. On a node, those that change the agent or show its log are for operators. */
+export const COMMANDS: ReadonlyMap<string, "client" | "operator"> = new Map([
+  ["handshake", "client"],
+  ["auth", "client"],
+  ["members", "client"],
+  ["members-filtered", "client"],
+  ["stats", "client"],
+  ["get-coordinate", "client"],
+  ["event", "client"],
+  ["query", "client"],
+  ["respond", "client"],
+  ["stream", "client"],
+  ["stop", "client"],
+  ["join", "operator"],
+  ["leave", "operator"],
+  ["force-leave", "operator"],
+  ["tags", "operator"],
+  ["monitor", "operator"],
+  ["install-key", "operator"],
+  ["use-key", "operator"],
+  ["remove-key", "operator"],
+  ["list-keys", "operator"],
+]);

@@ -1,0 +1,156 @@
+/** The rights to a node with an ACL, to the four-letter words and to the commands over HTTP. */
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import net from "node:net";
+import { text } from "node:stream/consumers";
+
+import { parseAddress } from "@quorate/net";
+import { type AccessTable, byStatus, type Role, type Rules, SECRET } from "@quorate/testkit/access";
+import { atEnd } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { ClientConnection } from "./client/connection.ts";
+import {
+  check,
+  create,
+  EPHEMERAL,
+  multi,
+  type Operation,
+  operation,
+  read,
+  remove,
+  setData,
+  watchTree,
+  writeAcl,
+} from "./client/requests.ts";
+import { CLOSE, Read, RECONFIG } from "./gateway/opcodes.ts";
+import { WORDS } from "./gateway/words.ts";
+import { Code } from "./state/errors.ts";
+import { Op } from "./state/operations.ts";
+
+const REQUEST_RULES: Rules = {
+  // Events of watches are checked when they fire.
+  anonymous:
+    "exists sync ping auth sasl whoAmI close getEphemerals addWatch setWatches setWatches2 checkWatches removeWatches",
+  user: `getData getAcl getChildren getChildren2 getAllChildrenNumber multiRead
+    create create2 createContainer createTtl delete setData setAcl check multi`,
+  none: "reconfig",
+};
+const WORD_RULES: Rules = {
+  anonymous: "conf envi isro mntr ruok srvr stat",
+  none: "cons crst dirs dump gtmk hash srst stmk wchc wchp wchs",
+};
+const paths = (names: string): string => names.replaceAll(/\S+/g, "/commands/$&");
+const HTTP_RULES: Rules = {
+  anonymous: `/commands ${paths(`* configuration conf config connections cons dirs environment env envi get_trace_mask gtmk
+    hash initial_configuration icfg is_read_only isro last_snapshot lsnp leader lead monitor mntr observers obsr ruok
+    server_stats srvr stats stat system_properties sysp voting_view watch_summary wchs zabstate`)}`,
+  admin: paths("snapshot snap restore rest"),
+  operator:
+    paths(`dump watches wchc watches_by_path wchp set_trace_mask stmk stat_reset srst connection_stat_reset crst
+    observer_connection_stat_reset orst`),
+};
+
+const OPCODES: Readonly<Record<string, number>> = {
+  ...Op,
+  ...Read,
+  close: CLOSE,
+  reconfig: RECONFIG,
+};
+const LOGINS = { anonymous: undefined, user: "ann:a", admin: "super:s", operator: "super:s" };
+const ACL = [{ permissions: 31, scheme: "digest", id: digestOf(LOGINS.user) }];
+const PATH = `/${SECRET}`;
+const CHILD = `${PATH}/child`;
+
+export const access: AccessTable = (t, file) => ({
+  flags: { zookeeperSuperFile: file(digestOf(LOGINS.admin)) },
+  open: async ({ http = "", zookeeper = "" }) => {
+    const owner = await until(() => connect(zookeeper, "user"));
+    atEnd(t, () => owner.close());
+    await owner.request(create(PATH, { acl: ACL }));
+    // Commands that list ephemeral nodes or watches would show these paths.
+    await owner.request(create(`${PATH}/lock-0000000001`, { acl: ACL, flags: EPHEMERAL }));
+    await owner.request(watchTree(PATH));
+    const admin = `digest ${LOGINS.admin}`;
+    return [
+      {
+        port: "http",
+        rules: HTTP_RULES,
+        admits: byStatus(http, { user: `digest ${LOGINS.user}`, admin, operator: admin }),
+      },
+      {
+        port: "zookeeper",
+        routes: Object.keys(OPCODES),
+        rules: REQUEST_RULES,
+        admits: (name, role) => admits(zookeeper, name, role),
+      },
+      {
+        port: "zookeeper words",
+        routes: Object.keys(WORDS),
+        rules: WORD_RULES,
+        admits: async (word) => {
+          const socket = net.connect(parseAddress(zookeeper)!);
+          socket.write(word === "stmk" ? word.padEnd(12, "\0") : word);
+          const answer = await text(socket);
+          assert.ok(answer !== "" && !answer.includes(SECRET), answer);
+          return !answer.includes("not in the whitelist");
+        },
+      },
+    ];
+  },
+});
+
+function digestOf(login: string): string {
+  return `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
+}
+
+async function connect(address: string, role: Role): Promise<ClientConnection> {
+  const times = { sessionMs: 40_000, timeoutMs: 40_000, lastZxid: 0 };
+  const options = { ...times, login: LOGINS[role], onEvent: () => {}, onClose: () => {} };
+  return (await ClientConnection.open(address, options)).connection;
+}
+
+async function admits(address: string, name: string, role: Role): Promise<boolean> {
+  const connection = await connect(address, role);
+  // A check is valid only within a multi.
+  const op = name === "check" ? Op.multi : OPCODES[name]!;
+  const { code, body } = await connection
+    .request({ ...requestOf(name), op })
+    .finally(() => connection.close());
+  if (op !== Op.multi && op !== Read.multiRead)
+    return code !== Code.noAuth && code !== Code.reconfigDisabled;
+  // The header of the first part: its type, whether it is the end, and its code.
+  body.int();
+  body.boolean();
+  return body.int() !== Code.noAuth;
+}
+
+/** A request with the record of this name; the caller sets the opcode. */
+function requestOf(name: string): Operation {
+  const getData = read("getData", PATH);
+  const empty = { op: 0, record: new Uint8Array(28) };
+  const requests: Readonly<Record<string, Operation>> = {
+    create: create(CHILD),
+    create2: create(CHILD),
+    createContainer: create(CHILD, { flags: 4 }),
+    createTtl: create(CHILD, { flags: 5, ttlMs: 60_000 }),
+    delete: remove(CHILD),
+    setData: setData(PATH, SECRET),
+    setAcl: operation(0, (out) => {
+      out.text(PATH);
+      writeAcl(out, ACL);
+      out.int(-1);
+    }),
+    check: multi(check(PATH)),
+    multi: multi(setData(PATH, SECRET)),
+    multiRead: multi(getData),
+    auth: empty,
+    sasl: empty,
+    setWatches: empty,
+    setWatches2: empty,
+    reconfig: empty,
+  };
+  // The other records are a path, followed by a number, a flag or nothing.
+  return requests[name] ?? watchTree(PATH);
+}
