@@ -1,6 +1,6 @@
 /**
  * Access by table. Each service declares in `src/access.fixture.ts` which clients may use each of its routes and calls.
- * `apps/server/src/access.test.ts` compares the rules with the routing tables of a node, and tries each in all roles.
+ * `apps/server/src/access-table.long.test.ts` compares the rules with the routing tables of a node, and tries each in all roles.
  */
 
 import assert from "node:assert/strict";

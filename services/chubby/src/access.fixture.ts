@@ -20,8 +20,8 @@ import { CALL_NAMES } from "./gateway/calls.ts";
 
 const CALLS = {
   // These concern the client's own session, or show the state of a lock without the contents of its file.
-  anonymous: "begin keepAlive keepAlives end close setSequencer lock check",
-  user: "open get list set setAcl delete acquire release",
+  anonymous: "begin keepAlive keepAlives end close release lock check",
+  user: "open get list set setAcl delete acquire setSequencer",
 };
 const TOKENS: Partial<Record<Role, string>> = {
   user: "Bearer a",
@@ -87,7 +87,7 @@ async function create(send: Send, path: string, more: object): Promise<void> {
   const session = await until(async () => (await send("begin", {}, headers))[1].session);
   const [status, body] = await send(
     "open",
-    { session, handle: 1, path, create: "ifAbsent", ...more },
+    { session, handle: 1, path, create: "may", ...more },
     headers,
   );
   assert.equal(status, 200, JSON.stringify(body));

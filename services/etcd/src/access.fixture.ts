@@ -17,16 +17,15 @@ import {
   SECRET,
 } from "@quorate/testkit/access";
 import { atEnd } from "@quorate/testkit/cleanup";
-import { hashSync } from "bcryptjs";
 
 import { PAGES } from "./gateway/http.ts";
 import { JSON_METHODS } from "./gateway/json-methods.ts";
 
 const RULES: Rules = {
-  anonymous: "Authenticate MemberList Status",
+  anonymous: "Authenticate AuthStatus MemberList Status",
   user: `Range Put DeleteRange Txn Watch LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases
     Lock Unlock Campaign Proclaim Leader Observe Resign`,
-  admin: `Compact Alarm Defragment Hash HashKV Snapshot MoveLeader Downgrade AuthStatus AuthEnable AuthDisable
+  admin: `Compact Alarm Defragment Hash HashKV Snapshot MoveLeader Downgrade AuthEnable AuthDisable
     UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole
     RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`,
   operator: "MemberAdd MemberRemove MemberUpdate MemberPromote",
@@ -117,7 +116,7 @@ async function routesOf(
     async (method, role) => {
       const answer = await send(method, REQUESTS[method] ?? [], store.headersOf(role));
       assert.doesNotMatch(answer, /invalid auth token|unmarshal/);
-      // Also the answer to root for a request without a name, which no anonymous client gets to.
+      // Root, too, gets "user name is empty", for a request that names no user.
       const isAdmitted = !(
         role === "anonymous" ? /permission denied|user name is empty/ : /permission denied/
       ).test(answer);
@@ -162,7 +161,7 @@ class ProtectedStore {
 
   async create(): Promise<void> {
     for (const name of ["root", "ann"]) {
-      await this.call("auth/user/add", { name, hashedPassword: btoa(hashSync(name, 4)) });
+      await this.call("auth/user/add", { name, password: name });
       await this.call("auth/role/add", { name });
       await this.call("auth/user/grant", { user: name, role: name });
     }

@@ -48,8 +48,7 @@ export const access: AccessTable = () => ({
           const response = await post(http + path, onKeys[path]!(), headersOf(role));
           const text = await response.text();
           assert.ok(response.ok, text);
-          assert.match(text, /restricted|authentication/); //DEBUG
-          return !/restricted|authentication/.test(text);
+          return !/restricted|belong to users/.test(text);
         },
       },
     ];

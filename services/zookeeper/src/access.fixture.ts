@@ -32,8 +32,8 @@ import { Op } from "./state/operations.ts";
 const REQUEST_RULES: Rules = {
   // Events of watches are checked when they fire.
   anonymous:
-    "exists sync ping auth sasl whoAmI close getEphemerals addWatch setWatches setWatches2 checkWatches removeWatches",
-  user: `getData getAcl getChildren getChildren2 getAllChildrenNumber multiRead
+    "sync ping auth sasl whoAmI close getEphemerals addWatch setWatches setWatches2 checkWatches removeWatches",
+  user: `exists getData getAcl getChildren getChildren2 getAllChildrenNumber multiRead
     create create2 createContainer createTtl delete setData setAcl check multi`,
   none: "reconfig",
 };
@@ -68,6 +68,11 @@ export const access: AccessTable = (t, file) => ({
   open: async ({ http = "", zookeeper = "" }) => {
     const owner = await until(() => connect(zookeeper, "user"));
     atEnd(t, () => owner.close());
+    const renewing = setInterval(
+      () => void owner.request(read("exists", "/")).catch(() => {}),
+      5000,
+    );
+    atEnd(t, () => clearInterval(renewing));
     await owner.request(create(PATH, { acl: ACL }));
     // Commands that list ephemeral nodes or watches would show these paths.
     await owner.request(create(`${PATH}/lock-0000000001`, { acl: ACL, flags: EPHEMERAL }));
@@ -115,9 +120,10 @@ async function admits(address: string, name: string, role: Role): Promise<boolea
   const connection = await connect(address, role);
   // A check is valid only within a multi.
   const op = name === "check" ? Op.multi : OPCODES[name]!;
-  const { code, body } = await connection
-    .request({ ...requestOf(name), op })
-    .finally(() => connection.close());
+  const replies = [connection.request({ ...requestOf(name), op })];
+  // Replies to these have fixed xids, which the connection ignores. A refusal would fail the next request.
+  if (op === Read.ping || op === Read.auth) replies.push(connection.request(read("exists", "/")));
+  const { code, body } = await Promise.race(replies).finally(() => connection.close());
   if (op !== Op.multi && op !== Read.multiRead)
     return code !== Code.noAuth && code !== Code.reconfigDisabled;
   // The header of the first part: its type, whether it is the end, and its code.
@@ -145,7 +151,11 @@ function requestOf(name: string): Operation {
     check: multi(check(PATH)),
     multi: multi(setData(PATH, SECRET)),
     multiRead: multi(getData),
-    auth: empty,
+    auth: operation(0, (out) => {
+      out.int(0);
+      out.text("digest");
+      out.text("bob:b");
+    }),
     sasl: empty,
     setWatches: empty,
     setWatches2: empty,

@@ -22,7 +22,7 @@ const VALUE = Buffer.from("!".repeat(40));
 export function httpSessions(): readonly Session[] {
   const head = (line: string, more = ""): Uint8Array =>
     Buffer.from(`${line} HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: fuzz\r\n${more}\r\n`);
-  const gets = ["/", "/status", "/health", "/metrics", "/ui/page.js", "/commands/stats"];
+  const gets = ["/", "/status", "/health", "/metrics", "/lab/status.js", "/commands/stats"];
   const body = JSON.stringify({ name: "", address: "127.0.0.1:1", learner: true });
   const json = `Content-Type: application/json\r\nContent-Length: ${body.length}\r\n`;
   return [

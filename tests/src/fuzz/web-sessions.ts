@@ -15,7 +15,7 @@ const KEY = Buffer.from("~fuzz").toString("base64");
 const LOCK_CALLS = {
   begin: {},
   keepAlive: { session: SESSION, epoch: 1, seen: 0, leftMs: 1000 },
-  open: { session: SESSION, handle: 1, path: "/fuzz", create: "ifAbsent", lockDelayMs: 10 },
+  open: { session: SESSION, handle: 1, path: "/fuzz", create: "may", lockDelayMs: 10 },
   set: { session: SESSION, handle: 1, sequence: 1, contents: "eA==", generation: 1 },
   acquire: { session: SESSION, handle: 1, sequence: 2, mode: "shared", isPatient: false },
   get: { path: "/fuzz" },

@@ -27,4 +27,11 @@ test("the http port of an etcd member gives a backup and changes members only wi
   }
   assert.ok(!fs.existsSync(file));
   assert.equal((await run(backup)).status, 0);
+
+  // A member on another machine joins after `etcdctl member add` without a token, but can replace no other.
+  const statusOf = async (operation: string): Promise<number> => {
+    const request = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
+    return (await fetch(`http://${http}/members/${operation}`, request)).status;
+  };
+  assert.deepEqual([await statusOf("claim"), await statusOf("replace")], [400, 403]);
 });

@@ -156,6 +156,7 @@ function useTrialRemoval(name: string, token: string): Answer | undefined {
     const check = async (): Promise<void> => {
       if (document.hidden) return;
       const answer = await post("remove", { name, dryRun: true }, token);
+      if (answer.code === "forbidden") clearInterval(timer);
       if (isCurrent) setLatest({ ...answer, name });
     };
     void check();

@@ -37,7 +37,8 @@ export function Chart({ title, format, lines, span }: ChartProps): ComponentChil
   return (
     <figure>
       <figcaption>
-        {title} {top > 0 && <span class="hint">up to {format(top)}</span>}
+        {title}
+        <div class="hint">up to {format(top)}</div>
       </figcaption>
       <svg viewBox={`0 0 ${seconds} 100`} preserveAspectRatio="none" aria-hidden="true">
         {lines.map((line, i) => (

@@ -15,6 +15,7 @@ import {
   type StatusCode,
   toJson,
 } from "@quorate/grpc";
+import { OPERATOR_HEADER } from "@quorate/http";
 
 import { ETCD_NAMES } from "./json-methods.ts";
 
@@ -43,8 +44,8 @@ const JSON_TYPE = { "content-type": "application/json" };
 /** Maximum size of a response before it is converted, which happens in one step. */
 const MAX_JSON_BYTES = 4 << 20;
 
-/** Headers that count as metadata without the prefix: the token, and those of proxies. */
-const PASSED = new Set(["authorization", "forwarded", "via", "x-forwarded-for", "x-real-ip"]);
+/** Headers that are metadata without the prefix `grpc-metadata-`. */
+const PASSED = new Set(["authorization", OPERATOR_HEADER]);
 
 export class JsonCall implements ServerCall {
   onCancel: (() => void) | undefined = undefined;
