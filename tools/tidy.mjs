@@ -134,6 +134,8 @@ const LAYERS = {
   ],
   testkit: ["runtime/host", "runtime/http", "runtime/net", "runtime/service"],
   tests: [
+    "kernel",
+    "services/zookeeper",
     "testkit",
     "runtime/http",
     "lab",
