@@ -108,7 +108,15 @@ install_peer() (
   echo "$recipe" >.installed
 )
 
-[ $# != 0 ] || set -- debian "${!recipes[@]}"
+if [ $# = 0 ]; then
+  # Side by side: what comes from Debian's mirror, and all others.
+  unset 'recipes[etcd]'
+  status=0
+  tools/peers.sh debian etcd &
+  tools/peers.sh "${!recipes[@]}" || status=$?
+  wait $! || status=$?
+  exit "$status"
+fi
 for peer in "$@"; do
   if [ "$peer" = debian ]; then install_debian_packages; else install_peer "$peer"; fi
 done

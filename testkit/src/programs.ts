@@ -16,7 +16,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 /** Flags with their values; undefined omits one. */
 export type Flags = Readonly<Record<string, string | undefined>>;
 
-export type ProgramOptions = Pick<SpawnOptions, "cwd" | "stdio" | "uid" | "gid">;
+export type ProgramOptions = Pick<SpawnOptions, "cwd" | "stdio">;
 
 /** A node would read the first kind as its settings, and the second makes Node report to the test runner. */
 const NOT_INHERITED = /^(QUORATE_|NODE_TEST_CONTEXT)/;

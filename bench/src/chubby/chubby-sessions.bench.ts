@@ -81,7 +81,7 @@ try {
   add("direct", await measure(port, nodes));
   const proxy = await startProxy(`${HOST}:${port}`);
   try {
-    add("through a proxy", await measure(proxy.port, [...nodes, [proxy.child.pid!]]));
+    add("through a proxy", await measure(proxy.port, [...nodes, [proxy.child.pid]]));
   } finally {
     proxy.child.kill();
   }
