@@ -9,6 +9,7 @@
  * - every workspace has a README with an example; the root has the standard files;
  * - the project names no registry host and no path of one machine;
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
+ * - each guarantee names tests that exist (guarantees.mjs);
  * - plain language (docs/internals/style.md): no pronouns for machines, and no broken links.
  */
 import { execFileSync, spawnSync } from "node:child_process";
@@ -17,6 +18,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { classProblems } from "./class-depth.mjs";
+import { guaranteeProblems } from "./guarantees.mjs";
 import { identifierProblems } from "./identifiers.mjs";
 import { walk, workspaces } from "./workspaces.mjs";
 
@@ -176,6 +178,7 @@ const names = new Map(directories.map((directory) => [manifestOf(directory).name
 for (const directory of directories) checkWorkspace(directory);
 for (const file of ROOT_FILES) if (!existsSync(file)) problem(file, "is missing");
 checkTracked();
+for (const [file, text] of guaranteeProblems()) problem(file, text);
 const links = spawnSync(process.execPath, ["tools/link.mjs", "--check"], { encoding: "utf8" });
 if (links.status !== 0) problems.push(links.stderr.trim());
 
