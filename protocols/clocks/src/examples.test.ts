@@ -25,7 +25,6 @@ test("the vector clock of the README distinguishes concurrent from ordered event
 });
 
 test("the store of the README keeps both of two concurrent writes", () => {
-  // region: siblings
   let cart = new DottedSet<string>();
   const { context } = cart; // Two clients read the empty cart from server s1 …
   cart = cart.write(context, "s1", "milk");
@@ -33,26 +32,21 @@ test("the store of the README keeps both of two concurrent writes", () => {
   assert.deepEqual(cart.values, ["bread", "milk"]);
   cart = cart.write(cart.context, "s1", "milk and bread"); // One reads both and settles it.
   assert.deepEqual(cart.values, ["milk and bread"]);
-  // endregion
 });
 
 test("the hybrid clock of the README increases even if the wall clock goes back", () => {
-  // region: hybrid
   const clock = new HybridClock("n1");
   const first = clock.tick(1_764_000_000_000, noDisk);
   const second = clock.tick(1_763_999_999_000, noDisk); // The wall clock goes back by a second.
   assert.deepEqual([second.ms - first.ms, second.count], [0, 1]);
-  // endregion
 });
 
 test("the interval tree stamps of the README work without names", () => {
-  // region: interval
   const [here, there] = IntervalStamp.seed.fork();
   const written = here.event();
   assert.equal(written.compare(there.event()), "concurrent");
   const merged = there.join(written.peek()).event(); // A message contains the events, but no identity.
   assert.equal(written.compare(merged), "before");
-  // endregion
 });
 
 test("the empty vector contains no events", () => {

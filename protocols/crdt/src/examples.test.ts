@@ -20,7 +20,6 @@ import {
 } from "./index.ts";
 
 test("the counter in the README includes the increments of both replicas", () => {
-  // region: counter
   const here = new Replica(counter, "alice");
   const there = new Replica(counter, "bob");
   here.mutate((likes) => likes.increment());
@@ -29,7 +28,6 @@ test("the counter in the README includes the increments of both replicas", () =>
   there.merge(here.delta()!); // … or what changed since the last time.
   assert.equal(here.value, 3);
   assert.equal(there.value, 3);
-  // endregion
 });
 
 test("the cart in the README keeps what was added during a concurrent removal", () => {
@@ -49,7 +47,6 @@ test("the cart in the README keeps what was added during a concurrent removal", 
 });
 
 test("the to-do list in the README is ordered, edited and typed", () => {
-  // region: todo
   const todo = map({ title: lww.string, done: flag, tags: set.string });
   const todos = new Replica(list(todo), "alice");
   todos.mutate((items) => {
@@ -60,11 +57,9 @@ test("the to-do list in the README is ordered, edited and typed", () => {
   }, Date.now()); // The wall clock, for `lww`.
   const open = todos.value.filter(({ done }) => !done).map(({ title }) => title);
   assert.deepEqual(open, ["write"]);
-  // endregion
 });
 
 test("the process in the README keeps replicas equal over an unreliable network", () => {
-  // region: sync
   type Likes = ReturnType<typeof counter.handle>;
   type LikesSync = DeltaSync<number, Likes, number>;
   const editor: Editor<Likes, number> = Object.freeze({
@@ -84,11 +79,9 @@ test("the process in the README keeps replicas equal over an unreliable network"
     simulation.processes.map(({ value }) => value),
     [3, 3, 3],
   );
-  // endregion
 });
 
 test("the restored backup in the README receives what it lacks", () => {
-  // region: restore
   const shop = new Replica(set.string, "shop");
   const backup = shop.encode();
   shop.mutate((items) => items.add("lost"));
@@ -97,5 +90,4 @@ test("the restored backup in the README receives what it lacks", () => {
   restored.mutate((items) => items.add("new"));
   restored.merge(peer.encode());
   assert.deepEqual([...restored.value].toSorted(), ["lost", "new"]);
-  // endregion
 });

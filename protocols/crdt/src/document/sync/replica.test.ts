@@ -23,7 +23,6 @@ function open(client: number): DocumentReplica<typeof ROOTS> {
 }
 
 test("the replica in the README merges text and fields", () => {
-  // region: replica
   const page = { body: richTextRoot, fields: mapRoot };
   const alice = new DocumentReplica(page, { client: 1 });
   const bob = new DocumentReplica(page, { client: 2 });
@@ -36,7 +35,6 @@ test("the replica in the README merges text and fields", () => {
   alice.merge(bob.encode());
   assert.deepEqual(alice.value.body[0], { insert: "Hello", attributes: { bold: true } });
   assert.deepEqual(alice.version, bob.version);
-  // endregion
   assert.deepEqual(alice.value, bob.value);
 });
 
