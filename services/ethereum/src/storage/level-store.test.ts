@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { HostError } from "@quorate/host";
 
 import { LevelStore } from "./level-store.ts";
+import { MemoryStore, type Store } from "./store.ts";
 
 test("the error of a directory that is in use has its path and the cause", async (t) => {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-store-"));
@@ -23,14 +24,36 @@ test("the error of a directory that is in use has its path and the cause", async
   });
 });
 
-test("keys are read in their order, some at a time", async (t) => {
+async function onDisk(t: TestContext): Promise<Store> {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-store-"));
   const store = await LevelStore.open(directory);
   t.after(async () => {
     await store.close();
     await rm(directory, { recursive: true });
   });
-  await store.write(["b", "s3", "s1", "s2", "t"].map((key) => [key, new Uint8Array(1)]));
-  assert.deepEqual(await store.keysAfter("s", 2), ["s1", "s2"]);
-  assert.deepEqual(await store.keysAfter("s2", 2), ["s3", "t"]);
-});
+  return store;
+}
+
+for (const [where, open] of [
+  ["on disk", onDisk],
+  ["in memory", async () => new MemoryStore()],
+] as const) {
+  test(`${where}, keys are read in their order, some at a time`, async (t) => {
+    const store = await open(t);
+    await store.write(["b", "s3", "s1", "s2", "t"].map((key) => [key, new Uint8Array(1)]));
+    assert.deepEqual(await store.keysAfter("s", 2), ["s1", "s2"]);
+    assert.deepEqual(await store.keysAfter("s2", 2), ["s3", "t"]);
+  });
+
+  test(`${where}, the last change of a key in a write counts, and an empty value is no deletion`, async (t) => {
+    const store = await open(t);
+    await store.write([
+      ["a", Uint8Array.of(1)],
+      ["b", undefined],
+      ["a", undefined],
+      ["b", new Uint8Array(0)],
+    ]);
+    assert.deepEqual([await store.get("a"), (await store.get("b"))?.length], [undefined, 0]);
+    assert.deepEqual(await store.keysAfter("", 9), ["b"]);
+  });
+}

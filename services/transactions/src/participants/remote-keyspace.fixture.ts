@@ -3,56 +3,50 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 
+import { AtomicKeyspace, EtcdStore } from "@quorate/etcd";
+import { TestGroup } from "@quorate/host/testing";
 import { HttpPort, router } from "@quorate/http";
 import { formatAddress } from "@quorate/net";
 
 import { Transactions, type TransactionsOptions } from "../client/index.ts";
 import { type Manager, startManager } from "../services.fixture.ts";
-import type { Keyspace, KeyWork } from "./keyspace.ts";
 
-/** A key space without locks. Reads return no keys. */
-class MemoryKeyspace implements Keyspace {
-  readonly prepared: Map<string, KeyWork> = new Map();
-  /** The keys that committed transactions have written. */
-  readonly written: string[] = [];
+/** The production key space, with reads that a test can fail. */
+class TestKeyspace extends AtomicKeyspace {
   /** Errors of the next reads. */
   readErrors: string[] = [];
 
-  read(): ReturnType<Keyspace["read"]> {
+  static async start(t: TestContext): Promise<TestKeyspace> {
+    const store = new EtcdStore();
+    const { group } = await TestGroup.start(t, store);
+    return new TestKeyspace(store, group, () => false, assert.ifError);
+  }
+
+  override read(...range: Parameters<AtomicKeyspace["read"]>): ReturnType<AtomicKeyspace["read"]> {
     const error = this.readErrors.shift();
-    if (error !== undefined) return Promise.reject(new Error(error));
-    return Promise.resolve({ revision: 1, kvs: [] });
+    return error === undefined ? super.read(...range) : Promise.reject(new Error(error));
   }
 
-  prepare(tx: string, _attempt: string, work: KeyWork): Promise<"prepared"> {
-    this.prepared.set(tx, work);
-    return Promise.resolve("prepared");
-  }
-
-  settle(tx: string, outcome: string): Promise<void> {
-    const { writes = [] } = this.prepared.get(tx) ?? {};
-    if (outcome === "committed") this.written.push(...writes.map(({ key }) => key));
-    this.prepared.delete(tx);
-    return Promise.resolve();
-  }
-
-  inDoubt(): Promise<readonly string[]> {
-    return Promise.resolve([...this.prepared.keys()]);
+  /** The keys that committed transactions have written. */
+  async written(): Promise<readonly string[]> {
+    const values = await super.read({ key: "", isPrefix: true });
+    assert.ok("kvs" in values);
+    return values.kvs.map(({ key }) => key);
   }
 }
 
 export interface Cluster extends Manager {
   /** The key space `etcd`. */
-  readonly keys: MemoryKeyspace;
+  readonly keys: TestKeyspace;
 }
 
 /** Starts a cluster with the key spaces `etcd` and `config`. */
 export async function startCluster(t: TestContext): Promise<Cluster> {
-  const keys = new MemoryKeyspace();
+  const keys = await TestKeyspace.start(t);
   const manager = await startManager(
     new Map([
       ["etcd", keys],
-      ["config", new MemoryKeyspace()],
+      ["config", await TestKeyspace.start(t)],
     ]),
   );
   t.after(() => manager.stop());

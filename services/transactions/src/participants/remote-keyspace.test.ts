@@ -33,7 +33,7 @@ test("a commit stays pending while another cluster answers at the address of its
   assert.ok(home.ledger.unfinished.has(tx));
   port.cluster = far;
   await until("the commit is confirmed", () => !home.ledger.unfinished.has(tx));
-  assert.deepEqual(far.keys.written, ["left"]);
+  assert.deepEqual(await far.keys.written(), ["left"]);
 });
 
 test("clients use only the registered cluster, also with an address of their own", async (t) => {
@@ -46,7 +46,7 @@ test("clients use only the registered cluster, also with an address of their own
   home.deny("no operator");
   await assert.rejects(connect(t, home, { far: { url: addressOf(other) } }).run(write), REPLACED);
   await connect(t, home, { far: { url: addressOf(other, far) } }).run(write);
-  assert.deepEqual([far.keys.written, other.keys.written], [["city"], []]);
+  assert.deepEqual([await far.keys.written(), await other.keys.written()], [["city"], []]);
 });
 
 test("a registered key space can get a new address, but not that of another key space", async (t) => {
@@ -79,8 +79,8 @@ test("a key space that does not answer is removed only by force, and a new regis
   assert.equal(await home.server.unregister("far", true), "");
   await home.server.abort(tx);
   assert.equal(await register(home, addressOf(far)), "");
-  await until("the branch has ended", () => far.keys.prepared.size === 0);
-  assert.deepEqual(far.keys.written, []);
+  await until("the branch has ended", async () => (await far.keys.inDoubt()).length === 0);
+  assert.deepEqual(await far.keys.written(), []);
 });
 
 test("a read that reaches the time limit names the key space and the error of each node", async (t) => {
@@ -116,7 +116,7 @@ test("a client avoids a paused node until it answers again", async (t) => {
   first.resume();
   await second.close();
   await transactions.run(write);
-  assert.deepEqual(far.keys.written, ["city"]);
+  assert.deepEqual(await far.keys.written(), ["city"]);
 });
 
 test("a client skips nodes of both clusters that have not started the service yet", async (t) => {
@@ -129,5 +129,5 @@ test("a client skips nodes of both clusters that have not started the service ye
     t.after(() => transactions.close());
     assert.equal((await transactions.run<unknown>(work)).outcome, "committed");
   }
-  assert.deepEqual(far.keys.written, ["city"]);
+  assert.deepEqual(await far.keys.written(), ["city"]);
 });
