@@ -160,9 +160,11 @@ export class Group<Result> {
   /**
    * Stops sending a command, which this node otherwise repeats until a leader has executed it. It may still be executed
    * if it has reached the log of any node.
+   *
+   * @param isOrdered - Later commands must not be executed without it, so it stays if it has been sent.
    */
-  withdraw(command: RequestId): void {
-    this.replica.outbox.withdraw(command);
+  withdraw(command: RequestId, isOrdered: boolean = false): void {
+    this.replica.outbox.withdraw(command, isOrdered);
   }
 
   /** Calls back when {@link machine} can be read at `level`, or with a rejection. */

@@ -63,6 +63,7 @@ const ignore = (): void => {};
 class Call<Result> implements PendingCall {
   /** The request to the group, if this is a command. */
   command: number | undefined;
+  isOrdered = false;
   private reply: Reply<Result>;
   private readonly group: Pick<CallableGroup<unknown>, "withdraw">;
   private readonly onError: (error: unknown) => void;
@@ -93,7 +94,7 @@ class Call<Result> implements PendingCall {
 
   expire(): void {
     // Otherwise the command could be executed long after the client has given it up, such as after a partition.
-    if (this.command !== undefined) this.group.withdraw(this.command);
+    if (this.command !== undefined) this.group.withdraw(this.command, this.isOrdered);
     this.end(TIMEOUT);
   }
 }
@@ -119,13 +120,17 @@ export class GroupCalls<Result> {
     return this.pending.size;
   }
 
-  /** Executes a command once. `reply` is called once, possibly before this returns. */
-  execute(command: Uint8Array, reply: Reply<Result>): void {
+  /**
+   * Executes a command once. `reply` is called once, possibly before this returns.
+   * @param isOrdered - For `Group.withdraw` after a timeout.
+   */
+  execute(command: Uint8Array, reply: Reply<Result>, isOrdered: boolean = false): void {
     const call = new Call(reply, this.group, this.onError);
     if (command.length > this.commandBytes)
       return call.end({ type: "refused", reason: "tooLarge" });
     if (this.refuses(call)) return;
     const place = this.pending.add(call);
+    call.isOrdered = isOrdered;
     call.command = this.group.submit(command, (response) => {
       if (this.pending.settle(place)) call.end(commandOutcome(response));
     });

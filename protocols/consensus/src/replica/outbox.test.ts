@@ -180,3 +180,19 @@ test("after any operations, batches are sent in order, the window is respected, 
     { numRuns: 300 },
   );
 });
+
+test("an ordered command is withdrawn only if it has never been sent", () => {
+  const outbox = new Outbox();
+  for (const id of [1, 2, 3]) {
+    outbox.add(id, { session: "", sequence: 0, command: Uint8Array.of(id) }, 0, Infinity);
+    outbox.close("n1");
+  }
+  const original = outbox.unsettled();
+  for (let sent = 0; sent < 2; sent++) outbox.nextToSend(Infinity);
+  outbox.rewind();
+  for (const id of [1, 2, 3]) outbox.withdraw(id, true);
+  assert.deepEqual(
+    original.map((batch) => outbox.nextToSend(Infinity) === batch),
+    [true, true, false],
+  );
+});

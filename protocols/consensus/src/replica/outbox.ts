@@ -31,6 +31,8 @@ export class Outbox {
   private gapAt = -1;
   /** The last batch sent to the current leader. */
   private sent = 0;
+  /** The last batch sent to any leader. */
+  private everSent = 0;
   /** Bytes of batches that were sent but not executed. */
   private inflightBytes = 0;
   private readonly batches: Map<number, OwnBatch> = new Map();
@@ -72,7 +74,7 @@ export class Outbox {
     const next = this.withoutWithdrawn(batch);
     const first = this.sent === this.applied;
     if (!first && this.inflightBytes + next.data.length > windowBytes) return undefined;
-    this.sent++;
+    this.everSent = Math.max(this.everSent, ++this.sent);
     this.inflightBytes += next.data.length;
     return next;
   }
@@ -80,8 +82,12 @@ export class Outbox {
   /**
    * The command of a request is not sent from now on. It may still be executed if it was sent before. Its batch keeps
    * its number, and replicas execute only the first batch with a number.
+   *
+   * @param isOrdered - Later commands must not be executed without it. So it stays if it was sent: a delayed copy of a
+   *   later batch may still arrive. This needs increasing ids.
    */
-  withdraw(id: RequestId): void {
+  withdraw(id: RequestId, isOrdered: boolean = false): void {
+    if (isOrdered && id <= (this.batches.get(this.everSent)?.ids.at(-1) ?? -1)) return;
     this.withdrawn.add(id);
   }
 

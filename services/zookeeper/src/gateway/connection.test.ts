@@ -7,9 +7,16 @@ import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promi
 import { until } from "@quorate/testkit/wait";
 
 import type { JuteWriter } from "../wire/writer.ts";
+import { encodeServerCommand } from "../state/commands.ts";
 import { create } from "../state/requests.fixture.ts";
 import { Read } from "./opcodes.ts";
-import { RawClient, type Served, serve, writeHandshake } from "./server.fixture.ts";
+import {
+  ConnectionClosed,
+  RawClient,
+  type Served,
+  serve,
+  writeHandshake,
+} from "./server.fixture.ts";
 
 const watched = (out: JuteWriter): void => {
   out.text("/");
@@ -96,4 +103,35 @@ test("a snapshot from another server ends connections, so that clients ask for t
   store.install(image);
   group.group.emit({ type: "restored", index: 1 });
   await client.closed;
+});
+
+test("a write is not executed if an overloaded replica has rejected an earlier one", async (t) => {
+  const { port, store, group } = await serve(t);
+  const client = await RawClient.connect(t, port);
+  const submit = group.group.submit.bind(group.group);
+  let reject: (() => void) | undefined;
+  // The replica takes requests that are made within one of its steps only after that step.
+  group.group.submit = (command, onResponse) => {
+    if (Buffer.from(command).includes("/ready")) queueMicrotask(reject!);
+    if (!Buffer.from(command).includes("/part")) return submit(command, onResponse);
+    reject = () =>
+      onResponse({ type: "rejected", reason: "overloaded", leader: "n1", definite: true });
+    return 0;
+  };
+  for (const { op, record } of [create("/part"), create("/ready")]) client.begin(op, record);
+  await client.closed;
+  group.settle();
+  assert.equal(store.tree.find("/ready"), undefined);
+});
+
+test("a handshake is refused if its result arrives with a state in which the session has ended", async (t) => {
+  const { port, store, group } = await serve(t);
+  const submit = group.group.submit.bind(group.group);
+  group.group.submit = (command, onResponse) =>
+    submit(command, (response) => {
+      submit(encodeServerCommand({ type: "expire", sessions: store.sessions.all() }), () =>
+        onResponse(response),
+      );
+    });
+  await assert.rejects(RawClient.connect(t, port), ConnectionClosed);
 });

@@ -71,7 +71,10 @@ export function openSession(
   const finish = (result: StoreResult | undefined): void => {
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;
-    onOpened(opened === undefined ? { isReadOnly: false } : { session: opened, isReadOnly: false });
+    if (opened === undefined) return onOpened({ isReadOnly: false });
+    // A result that arrives with a snapshot is older than the tree, in which the session may have moved or ended.
+    const isCurrent = tree.store.sessions.get(opened.id)?.connection === opened.connection;
+    onOpened(isCurrent ? { session: opened, isReadOnly: false } : undefined);
   };
   const open = (): void => {
     const now = tree.clock.now();

@@ -3,10 +3,11 @@
  * to any request that could show the change.
  */
 
-import { type Clock, GroupCalls, Quota } from "@quorate/service";
+import { type Clock, GroupCalls, type Outcome, Quota } from "@quorate/service";
 import type { Group } from "@quorate/host";
 import type { PeerWarnings } from "@quorate/net";
 
+import { isFenced } from "../state/commands.ts";
 import type { StoreResult } from "../state/results.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
 import { LocalSessions } from "./local-sessions.ts";
@@ -99,16 +100,18 @@ export class ReplicatedTree {
   execute(command: Uint8Array, onResult: (result: StoreResult | undefined) => void): void {
     let { length } = command;
     this.quota.reserve(length);
-    this.calls.execute(command, (outcome) => {
+    const onOutcome = (outcome: Outcome<StoreResult>): void => {
       this.quota.release(length);
       // This function is called again if it throws.
       length = 0;
       // Commands are executed in order, so later ones wait, too. A client's later writes must not be executed without
       // its earlier ones.
-      if (outcome.type === "timeout") this.calls.expireAll();
+      const isOverloaded = outcome.type === "refused" && outcome.reason === "tooManyPending";
+      if (outcome.type === "timeout" || isOverloaded) this.calls.expireAll();
       this.notify();
       onResult(outcome.type === "done" ? outcome.result : undefined);
-    });
+    };
+    this.calls.execute(command, onOutcome, isFenced(command));
   }
 
   /**

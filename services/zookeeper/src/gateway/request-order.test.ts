@@ -36,7 +36,7 @@ async function pipeline(
     while (all.at(-1)?.xid !== requests.length) all.push(await client.reply());
     return all;
   };
-  return { ...served, client, replies };
+  return { ...served, replies };
 }
 
 for (const name of [

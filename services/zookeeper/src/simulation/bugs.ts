@@ -1,4 +1,4 @@
-/** Bugs that the service has had. Each is planted by replacing one method of a production object. */
+/** Bugs that the service has had. Each is planted by replacing methods of production objects. */
 
 import type { Bug, GatewayHost } from "@quorate/simulation";
 
@@ -55,8 +55,12 @@ export const BUGS: readonly PlantedBug[] = [
     name: "timeout-keeps-later-writes",
     sentence: "no write is executed after an earlier one of its connection was given up",
     breaks: ["fifo-order"],
-    settings: { requestMs: 300 },
+    settings: { requestMs: 300, sessionMs: 3000, clients: 4 },
     scenarios: ["swarm"],
+    inHost({ group }) {
+      const withdraw = group.withdraw.bind(group);
+      group.withdraw = (command) => withdraw(command);
+    },
     inGateway({ tree }) {
       tree["calls"].expireAll = () => {};
     },

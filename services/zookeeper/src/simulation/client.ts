@@ -53,7 +53,7 @@ export class Client {
     this.nextXid = nextXid;
   }
 
-  /** Does something at random. @param node - For a new connection. */
+  /** Does something at random, or nothing. @param node - For a new connection. */
   act(random: Random, node: NodeId): void {
     if (!this.isReady(node, random.chance(1, 2))) return;
     const choice = random.below(200);
@@ -61,8 +61,9 @@ export class Client {
     else if (choice === 1)
       this.request({ xid: this.nextXid(), type: "close" }, { op: CLOSE, record: NO_RECORD });
     else if (choice < 8) this.disconnect();
-    else if (choice < 50) this.ping();
-    else for (let left = 1 + random.below(4); left > 0; left--) this.anyRequest(random);
+    else if (choice < 30) this.ping();
+    else if (choice < 110)
+      for (let left = 1 + random.below(4); left > 0; left--) this.anyRequest(random);
   }
 
   /** Catches up, so that all events that are due must arrive. */

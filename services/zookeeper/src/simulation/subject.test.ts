@@ -2,4 +2,4 @@ import { testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
-testService(subject, 100, { "snapshot-keeps-connections": 40, "timeout-keeps-later-writes": 127 });
+testService(subject, 100, { "snapshot-keeps-connections": 52, "timeout-keeps-later-writes": 18 });

@@ -107,6 +107,11 @@ export function decodeServerCommand(command: Uint8Array): ServerCommand {
 /** Marks the requests of a local session. */
 export const LOCAL_SESSION = 0;
 
+/** Whether a command is a request that has no effect once its session has moved or ended. */
+export function isFenced(command: Uint8Array): boolean {
+  return command[0] === REQUEST && command[1] !== LOCAL_SESSION;
+}
+
 /** The fields that all requests of a connection have in common. */
 export interface Origin {
   readonly session: number;
