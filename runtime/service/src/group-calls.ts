@@ -50,7 +50,7 @@ export interface GroupCallsOptions {
   readonly pendingCalls?: number;
   /** Receives errors thrown by replies. The call ends with the outcome `unknown`. */
   readonly onError: (error: unknown) => void;
-  readonly clock?: Clock;
+  readonly clock?: Pick<Clock, "every">;
 }
 
 const TIMEOUT = { type: "timeout" } as const;

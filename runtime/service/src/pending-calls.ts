@@ -29,7 +29,7 @@ export class PendingCalls<Call extends PendingCall> {
   private ticks = 0;
   private readonly stopTicks: () => void;
 
-  constructor(timeoutMs: number, clock: Clock) {
+  constructor(timeoutMs: number, clock: Pick<Clock, "every">) {
     this.stopTicks = clock.every(Math.ceil(timeoutMs / TICKS_PER_TIMEOUT), () => this.onTick());
   }
 

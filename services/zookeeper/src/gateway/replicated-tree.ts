@@ -38,7 +38,7 @@ export interface CallLimits {
   /** Timeout of a request that waits for the log; its connection is closed then. */
   readonly requestMs: number;
   /** Measures that timeout, if not `clock`. */
-  readonly requestClock?: Clock;
+  readonly requestClock?: Pick<Clock, "every">;
   /** The largest packet that a client may send, in bytes. */
   readonly maxPacketBytes: number;
   /** Memory of the tree at which writes are refused that add data, in bytes. */

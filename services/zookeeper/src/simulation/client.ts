@@ -25,6 +25,8 @@ import { type Request, SessionChecker } from "./session-checker.ts";
 const WRITES = ["create", "createEphemeral", "setData", "setData", "delete"] as const;
 const READS = ["exists", "getData", "getChildren2"] as const;
 const MAX_PENDING = 24;
+/** A timeout that is long enough for the slowest network and disks. */
+const SETTLING_MS = 6000;
 const NO_RECORD = new Uint8Array(0);
 const out = new JuteWriter();
 
@@ -45,12 +47,14 @@ export class Client {
   /** Requests without a reply, which are those of the last connection until the next one is open. */
   private readonly pending: Request[] = [];
   private lastWrite: Write | undefined;
+  private timeoutMs: number;
   private receivedAt = 0;
 
   constructor(run: Run, history: History, nextXid: () => number) {
     this.run = run;
     this.history = history;
     this.nextXid = nextXid;
+    this.timeoutMs = run.settings["sessionMs"]!;
   }
 
   /** Does something at random, or nothing. @param node - For a new connection. */
@@ -68,15 +72,17 @@ export class Client {
 
   /** Catches up, so that all events that are due must arrive. */
   settle(random: Random, node: NodeId): void {
+    this.timeoutMs = Math.max(this.timeoutMs, SETTLING_MS);
     if (this.mode === "readOnly") this.disconnect();
     if (!this.isReady(node, false)) return;
+    if (this.pending.length > 0 || random.chance(2, 3)) return this.ping();
     this.sync();
     this.write({ type: "setData", path: pick(random, PATHS), version: -1 });
   }
 
   /** Connects if necessary. Returns whether requests can be sent. */
   private isReady(node: NodeId, acceptsReadOnly: boolean): boolean {
-    const timeoutMs = this.run.settings["sessionMs"]!;
+    const { timeoutMs } = this;
     if (this.run.now - this.receivedAt > (2 * timeoutMs) / 3) this.disconnect();
     if (this.link !== undefined)
       return this.mode !== "connecting" && this.pending.length < MAX_PENDING;

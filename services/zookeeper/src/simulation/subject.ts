@@ -103,7 +103,7 @@ function open(run: Run): ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Array>
   let healedZxid: number | undefined;
   return {
     machine: () => observedStore(history),
-    gateway: (host) => startGateway(run, host),
+    gateway: (host) => startGateway(run, host, () => healedZxid !== undefined),
     operate(_op, random, node) {
       for (const [index, { isGone }] of clients.entries()) if (isGone) clients[index] = newClient();
       if (healedZxid === undefined) return clients[random.below(clients.length)]!.act(random, node);
@@ -125,6 +125,7 @@ function open(run: Run): ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Array>
 function startGateway(
   run: Run,
   host: GatewayHost<ZooKeeperStore>,
+  isHealed: () => boolean,
 ): (link: Link<Uint8Array>) => LinkHandler<Uint8Array> {
   const { node, group, machine, clock, random } = host;
   const bug = BUGS.find(({ name }) => name === run.bug);
@@ -135,6 +136,8 @@ function startGateway(
     tickMs: TICK_MS,
     minSessionMs: 0,
     requestMs: run.settings["requestMs"]!,
+    // After the faults no request times out, since a slow cluster may need longer than `requestMs`.
+    requestClock: { every: (ms, tick) => clock.every(ms, () => isHealed() || tick()) },
     randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => random.below(256))),
     warnings: { warn: (_from, _text, error) => rethrow(error) },
   });
