@@ -28,7 +28,10 @@ export function translate(config: ZooConfig): Translation {
       httpPort: own?.electionPort ?? 0,
       ...serviceFlags(config),
     },
-    presets: { logLevel: config.logLevel, hostNames: hostname() },
+    presets: {
+      logLevel: config.logLevel,
+      hostNames: /^[\w.-]+$/.test(hostname()) ? hostname() : "localhost",
+    },
     host: own === undefined ? "127.0.0.1" : config.listensEverywhere ? "0.0.0.0" : own.host,
   };
 }

@@ -42,9 +42,9 @@ export const BUGS: readonly PlantedBug[] = [
   {
     name: "snapshot-keeps-connections",
     sentence: "a snapshot fires no watches, so it closes all connections at once",
-    breaks: ["no-lost-watch", "event-before-data"],
-    settings: { checkpointBytes: 2000 },
-    scenarios: ["swarm"],
+    breaks: ["no-lost-watch", "event-before-data", "ephemerals"],
+    settings: { checkpointBytes: 2000, tickMs: 5000, requestMs: 10_000, clients: 8 },
+    scenarios: ["partitions"],
     inHost({ group }) {
       const listen = group.listen.bind(group);
       group.listen = (listener) =>
@@ -55,8 +55,8 @@ export const BUGS: readonly PlantedBug[] = [
     name: "timeout-keeps-later-writes",
     sentence: "no write is executed after an earlier one of its connection was given up",
     breaks: ["fifo-order"],
-    settings: { requestMs: 300, sessionMs: 3000, clients: 4 },
-    scenarios: ["swarm"],
+    settings: { requestMs: 300, sessionMs: 3000, tickMs: 5000, clients: 4 },
+    scenarios: ["cut-new-leaders", "swarm"],
     inHost({ group }) {
       const withdraw = group.withdraw.bind(group);
       group.withdraw = (command) => withdraw(command);
@@ -69,6 +69,7 @@ export const BUGS: readonly PlantedBug[] = [
     name: "read-only-server-is-behind",
     sentence: "a server without a leader refuses a client that has seen a later zxid",
     breaks: ["monotonic-reads", "no-false-event"],
+    settings: { tickMs: 500 },
     scenarios: ["swarm"],
     inConnection(connection, { tree }) {
       const connect = connection.connect.bind(connection);

@@ -75,7 +75,9 @@ export class Client {
     this.timeoutMs = Math.max(this.timeoutMs, SETTLING_MS);
     if (this.mode === "readOnly") this.disconnect();
     if (!this.isReady(node, false)) return;
-    if (this.pending.length > 0 || random.chance(2, 3)) return this.ping();
+    // Without pings, a server that is cut off for ever is silent, and the client leaves it.
+    if (this.pending.length > 0) return;
+    if (random.chance(2, 3)) return this.ping();
     this.sync();
     this.write({ type: "setData", path: pick(random, PATHS), version: -1 });
   }

@@ -17,9 +17,6 @@ import { BUGS } from "./bugs.ts";
 import { Client } from "./client.ts";
 import { History, observedStore, type Run } from "./history.ts";
 
-/** Short, so that servers become read-only during a partition. */
-const TICK_MS = 500;
-
 export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8Array>({
   name: "zookeeper",
   version: 1,
@@ -39,6 +36,13 @@ export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8
       min: 1000,
       max: 10_000,
       swarm: [1000, 3000],
+    },
+    tickMs: {
+      summary: "time without a leader after which a server is read-only",
+      fallback: 2000,
+      min: 100,
+      max: 5000,
+      swarm: [500, 5000],
     },
     requestMs: {
       summary: "time after which a server gives a request up",
@@ -133,7 +137,7 @@ function startGateway(
   const gateway = new Gateway(group, machine, {
     ...serverSettings(node),
     clock,
-    tickMs: TICK_MS,
+    tickMs: run.settings["tickMs"]!,
     minSessionMs: 0,
     requestMs: run.settings["requestMs"]!,
     // After the faults no request times out, since a slow cluster may need longer than `requestMs`.
