@@ -30,3 +30,7 @@ ethereum:
     original: returns the logs so far
     quorate: is rejected, since a node that lags would omit logs
     matches: '"eth_getLogs".*"toBlock":"0x.* Quorate "error"'
+  - case: "`blockTimestamp` of a mined transaction"
+    original: Hardhat omits it
+    quorate: has it
+    matches: '"eth_getTransactionByHash".*\.blockTimestamp: Quorate "time"'
