@@ -16,6 +16,8 @@ function connect(buffers: Buffers) {
   const readyState: number = WebSocket.OPEN;
   const connection = Object.assign(new EventEmitter(), {
     readyState,
+    ping: () => {},
+    terminate: () => closed.push(1006),
     close: (code: number) => {
       connection.readyState = WebSocket.CLOSING;
       closed.push(code);
@@ -23,6 +25,7 @@ function connect(buffers: Buffers) {
   });
   const socket = Object.assign(new EventEmitter(), {
     writableLength: 0,
+    bytesRead: 0,
     write: (frames: Uint8Array) => {
       socket.writableLength += frames.length;
       return false;
@@ -38,7 +41,7 @@ function connect(buffers: Buffers) {
     socket as unknown as Socket,
     buffers,
   );
-  return { client, connection, read, closed };
+  return { client, connection, socket, read, closed };
 }
 
 test("one long message does not make a client a slow one, but a backlog behind it does", () => {
@@ -71,4 +74,15 @@ test("clients that do not read cannot fill the memory together", () => {
   assert.ok(slow.length >= 10 && buffers.unsent.used <= 100 * MB);
   for (const { connection } of clients) connection.emit("close");
   assert.equal(buffers.unsent.used, 0);
+});
+
+test("a client that is still sending needs no pong, and a silent one is disconnected", () => {
+  const budget = new SharedBudget(MB);
+  const { client, socket, closed } = connect({ partial: budget, unsent: budget, backlogBytes: MB });
+  client.ping();
+  socket.bytesRead += MB;
+  client.ping();
+  assert.deepEqual(closed, []);
+  client.ping();
+  assert.deepEqual(closed, [1006]);
 });

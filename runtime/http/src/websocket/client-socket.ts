@@ -38,7 +38,8 @@ export class ClientSocket {
   private unsentBytes = 0;
   /** Of the longest write since all were sent: a fast client needs time for a long message, too. */
   private longestBytes = 0;
-  private hasAnswered = true;
+  /** Bytes that had been received at the last ping. */
+  private readAtPing = -1;
   private isEnding = false;
 
   constructor(connection: WebSocket, socket: Socket, buffers: Buffers) {
@@ -50,7 +51,6 @@ export class ClientSocket {
     // Also while a refused connection closes: an error without a listener ends the process.
     connection.on("error", () => connection.terminate());
     connection.once("close", () => this.keep(0));
-    connection.on("pong", () => (this.hasAnswered = true));
     socket.on("drain", () => this.keep(0));
   }
 
@@ -92,12 +92,13 @@ export class ClientSocket {
     this.connection.close(code, text);
   }
 
-  /** Ends the connection if the client has not answered the last call of this. */
+  /** Ends the connection if the client has sent nothing since the last call. Its pong may wait behind a long message. */
   ping(): void {
     // The answer of a client that is not read is not received.
     if (this.holds > 0) return;
-    if (!this.hasAnswered) return this.connection.terminate();
-    this.hasAnswered = false;
+    const { bytesRead } = this.socket;
+    if (bytesRead === this.readAtPing) return this.connection.terminate();
+    this.readAtPing = bytesRead;
     this.connection.ping();
   }
 

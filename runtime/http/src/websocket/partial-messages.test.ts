@@ -6,12 +6,12 @@ import { SharedBudget } from "@quorate/net";
 
 import { limitPartialMessages } from "./partial-messages.ts";
 
-function setUp(t: TestContext) {
+function setUp(t: TestContext, bytes: number = 1 << 20) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const terminate = t.mock.fn(() => void connection.emit("close"));
   const connection = Object.assign(new EventEmitter(), { isPaused: false, terminate });
   const socket = new EventEmitter();
-  const budget = new SharedBudget(1 << 20);
+  const budget = new SharedBudget(bytes);
   limitPartialMessages(connection, socket, budget);
   const receive = (bytes: number): void => void socket.emit("data", Buffer.alloc(bytes));
   return { connection, budget, receive, isEnded: () => terminate.mock.callCount() > 0 };
@@ -45,3 +45,21 @@ test("the pings and pongs of an idle connection hold no memory", (t) => {
   t.mock.timers.tick(60_000);
   assert.deepEqual([isEnded(), budget.used], [false, 0]);
 });
+
+for (const reason of ["it stalls", "memory is scarce"]) {
+  test(`a message on a slow link gets more time, until ${reason}`, (t) => {
+    const { budget, receive, isEnded } = setUp(t, 8 << 20);
+    receive(20_000);
+    for (let minute = 0; minute < 3; minute++) {
+      receive(300_000);
+      t.mock.timers.tick(60_000);
+    }
+    if (reason === "memory is scarce") {
+      receive(300_000);
+      budget.charge(4 << 20);
+    }
+    assert.equal(isEnded(), false);
+    t.mock.timers.tick(60_000);
+    assert.equal(isEnded(), true);
+  });
+}

@@ -6,6 +6,8 @@ import type { SharedBudget } from "@quorate/net";
 
 /** Time for the rest of a message that holds memory. */
 const MESSAGE_MS = 60_000;
+/** A message that has grown by this much gets that time again, while half of the budget is free: its link is only slow. */
+const PROGRESS_BYTES = 256 << 10;
 /** Of a ping or pong from a client, with its mask. */
 const CONTROL_HEAD_BYTES = 6;
 /** Up to this length there is no deadline: these may be parts of control frames. */
@@ -27,9 +29,13 @@ export function limitPartialMessages(
   /** Bytes of pings and pongs that have ended in the current chunk. */
   let control = 0;
   let deadline: NodeJS.Timeout | undefined;
-  const expire = (): void => {
+  const expireLater = (): void => {
+    deadline = setTimeout(expire, MESSAGE_MS, held).unref();
+  };
+  const expire = (heldBefore: number): void => {
+    const mayGoOn = held - heldBefore >= PROGRESS_BYTES && 2 * budget.used <= budget.total;
     // The client cannot send while the server does not read.
-    if (connection.isPaused) deadline = setTimeout(expire, MESSAGE_MS).unref();
+    if (connection.isPaused || mayGoOn) expireLater();
     else connection.terminate();
   };
   const release = (): void => {
@@ -53,6 +59,6 @@ export function limitPartialMessages(
     if (added === 0) return;
     if (!budget.take(added, held)) return connection.terminate();
     held += added;
-    if (held > SHORT_BYTES) deadline ??= setTimeout(expire, MESSAGE_MS).unref();
+    if (held > SHORT_BYTES && deadline === undefined) expireLater();
   });
 }

@@ -42,7 +42,7 @@ const PATH = "/documents";
 
 /** Longer messages are not received. Other servers for Yjs have the same limit, the default of `ws`. */
 const MESSAGE_BYTES = 100 << 20;
-/** Time between pings: a client that does not answer one before the next is gone. */
+/** Time between pings: a client that sends nothing between two is gone. */
 const PING_MS = 30_000;
 
 /** Nothing is stored. */
