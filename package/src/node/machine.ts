@@ -20,7 +20,10 @@ export interface Machine<State, Command, Result> {
    * command with it, nodes with a lower one go on replicating, but refuse their own commands and reads.
    */
   readonly version?: number;
-  /** Returns the state in the current format, given that of the lower version `from`. By default it stays the same. */
+  /**
+   * Returns the state in the current format, given that of the lower version `from` as a proxy. By default it stays the same.
+   * Like a command it can write at most 15 MiB, so change a larger state in place.
+   */
   readonly migrate?: (state: unknown, from: number) => State;
 }
 
@@ -52,8 +55,8 @@ export function upgraded<State>(
     throw new Error(`the state has version ${from}, and this node's code ${version}: upgrade it`);
   }
   if (from < version) {
-    const state = from === 0 ? initial : migrate(jsonCopy(root.state, ["state"]), from);
-    root.state = stateCopy(state, "the result of migrate");
+    const state = from === 0 ? initial : migrate(root.state, from);
+    if (state !== root.state) root.state = stateCopy(state, "the result of migrate");
     root.version = version;
   }
   // The version stands for the type.

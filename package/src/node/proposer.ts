@@ -67,8 +67,10 @@ export class Proposer<State, Command, Result> {
     await outcomeOf(this.group.read("linearizable"));
     const { root } = this.replica.stored;
     try {
-      if (select === undefined) return resultCopy(upgraded({ ...root }, this.machine));
-      return resultCopy(select(upgraded(new Draft(root).view, this.machine)));
+      // Only functions of the application need a draft, which is slower to copy.
+      const isPlain = select === undefined && root.version === this.machine.version;
+      const state = upgraded(isPlain ? root : new Draft(root).view, this.machine);
+      return resultCopy(select === undefined ? state : select(state));
     } catch (error) {
       throw refusalOf(error);
     }

@@ -5,8 +5,10 @@ import os from "node:os";
 import path from "node:path";
 import { after, test, type TestContext } from "node:test";
 
+import { Draft } from "./draft.ts";
 import { type Machine, Node } from "./index.ts";
 import { JsonMachine, type Proposal, TURN_MS } from "./json-machine.ts";
+import { checkedMachine, upgraded } from "./machine.ts";
 
 const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));
 after(() => rm(directory, { recursive: true }));
@@ -97,7 +99,8 @@ test("a higher version migrates the state once, and a lower one cannot use it af
   const second: Machine<{ cents: number }, null, number> = {
     version: 2,
     initial: { cents: 0 },
-    migrate: (state) => ({ cents: 100 * (state as { n: number }).n }),
+    // The read before the first command must not store this change.
+    migrate: (state) => ({ cents: ((state as { n: number }).n *= 100) }),
     apply: (state) => ++state.cents,
   };
   const first = await start(t, "versions", adding(10));
@@ -110,6 +113,18 @@ test("a higher version migrates the state once, and a lower one cannot use it af
   const old = await start(t, "versions", adding(10));
   await assert.rejects(old.execute(null), { code: "refused", message: /has version 2/ });
   await assert.rejects(old.read(), /has version 2/);
+});
+
+test("a higher version writes only what it changes, so the state may be larger than a command", () => {
+  const changesOf = (machine: Machine<{ n: number }, null, number>) => {
+    const draft = new Draft({ version: 1, state: { n: 0, kept: "long" } });
+    upgraded(draft.view, checkedMachine({ ...machine, version: 2 }));
+    return draft.changes();
+  };
+  const raised = ["set", [], "version", 2];
+  assert.deepEqual(changesOf(adding(1)), [raised]);
+  const migrate = (state: unknown) => Object.assign(state as object, { n: 1 });
+  assert.deepEqual(changesOf({ ...adding(1), migrate }), [["set", ["state"], "n", 1], raised]);
 });
 
 test("a node that has lost a race is next, unless it stays silent; a snapshot keeps that order", () => {
