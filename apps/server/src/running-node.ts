@@ -203,8 +203,8 @@ export class RunningNode {
   }
 
   /**
-   * Uses other certificates and revocation lists from now on. Open connections stay, unless their
-   * certificate is revoked. Whether there is TLS, and for which clients, does not change.
+   * Uses other certificates and revocation lists from now on. Clients stay connected, unless their
+   * certificate is no longer trusted. Whether there is TLS, and for which clients, does not change.
    */
   renewCertificates({ clientTls, peerTls }: Pick<CompleteSettings, "clientTls" | "peerTls">): void {
     if (clientTls === undefined && peerTls === undefined) return;

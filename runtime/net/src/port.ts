@@ -191,7 +191,8 @@ export class Port {
       else if (tls.refuses(socket)) this.refuse(connection, REVOKED);
       else {
         watchExpiry(socket, () => this.refuse(connection, "its certificate has expired"));
-        this.serve(connection, socket);
+        // TLS does not check the certificate of a resumed session, which may have expired already.
+        if (!connection.tcp.destroyed) this.serve(connection, socket);
       }
     });
     let previous = tls.options;

@@ -41,16 +41,24 @@ async function greeter(t: TestContext) {
   const options = { cert, key, ca: AUTHORITY, requestCert: true, rejectUnauthorized: true };
   const renewable = new RenewableTls(options);
   const warned: string[] = [];
+  const served = t.mock.fn();
   const port = new Port({
     tls: renewable,
     onConnection: ({ socket, handshakeDone }) => {
+      served();
       handshakeDone();
       socket.resume().write("hello");
     },
     warnings: new PeerWarnings((_from, text) => warned.push(text)),
   });
   t.after(() => port.close());
-  return { options, renewable, warned, address: await port.listen({ host: "127.0.0.1", port: 0 }) };
+  return {
+    options,
+    renewable,
+    warned,
+    served,
+    address: await port.listen({ host: "127.0.0.1", port: 0 }),
+  };
 }
 
 /** Resolves to the greeted connection, or undefined if it was closed before. */
@@ -91,6 +99,14 @@ test("a client is disconnected when its certificate expires", async (t) => {
   t.mock.timers.tick(1000);
   assert.deepEqual(warned, ["its certificate has expired"]);
   await ended;
+});
+
+test("a client is not served if TLS has accepted its expired certificate", async (t) => {
+  const { address, served } = await greeter(t);
+  const now = Date.parse(new X509Certificate(FIRST_CLIENT.cert).validTo) + 1000;
+  t.mock.timers.enable({ apis: ["Date"], now });
+  assert.equal(await greeted(address, FIRST_CLIENT), undefined);
+  assert.equal(served.mock.callCount(), 0);
 });
 
 test("a client is disconnected when its authority is removed, and stays when another one is", async (t) => {

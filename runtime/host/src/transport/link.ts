@@ -180,6 +180,12 @@ export class Link {
     this.open();
   }
 
+  /** Replaces the present connection after a while, unless it has ended by then. */
+  reconnectAfter(ms: number): void {
+    const { socket } = this;
+    setTimeout(() => socket?.destroy(), ms).unref();
+  }
+
   /** Ends the connection if it must not be used (any more). Returns whether it may be used. */
   check(): boolean {
     const fault = this.socket && this.options.faultOf(this.socket);

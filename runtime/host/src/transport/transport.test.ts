@@ -5,8 +5,10 @@ import { test } from "node:test";
 
 import { encode, uint, Writer } from "@quorate/kernel";
 import { type Address, beginFrame, endFrame, PeerWarnings, Turn } from "@quorate/net";
+import { Authority } from "@quorate/testkit/authority";
 
 import { DisksInMemory, freshDisk } from "../known-disks.fixture.ts";
+import type { PeerTls } from "./certificates.ts";
 import { answerCodec, type Departure, NEWEST_VERSION, type Refusal } from "./handshake.ts";
 import { Transport } from "./transport.ts";
 
@@ -19,13 +21,15 @@ class End {
   position = 0;
   readonly disks: DisksInMemory = new DisksInMemory(() => this.changed());
   readonly received: number[] = [];
+  readonly warned: string[] = [];
   private readonly refusals: Refusal[] = [];
   private ups = 0;
   private changed: () => void = () => undefined;
   readonly transport: Transport;
 
-  constructor(node: string, peers: ReadonlyMap<string, Address>) {
+  constructor(node: string, peers: ReadonlyMap<string, Address>, tls?: PeerTls) {
     this.transport = new Transport({
+      tls,
       identity: {
         node,
         cluster: "c",
@@ -47,7 +51,7 @@ class End {
         this.refusals.push(reason);
         this.changed();
       },
-      warnings: new PeerWarnings(() => undefined),
+      warnings: new PeerWarnings((_from, text) => this.warned.push(text)),
     });
     this.transport.register(GROUP, {
       accept: (_from, reader) => {
@@ -57,8 +61,8 @@ class End {
     });
   }
 
-  async isUp(): Promise<void> {
-    await this.until(() => this.ups > 0);
+  async isUp(times: number = 1): Promise<void> {
+    await this.until(() => this.ups >= times);
   }
 
   async isRefused(): Promise<Refusal | undefined> {
@@ -173,4 +177,23 @@ test("an answer counts for the member that was dialled, whatever name it contain
     await other.transport.close();
     member.close();
   }
+});
+
+test("after a renewal, the expiry of the former certificate ends no connection", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
+  const authority = new Authority("peers");
+  const former = authority.issue({ names: ["b"], until: new Date(Date.now() + 600_000) });
+  const a = new End("a", new Map([["b", LOOPBACK]]), authority.credentials("a"));
+  const peers = new Map([["a", await a.transport.listen()]]);
+  const b = new End("b", peers, { ...former, ca: authority.pem });
+  t.after(() => Promise.all([b.transport.close(), a.transport.close()]));
+  b.transport.connect();
+  await b.isUp();
+  b.transport.renewTls(authority.credentials("b"));
+  t.mock.timers.tick(30_000);
+  await b.until(() => !b.transport.links.get("a")!.isUp);
+  t.mock.timers.tick(1);
+  await b.isUp(2);
+  t.mock.timers.tick(600_000);
+  assert.deepEqual(a.warned, []);
 });

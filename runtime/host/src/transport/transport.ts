@@ -92,6 +92,8 @@ const FRAME_MS = 300_000;
 const POSITION_MS = 100;
 /** Number of these intervals after which it is sent again unchanged, as a sign of life. */
 const QUIET_INTERVALS = 10;
+/** Time over which the connections with a former certificate are replaced. */
+const RENEWAL_MS = 30_000;
 
 export class Transport {
   private readonly known: Map<NodeId, Link> = new Map();
@@ -165,12 +167,18 @@ export class Transport {
     }
   }
 
-  /** Uses other certificates for new connections. Ends those to peers with a revoked certificate. */
+  /**
+   * Uses other certificates, and ends connections to peers with a revoked one. Connections with this node's former
+   * certificate are replaced at random times: at its expiry all would end at once, which can cause an election.
+   */
   renewTls(certificates: PeerTls): void {
     if (this.tls === undefined) return;
+    const isNew = certificates.cert !== this.certificates?.cert;
     this.certificates = certificates;
     this.tls.renew(mutualTls(certificates));
-    for (const link of this.known.values()) link.check();
+    for (const link of this.known.values()) {
+      if (link.check() && isNew) link.reconnectAfter(Math.random() * RENEWAL_MS);
+    }
   }
 
   /** Sets the receiver of the messages of a group. */
