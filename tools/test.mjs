@@ -58,7 +58,13 @@ const SUITES = {
   },
   mysql: {
     kind: "clients",
-    only: ["/mariadb.", "/mariadb-refusals.", "/bank."],
+    only: [
+      "/mariadb.",
+      "/mariadb-refusals.",
+      "/participants/identity.",
+      "/participants/isolation.",
+      "/bank.",
+    ],
     env: { QUORATE_TEST_DATABASE: "mysql" },
     sample: { only: ["/mariadb."] },
   },
