@@ -207,7 +207,11 @@ export class RunningNode {
    * certificate is no longer trusted. Whether there is TLS, and for which clients, does not change.
    */
   renewCertificates({ clientTls, peerTls }: Pick<CompleteSettings, "clientTls" | "peerTls">): void {
-    if (clientTls === undefined && peerTls === undefined) return;
+    if (clientTls === undefined && peerTls === undefined) {
+      return this.logger.info(
+        "no certificates were reloaded from --cert-file or --peer-cert-file: neither is set",
+      );
+    }
     if (this.clientTls !== undefined && clientTls !== undefined) {
       this.clientTls = clientTls;
       this.tls?.renew(portTls(clientTls));
