@@ -39,6 +39,7 @@ export interface CallOptions {
 
 /** An open connection, with the metadata for its calls. */
 interface Route {
+  readonly endpoint: string;
   readonly connection: GrpcConnection;
   readonly metadata: Readonly<Record<string, string>>;
 }
@@ -90,17 +91,22 @@ export class Endpoints {
     const deadline = performance.now() + timeoutMs;
     const effect = method.isRead ? "none" : mayRepeat ? "idempotent" : "once";
     let isUnknown = false;
-    const attempt = async ({ connection, metadata }: Route, leftMs: number): Promise<Response> => {
+    const attempt = async (
+      { endpoint, connection, metadata }: Route,
+      leftMs: number,
+    ): Promise<Response> => {
       const { response, ...status } = await connection.unary(method, message, {
         timeoutMs: mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs,
         metadata,
         isBackground,
       });
       if (response !== undefined) return response;
-      if (!this.isPassing(status)) throw this.failure(status, isUnknown && !method.isRead);
+      const reason = `${endpoint}: ${status.message}`;
+      if (!this.isPassing(status))
+        throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
       const type = status.isUnknown && !NOT_EXECUTED.test(status.message) ? "unknown" : "rejected";
       isUnknown ||= type === "unknown";
-      throw new NodeFailure(type, status.message);
+      throw new NodeFailure(type, reason);
     };
     return this.connections.run(attempt, { effect, deadline, isBackground });
   }
@@ -162,7 +168,7 @@ export class Endpoints {
     });
     this.wasConnected = true;
     const metadata = { ...REQUIRE_LEADER, ...(await this.logIn(connection)) };
-    return { connection, metadata };
+    return { endpoint, connection, metadata };
   }
 
   private async logIn(connection: GrpcConnection): Promise<{ readonly token?: string }> {
