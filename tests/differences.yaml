@@ -1,5 +1,175 @@
-etcd: []
+# All known differences from the originals. `npm run generate` writes the tables of the guides from this list.
+# The differential tests accept a mismatch only if an entry `matches` it.
+etcd:
+  - case: version
+    original: its own; since 3.6 a storage version
+    quorate: "3.5.24; no storage version, no `downgrade`"
+  - case: RangeStream, `get --stream`
+    original: since 3.7
+    quorate: "`UNIMPLEMENTED`"
+  - case: "`keys_only`"
+    original: "3.7 omits the lease"
+    quorate: includes it
+  - case: HashKV at a compacted revision
+    original: since 3.5 keeps the latest hashes
+    quorate: rejected
+  - case: size of a request
+    original: counts some 18 bytes more
+    quorate: counts the client's bytes
+  - case: revision in responses to a lagging watch
+    original: the newest, so a client that resumes there loses events
+    quorate: the one up to which events were sent
+  - case: progress request
+    original: "3.4 answers at once"
+    quorate: answered when all watchers have their events
+  - case: watch from the compacted revision
+    original: omits some of its changes
+    quorate: sends all
+  - case: a watcher loses its permission
+    original: continues
+    quorate: is cancelled
+  - case: renewal of a lease
+    original: in the leader's memory
+    quorate: waits for the disks of a quorum
+  - case: leases after an election
+    original: have their full time again
+    quorate: expire up to two seconds later
+  - case: a lease ends while its client waits for a lock
+    original: "3.4 grants a lock without a key"
+    quorate: "`mutex: session is expired`, at once"
+  - case: observers of an election
+    original: get each proclamation
+    quorate: get the latest leader
+  - case: space after a compaction
+    original: needs `defrag` and `alarm disarm`
+    quorate: is free; sizes are those in memory
+  - case: quota
+    original: one member's alarm stops all
+    quorate: each member checks its own
+  - case: a new voter
+    original: votes at once
+    quorate: votes when it has caught up, so it can be added while a member is down
+  - case: learners
+    original: limited in number and requests
+    quorate: any number, all requests
+  - case: peer URLs of a member
+    original: several
+    quorate: one; a learner stays a learner when it changes
+  - case: certificate for peers
+    original: needs no member name
+    quorate: must contain it
+  - case: client URLs of a member
+    original: are in the log
+    quorate: are known once it has connected
+  - case: the name of a removed member
+    original: is reused
+    quorate: likewise, shown as `n1+2` by `quorate members`
+  - case: state `existing` before `member add`
+    original: exits
+    quorate: waits
+  - case: "`--force-new-cluster`"
+    original: acts at every start; ids stay
+    quorate: "[acts once](#force-a-new-cluster); ids change"
+  - case: exit status after SIGTERM
+    original: "143"
+    quorate: "0"
+  - case: simple tokens
+    original: are stored
+    quorate: can be checked by every member, also after a restart
+  - case: MemberList, Status, AuthStatus, list of alarms
+    original: "3.5.30 needs a user"
+    quorate: need none, as Patroni 3.0 expects
+  - case: JSON requests of web pages
+    original: follow `--cors`
+    quorate: rejected
+  - case: malformed rest of a JSON stream
+    original: ignored
+    quorate: fails the call
 zookeeper:
+  - case: a server loses the quorum, and a client accepts read-only connections
+    original: refuses existing sessions, and new ones unless local sessions are on
+    source: "3.8.0, measured with kazoo 2.8.0 and Java's client"
+    quorate: both can still read; writes are rejected (-119); the session continues when the quorum is back
+  - case: all servers were down for longer than a session's timeout
+    original: the session gets its full timeout again; Curator's LeaderLatch then has two leaders permanently
+    source: "3.8.0, measured with Curator 5.4.0; CURATOR-696"
+    quorate: the session ends before its server accepts clients
+  - case: a container is empty
+    original: deleted after about a minute; a reused kazoo lock fails with NoNode, Curator's namespaces and fencing numbers fail
+    source: "3.8.0, measured with kazoo 2.8.0 and Curator 5.4.0"
+    quorate: deleted after a day
+  - case: the tree takes half of the process's heap
+    original: the server runs out of memory, and again after each restart
+    source: "3.8.0, `DataTree.java` has no limit"
+    quorate: writes that add data are refused (-125), deletions are not; `NODE_OPTIONS=--max-old-space-size=MB` sets the size of the heap
+  - case: a one-shot watch fires where the client has a persistent watch, too
+    original: the persistent watch is removed
+    source: "3.8.0, measured; ZOOKEEPER-4466, fixed in 3.9.0"
+    quorate: it stays
+  - case: a client adds a persistent and a recursive watch on the same path
+    original: the later one replaces the earlier one; in 3.9 both stay
+    source: "3.8.0 and 3.9.6, measured; ZOOKEEPER-4466"
+    quorate: both stay
+  - case: an enforced byte quota is exceeded, and data shrinks but stays above it
+    original: refused
+    source: "3.8.0, measured"
+    quorate: accepted
+  - case: Java's client with a chroot reconnects while it watches the configuration
+    original: reports that `/zookeeper/config` was deleted
+    source: "3.8.0, measured"
+    quorate: reports nothing
+  - case: the counter in zxids is full after 4.3 billion writes
+    original: forces an election
+    source: since 3.5.0, ZOOKEEPER-1277
+    quorate: has 53 bits; the upper half does not change with the leader
+  - case: "`sync` on a deposed leader"
+    original: may be answered before the leader notices
+    source: "3.9.5, `Leader.java`"
+    quorate: needs a quorum
+  - case: a session's password
+    original: computed from its id
+    source: "3.9.5, `ZooKeeperServer.java`"
+    quorate: random
+  - case: four-letter words without a whitelist
+    original: "`srvr` only, so that kazoo's `server_version()` fails"
+    source: "3.8.0, measured with kazoo 2.8.0; ZOOKEEPER-2693"
+    quorate: "`conf envi isro mntr ruok srvr stat`"
+  - case: a four-letter word arrives while the server does not serve yet
+    original: answered, but about one connection in thirty stays open, and a health check that reads to its end hangs
+    source: "3.8.0, measured"
+    quorate: answered and closed
+  - case: "`extendedTypesEnabled` is not set"
+    original: nodes with a time to live are refused (-6)
+    source: "3.8.0, measured"
+    quorate: they can be created
+  - case: a user of the AdminServer downloads or replaces the tree
+    original: allowed with all permissions for `/`, which by default everyone has; a snapshot replaces the tree of one server
+    source: "3.9.5, `Commands.java`"
+    quorate: only the administrator; a snapshot replaces the tree of all servers
+  - case: a session has moved to another server, and its old connection is still open
+    original: a follower or observer still answers reads and `sync` there; closing there ends the session
+    source: "3.9.6, measured"
+    quorate: the old connection is closed
+  - case: an access control list names `sasl` or `x509`, and no `authProvider.N` is set
+    original: rejected (-114)
+    source: "3.9.6, measured"
+    quorate: accepted
+  - case: "`reconfig` with a line without an address for clients"
+    original: rejected (-8)
+    source: "3.9.6, measured"
+    quorate: rejected only if the present line of that server has one
+  - case: "`reconfig` with all members and also with joining or leaving ones"
+    original: accepted
+    source: "3.9.6, measured"
+    quorate: rejected (-8)
+  - case: "`reconfig` gives a server another port for clients"
+    original: opens the new port and closes the old one
+    source: "3.9.6, measured"
+    quorate: opens the new port; the port that it started with stays open until its restart
+  - case: "`reconfig` leaves a single server"
+    original: "`Mode: leader`, with `standaloneEnabled=false`"
+    source: "3.9.6, measured"
+    quorate: "`Mode: standalone`; servers can be added again"
   - case: a client watches a malformed path
     original: registers a watch that never fires
     quorate: registers none; `addWatch` is rejected (-8)

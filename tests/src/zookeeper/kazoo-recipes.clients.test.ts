@@ -54,16 +54,13 @@ test("kazoo's lock works with sslQuorum and weights while the leader is killed",
   assert.deepEqual([status, stdout], [0, "ok lock\n"], stderr.slice(-2000));
 });
 
-test(
-  "kazoo's pipelined reads see no later write, at any server",
-  async (t) => {
-    const ensemble = new Ensemble();
-    t.after(() => ensemble.stop());
-    await ensemble.start();
-    for (const server of ensemble.servers.split(",")) {
-      const { status, stdout, stderr } = await run(PYTHON, [ORDER, server], "", DEADLINE_MS);
-      assert.equal(status, 0, stderr);
-      assert.deepEqual(JSON.parse(stdout), { get: 0, exists: 0, watch: 0, sync: 0 });
-    }
-  },
-);
+test("kazoo's pipelined reads see no later write, at any server", async (t) => {
+  const ensemble = new Ensemble();
+  t.after(() => ensemble.stop());
+  await ensemble.start();
+  for (const server of ensemble.servers.split(",")) {
+    const { status, stdout, stderr } = await run(PYTHON, [ORDER, server], "", DEADLINE_MS);
+    assert.equal(status, 0, stderr);
+    assert.deepEqual(JSON.parse(stdout), { get: 0, exists: 0, watch: 0, sync: 0 });
+  }
+});

@@ -292,6 +292,11 @@ decision("`reconfig` leaves a single server", async (t) => {
   assert.match(await answerTo((await serve(t)).port, "srvr"), /^Mode: standalone$/m);
 });
 
+decision("a client watches a malformed path", async (t) => {
+  const client = await RawClient.connect(t, (await serve(t)).port);
+  assert.equal((await client.request(Read.addWatch, persistent("/a/"))).code, Code.badArguments);
+});
+
 decision("`getEphemerals` with a prefix", async (t) => {
   const { port } = await serve(t);
   const client = await RawClient.connect(t, port);
@@ -360,6 +365,8 @@ test("each row of the tables in the documentation has its test here", () => {
   const [, tables = ""] = readFileSync(PAGE, "utf8").split("## Differences\n");
   const [section = ""] = tables.split("\n## ");
   const titles = [...section.matchAll(/^\| (.+?) *\|/gm)].map(([, title]) => title!);
-  const rows = titles.filter((title) => title !== "situation" && !title.startsWith("---"));
+  const rows = titles.filter(
+    (title) => !["case", "situation"].includes(title) && !title.startsWith("---"),
+  );
   assert.deepEqual(rows, decisions);
 });

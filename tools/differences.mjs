@@ -1,0 +1,27 @@
+/** Writes the compatibility tables of the guides from `tests/differences.yaml`. With `--check`, fails if one is outdated. */
+import { readFileSync, writeFileSync } from "node:fs";
+
+import { DIFFERENCES } from "../tests/dist/differential/differences.js";
+
+const TABLE = /(?<=<!-- from tests\/differences\.yaml -->).*?(?=<!-- end -->)/s;
+const TITLES = { case: "case", original: "original", quorate: "Quorate", source: "source" };
+
+for (const [service, entries] of Object.entries(DIFFERENCES)) {
+  const file = new URL(`../docs/guides/${service}.md`, import.meta.url);
+  const page = readFileSync(file, "utf8");
+  const columns = Object.keys(TITLES).filter((column) => entries.some((entry) => column in entry));
+  const row = (entry) => `| ${columns.map((column) => entry[column] ?? "-").join(" | ")} |\n`;
+  const table = `\n\n${[TITLES, {}, ...entries].map(row).join("")}\n`;
+  if (unpadded(TABLE.exec(page)[0]) === unpadded(table)) continue;
+  if (process.argv.includes("--check"))
+    throw new Error(`the table of ${service} is outdated: run "npm run generate"`);
+  writeFileSync(
+    file,
+    page.replace(TABLE, () => table),
+  );
+}
+
+/** The formatter aligns columns. */
+function unpadded(table) {
+  return table.replaceAll(/([ -])\1+/g, "$1");
+}
