@@ -19,7 +19,7 @@ export interface Member {
   readonly reason?: string;
 }
 
-export interface Report {
+interface Report {
   readonly healthy: boolean;
   readonly reason: string;
   readonly uptimeMs: number;
