@@ -30,7 +30,7 @@ function classesOf(file) {
   return [...text.matchAll(/\bclass\b/g)].flatMap(({ index }) => {
     const head = withoutTypeParameters(text.slice(index, index + 400).replaceAll("=>", ""));
     const match = /^class\s+(?:(\w+)\s+)??(?:extends (\w+)|implements|\{)/.exec(head);
-    return match === null ? [] : [{ file, name: match[1] ?? "(anonymous)", base: match[2] }];
+    return match === null ? [] : [{ file, name: match.at(1) ?? "(anonymous)", base: match[2] }];
   });
 }
 

@@ -16,7 +16,7 @@ export function* guaranteeProblems() {
       yield [PAGE, `no command checks "${guarantee.trim()}"`];
     }
     for (const [, flag, filters] of commands.matchAll(/`npm test -- (--clients )?([^`]+)`/g)) {
-      const files = flag === undefined ? plain : clients;
+      const files = flag ? clients : plain;
       for (const filter of filters.split(" ")) {
         if (!files.some((file) => file.includes(filter))) yield [PAGE, `no test matches ${filter}`];
       }

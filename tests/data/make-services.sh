@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
 # Makes earlier-services.tar.gz for upgrade-services.long.test.ts: the data directories of three nodes with the services
 # other than etcd, written by an earlier commit. Needs the history of the repository.
-#
-#     tests/data/make-services.sh 4575a1df
+# The file earlier-commit names the commit.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
-git -C "$here" worktree add --quiet --detach "$work/source" "$1"
-trap 'kill $(jobs -p) 2>/dev/null || true; wait; git -C "$here" worktree remove --force "$work/source"; rm -rf "$work"' EXIT
-cd "$work/source"
-node tools/setup.mjs >&2
+trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
+cd "$here/../.."
+bash tools/peers.sh earlier
+cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')/earlier"
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
 node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --keyspaces left,right \

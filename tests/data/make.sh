@@ -6,10 +6,10 @@ set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
-git -C "$here" worktree add --quiet --detach "$work/source" "$(cat "$here/earlier-commit")"
-trap 'git -C "$here" worktree remove --force "$work/source"; rm -rf "$work"' EXIT
-cd "$work/source"
-node tools/setup.mjs >&2
+trap 'rm -rf "$work"' EXIT
+cd "$here/../.."
+bash tools/peers.sh earlier
+cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')/earlier"
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
 node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --services etcd \

@@ -34,7 +34,7 @@ export async function ask(...args: readonly string[]): Promise<Ran> {
   let stderr = "";
   const status = await main(args, {
     write: (text) => (stdout += typeof text === "string" ? text : Buffer.from(text).toString()),
-    complain: (line) => (stderr += `${line}\n`),
+    warn: (line) => (stderr += `${line}\n`),
     paint: painter(false),
     interactive: false,
   });

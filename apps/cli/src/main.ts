@@ -52,19 +52,19 @@ export function onOutputError(error: NodeJS.ErrnoException): never {
 function conclude(error: unknown, terminal: Terminal): ExitStatus {
   if (error instanceof CommanderError) return concludeParsing(error, terminal);
   if (isCliError(error)) {
-    if (error.fault.code !== "reported") terminal.complain(`quorate: ${reasonOf(error)}`);
+    if (error.fault.code !== "reported") terminal.warn(`quorate: ${reasonOf(error)}`);
     return error.status;
   }
   if (error instanceof QuorateError || (error instanceof Error && EXPECTED.has(error.name))) {
-    terminal.complain(`quorate: ${reasonOf(error)}`);
+    terminal.warn(`quorate: ${reasonOf(error)}`);
     return isWrongSetting(error) ? EXIT.usage : EXIT.failed;
   }
   if (isFileError(error)) {
-    terminal.complain(`quorate: cannot use ${error.path}: ${error.message}`);
+    terminal.warn(`quorate: cannot use ${error.path}: ${error.message}`);
     return EXIT.failed;
   }
   const stack = error instanceof Error ? error.stack : String(error);
-  terminal.complain(`quorate: internal error: ${stack ?? "unknown"}`);
+  terminal.warn(`quorate: internal error: ${stack ?? "unknown"}`);
   return EXIT.bug;
 }
 
@@ -91,6 +91,6 @@ function concludeParsing(error: CommanderError, terminal: Terminal): ExitStatus 
   const line = reasonOf(error)
     .replace(/^error: /, "")
     .replace(/\(Did you mean (.*)\?\)$/, "(did you mean $1?)");
-  terminal.complain(`quorate: ${line}; see --help`);
+  terminal.warn(`quorate: ${line}; see --help`);
   return EXIT.usage;
 }

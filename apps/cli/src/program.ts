@@ -45,7 +45,7 @@ export function program(name: string | undefined, terminal: Terminal, onEnd: OnE
     .configureOutput({
       writeOut: (text) => terminal.write(text),
       // `main` prints errors; this is only the help after a missing command.
-      writeErr: (text) => terminal.complain(text.trimEnd()),
+      writeErr: (text) => terminal.warn(text.trimEnd()),
       outputError: () => {},
     })
     .exitOverride();

@@ -14,7 +14,7 @@ import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
 
 import { CliError, EXIT, type ExitStatus } from "./errors.ts";
-import { collectLater, collectSooner } from "./garbage.ts";
+import { collectLater, collectSooner } from "./gc.ts";
 import { ParentChannel } from "./ipc.ts";
 import type { Terminal } from "./terminal/terminal.ts";
 
@@ -149,7 +149,7 @@ function renewCertificates(
     node?.renewCertificates(read());
   } catch (error) {
     if (!(error instanceof ServerError)) throw error;
-    terminal.complain(`quorate: certificates were not renewed: ${reasonOf(error)}`);
+    terminal.warn(`quorate: certificates were not renewed: ${reasonOf(error)}`);
   }
 }
 

@@ -38,7 +38,13 @@ export {
 export type { Hierarchy } from "./membership/hierarchy.ts";
 export { isQuorum, members, reachedByQuorum } from "./membership/quorum.ts";
 export { REPLICA_DEFAULTS, type ReplicaConfig } from "./replica/config.ts";
-export { ImageSink, ImageSource, PADDING, type RowSink, type RowSource } from "./replica/image.ts";
+export {
+  RowSnapshotSink,
+  RowSnapshotSource,
+  PADDING,
+  type RowSink,
+  type RowSource,
+} from "./replica/snapshot-format.ts";
 export { replicaFormat } from "./replica/format.ts";
 export { Replica } from "./replica/replica.ts";
 export type {

@@ -12,7 +12,7 @@ import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
 /** The last stage of the Dockerfile. */
-const IMAGE = imageOf(readDeployment("Dockerfile"));
+const IMAGE = snapshotOf(readDeployment("Dockerfile"));
 
 interface Image {
   readonly entrypoint: readonly string[];
@@ -22,7 +22,7 @@ interface Image {
   readonly volume: string;
 }
 
-function imageOf(file: string): Image {
+function snapshotOf(file: string): Image {
   const text = file
     .replaceAll("\\\n", "")
     .split(/^FROM /m)

@@ -51,7 +51,7 @@ export async function mirror(
     target,
     from: source.path,
     ...(flags.as !== undefined && { to: flags.as }),
-    onError: (path, error) => terminal.complain(`quorate: ${path}: ${error.message}`),
+    onError: (path, error) => terminal.warn(`quorate: ${path}: ${error.message}`),
   });
   await copy.run(signals());
   await target.close();

@@ -32,7 +32,7 @@ export async function forceNewCluster(
   { flags, name, dataDir, cluster }: Translation,
   terminal: Terminal,
 ): Promise<void> {
-  const log = (line: string): void => terminal.complain(`quorate: --force-new-cluster ${line}`);
+  const log = (line: string): void => terminal.warn(`quorate: --force-new-cluster ${line}`);
   if (!hasNodeData(dataDir)) return log(`has no effect, since ${dataDir} has no data`);
   const marker = path.join(dataDir, MARKER);
   if (fs.existsSync(marker)) {

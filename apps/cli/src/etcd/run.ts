@@ -30,10 +30,10 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
   if (isForced) await forceNewCluster(translation, terminal);
   const { flags, founded } = await membershipOf(translation, options);
   if (ignored.length > 0) {
-    terminal.complain(`quorate: these settings have no effect: ${ignored.join(", ")}`);
+    terminal.warn(`quorate: these settings have no effect: ${ignored.join(", ")}`);
   }
   if (path.basename(dataDir) !== "member") {
-    terminal.complain(
+    terminal.warn(
       `quorate: scripts that test or delete ${path.join(dataDir, "member")} miss the data of this member: stop it, and move the content of ${dataDir} there`,
     );
   }
@@ -42,8 +42,8 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     recordFlag(dataDir, isForced);
     // Launchers made for etcd wait for these words.
     const urls = `[http://${addresses["etcd"] ?? ""}]`;
-    terminal.complain(`published {Name:${name} ClientURLs:${urls}} to cluster`);
-    terminal.complain("ready to serve client requests");
+    terminal.warn(`published {Name:${name} ClientURLs:${urls}} to cluster`);
+    terminal.warn("ready to serve client requests");
     notifySystemd();
   };
   const served = serve(
@@ -56,7 +56,7 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     if (!(error instanceof ServerError) || error.data.code !== "removed") throw error;
     // As in etcd, a removal is no failure, so a unit with Restart=on-failure stays stopped.
     const remedy = "to join again it needs etcdctl member add and an empty directory";
-    terminal.complain(`quorate: ${name} was removed from the cluster; ${remedy}`);
+    terminal.warn(`quorate: ${name} was removed from the cluster; ${remedy}`);
     return EXIT.fine;
   });
 }

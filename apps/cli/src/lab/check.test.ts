@@ -13,7 +13,7 @@ async function ask(...argv: string[]): Promise<{ status: number; out: string; er
   let err = "";
   const terminal: Terminal = {
     write: (text) => (out += typeof text === "string" ? text : Buffer.from(text).toString()),
-    complain: (line) => (err += `${line}\n`),
+    warn: (line) => (err += `${line}\n`),
     paint: painter(false),
     interactive: false,
   };

@@ -18,7 +18,7 @@ export const GOSSIP_EXPERIMENTS: Experiments = new Map([
     (flags, terminal) =>
       scaleReport(
         { nodes: sizes(flags, [10, 100, 1000]), seed: flags.seed ?? 1, lossPermille: 0 },
-        ({ nodes }) => terminal.complain(`${nodes} nodes done`),
+        ({ nodes }) => terminal.warn(`${nodes} nodes done`),
       ),
   ],
   [

@@ -50,7 +50,7 @@ export async function elect(
     return new Candidate(lock, command, { ...flags, value }, terminal).run(true);
   }
   const leader = (await statusOf(lock))?.holders[0];
-  if (leader === undefined) terminal.complain(`quorate: ${lock.name} has no leader`);
+  if (leader === undefined) terminal.warn(`quorate: ${lock.name} has no leader`);
   else terminal.write(`${leader.value}\n`);
   return leader === undefined ? EXIT.failed : EXIT.fine;
 }
@@ -117,7 +117,7 @@ class Candidate {
   private async hold({ token, signal }: Lock): Promise<ExitStatus> {
     const { shared = false, delay, leaveBackground = false } = this.flags;
     const sequencer = sequencerOf(this.lock, shared, token);
-    const report = (text: string): void => this.terminal.complain(`quorate: ${text}`);
+    const report = (text: string): void => this.terminal.warn(`quorate: ${text}`);
     const killMs = Math.min(KILL_MS, 500 * delay);
     const job = new Job({ env: { QUORATE_SEQUENCER: sequencer }, killMs, leaveBackground, report });
     this.job = job;

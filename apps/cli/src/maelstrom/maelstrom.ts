@@ -44,7 +44,7 @@ class Node {
   read(line: string): void {
     const letter = parseLetter(line);
     if (letter === undefined) {
-      return this.terminal.complain(`quorate: not a message: ${line.slice(0, 200)}`);
+      return this.terminal.warn(`quorate: not a message: ${line.slice(0, 200)}`);
     }
     const { src, body } = letter;
     if (body.type === "init") return this.init(letter);

@@ -6,7 +6,7 @@ export interface Terminal {
   /** Writes to standard output without changes. */
   readonly write: (text: string | Uint8Array) => void;
   /** Writes one line to standard error. */
-  readonly complain: (line: string) => void;
+  readonly warn: (line: string) => void;
   /** Adds a colour, if colours are enabled. */
   readonly paint: (colour: Colour, text: string) => string;
   /** Whether the output is a terminal, so that the screen can be redrawn. */
@@ -42,7 +42,7 @@ export function systemTerminal(): Terminal {
   const interactive = process.stdout.isTTY;
   return {
     write: (text) => void process.stdout.write(text),
-    complain: (line) => void process.stderr.write(`${line}\n`),
+    warn: (line) => void process.stderr.write(`${line}\n`),
     paint: painter(wantsColour(interactive, process.env)),
     interactive,
   };

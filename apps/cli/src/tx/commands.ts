@@ -41,8 +41,7 @@ const participantsSchema = v.object({
     v.object({ name: v.string(), type: v.string(), url: v.string(), secret: v.string() }),
   ),
 });
-/** Nodes of earlier releases send no warnings. */
-const addedSchema = v.object({ warnings: v.optional(v.array(v.string()), []) });
+const addedSchema = v.object({ warnings: v.array(v.string()) });
 
 /** What a state of a branch means for an administrator. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -123,7 +122,7 @@ export async function add(
   const secret = passwordEnv === undefined ? file : `env:${passwordEnv}`;
   const body = { name, type: typeOf(url), url, secret };
   const { warnings } = await ask(flags, "/transactions/register", body, addedSchema);
-  for (const warning of warnings) terminal.complain(`warning: ${name}: ${warning}`);
+  for (const warning of warnings) terminal.warn(`warning: ${name}: ${warning}`);
   terminal.write(flags.json === true ? `${JSON.stringify(body)}\n` : `${name} takes part now\n`);
   return EXIT.fine;
 }
@@ -136,7 +135,7 @@ export async function remove(
 ): Promise<ExitStatus> {
   await ask(flags, "/transactions/unregister", { name, force: flags.force }, v.unknown());
   if (flags.force === true) {
-    terminal.complain(
+    terminal.warn(
       `warning: prepared branches at ${name} keep their locks: if it returns, run quorate tx add with the same name within a day, and recovery ends them`,
     );
   }

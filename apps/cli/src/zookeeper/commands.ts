@@ -33,9 +33,9 @@ export async function serve(
 ): Promise<ExitStatus> {
   const config = configOf(file, properties);
   if (config.ignored.length > 0) {
-    terminal.complain(`${file}: these keys have no effect: ${config.ignored.join(", ")}`);
+    terminal.warn(`${file}: these keys have no effect: ${config.ignored.join(", ")}`);
   }
-  for (const warning of config.warnings) terminal.complain(`${file}: ${warning}`);
+  for (const warning of config.warnings) terminal.warn(`${file}: ${warning}`);
   const stop = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const)
     process.once(signal, () => stop.abort());

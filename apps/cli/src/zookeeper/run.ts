@@ -50,7 +50,7 @@ export async function runServer(
       const isRemoved = error instanceof ServerError && error.data.code === "removed";
       if (isRemoved) forgetCluster(place.dataDir);
       else if (!isMisplaced(place, error)) throw explained(error);
-      terminal.complain(`quorate: ${reasonOf(error)}; the server looks for its ensemble again`);
+      terminal.warn(`quorate: ${reasonOf(error)}; the server looks for its ensemble again`);
     }
     retained = { servers, source: place.source };
     await pause(REJOIN_MS);

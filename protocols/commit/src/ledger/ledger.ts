@@ -10,8 +10,8 @@
 
 import {
   type Applied,
-  ImageSink,
-  ImageSource,
+  RowSnapshotSink,
+  RowSnapshotSource,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
@@ -150,16 +150,17 @@ export class Ledger implements StateMachine<LedgerResult> {
       participants: [...participants.values()],
     };
     const retained = this.retained.list();
-    return new ImageSource(new LedgerRows({ header, decisions, retained }));
+    return new RowSnapshotSource(new LedgerRows({ header, decisions, retained }));
   }
 
   receive(): SnapshotSink {
-    return new ImageSink(new LedgerReader());
+    return new RowSnapshotSink(new LedgerReader());
   }
 
   install(state: SnapshotSink): void {
     // `receive` created it.
-    const { header, decisions, retained }: LedgerSnapshot = (state as ImageSink<LedgerReader>).rows;
+    const { header, decisions, retained }: LedgerSnapshot = (state as RowSnapshotSink<LedgerReader>)
+      .rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
     this.confirmed.clear();
     this.latest.clear();

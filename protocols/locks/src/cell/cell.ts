@@ -8,8 +8,8 @@
 
 import {
   type Applied,
-  ImageSink,
-  ImageSource,
+  RowSnapshotSink,
+  RowSnapshotSource,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
@@ -21,7 +21,7 @@ import { type CellOp, commandCodec, type HandleOp, type OpenOp } from "./command
 import { Events } from "./events.ts";
 import { Files } from "./files.ts";
 import { Handles } from "./handles.ts";
-import { CellReader, CellRows } from "./image.ts";
+import { CellReader, CellRows } from "./snapshot-format.ts";
 import { acquire, delay, grant, isCurrent, release } from "./locks.ts";
 import { isPath, parentOf, ROOT } from "./paths.ts";
 import {
@@ -336,16 +336,16 @@ export class Cell implements StateMachine<CellResult> {
       sessions: [...sessions.values()],
       handles: handles.values(),
     };
-    return new ImageSource(new CellRows({ header: { revision, epoch }, ...rows }));
+    return new RowSnapshotSource(new CellRows({ header: { revision, epoch }, ...rows }));
   }
 
   receive(): SnapshotSink {
-    return new ImageSink(new CellReader());
+    return new RowSnapshotSink(new CellReader());
   }
 
   install(state: SnapshotSink): void {
     // `receive` created it.
-    const { header, files, sessions, handles } = (state as ImageSink<CellReader>).rows;
+    const { header, files, sessions, handles } = (state as RowSnapshotSink<CellReader>).rows;
     this.revision = header.revision;
     this.epoch = header.epoch;
     this.files = new Files();

@@ -9,8 +9,8 @@
 
 import {
   type Applied,
-  ImageSink,
-  ImageSource,
+  RowSnapshotSink,
+  RowSnapshotSource,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
@@ -27,7 +27,7 @@ import {
   type Restore,
   resultCodec,
 } from "./commands.ts";
-import { DocumentReader, DocumentRows } from "./image.ts";
+import { DocumentReader, DocumentRows } from "./snapshot-format.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
 import { StoredDocument } from "./stored-document.ts";
@@ -42,7 +42,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   /** Called for each change on this node. Not part of the state. */
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Open snapshots. */
-  private readonly images = new Set<DocumentRows>();
+  private readonly snapshots = new Set<DocumentRows>();
   private readonly openBytes: number | undefined;
   private opened: OpenDocuments;
   private partial = new PartialCommands();
@@ -90,19 +90,19 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   snapshot(): SnapshotSource {
     const rows = new DocumentRows(this.documents.values(), this.partial.all(), (closed) =>
-      this.images.delete(closed),
+      this.snapshots.delete(closed),
     );
-    this.images.add(rows);
-    return new ImageSource(rows);
+    this.snapshots.add(rows);
+    return new RowSnapshotSource(rows);
   }
 
   receive(): SnapshotSink {
-    return new ImageSink(new DocumentReader());
+    return new RowSnapshotSink(new DocumentReader());
   }
 
   install(state: SnapshotSink): void {
     // `receive` created it.
-    const { rows } = state as ImageSink<DocumentReader>;
+    const { rows } = state as RowSnapshotSink<DocumentReader>;
     this.documents = rows.documents;
     this.partial = rows.partial;
     this.opened = new OpenDocuments(this.openBytes);
@@ -180,7 +180,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private capture(document: StoredDocument): void {
-    for (const image of this.images) image.capture(document);
+    for (const snapshot of this.snapshots) snapshot.capture(document);
   }
 }
 

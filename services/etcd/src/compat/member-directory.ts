@@ -9,7 +9,7 @@ import path from "node:path";
 import { usage } from "./usage.ts";
 
 /**
- * Data that another command or an earlier build has written to `dataDir` itself is used there.
+ * Data that another command has written to `dataDir` itself is used there.
  *
  * @param restoreFlags - The flags of `quorate restore` that name this member and its cluster.
  * @throws ServerError if there is data of etcd, or data in both places.

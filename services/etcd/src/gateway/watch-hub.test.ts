@@ -242,7 +242,7 @@ test("a slow watcher is cancelled if its next events are compacted", async () =>
   assert.equal(hub.size, 1);
 });
 
-function imageOf(store: EtcdStore) {
+function snapshotOf(store: EtcdStore) {
   const source = store.snapshot();
   const sink = store.receive();
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
@@ -258,7 +258,7 @@ test("after the installation of a snapshot, watchers receive the events that the
   behind.hub.add(watcher);
   await rounds(2);
   for (const key of ["b", "c"]) ahead.put(key);
-  behind.store.install(imageOf(ahead.store));
+  behind.store.install(snapshotOf(ahead.store));
   behind.hub.advance();
   assert.deepEqual(watcher.seen, ["a@2", "b@3", "c@4"]);
 });
@@ -272,7 +272,7 @@ test("watchers with events that a snapshot does not contain are cancelled, excep
   behind.hub.add(future);
   for (const key of ["a", "a", "b", "c"]) ahead.put(key);
   ahead.compact(4);
-  behind.store.install(imageOf(ahead.store));
+  behind.store.install(snapshotOf(ahead.store));
   behind.hub.advance();
   await rounds(2);
   assert.equal(synced.lostAt, 4);
@@ -286,7 +286,7 @@ test("a watcher of the past on a recovered store receives its events at once", a
   const recovered = setUp();
   const other = setUp();
   for (const key of ["a", "b"]) other.put(key);
-  recovered.store.install(imageOf(other.store));
+  recovered.store.install(snapshotOf(other.store));
   const watcher = new FakeWatcher(2);
   recovered.hub.add(watcher);
   assert.ok(!recovered.hub.hasSeenAll(watcher));

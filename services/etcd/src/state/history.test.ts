@@ -174,7 +174,7 @@ test("removal does not affect responses, changes, hashes and digests", () => {
   const swept = new EtcdStore();
   const kept = new EtcdStore();
   // An open snapshot prevents removal in the other store.
-  const image = kept.snapshot();
+  const snapshot = kept.snapshot();
   for (let round = 0; round < 12; round++) {
     for (let i = 0; i < 3000; i++) {
       const key = `k${random.below(random.chance(1, 2) ? 50 : 3000)}`;
@@ -197,5 +197,5 @@ test("removal does not affect responses, changes, hashes and digests", () => {
   run(swept, compact(swept.revision));
   swept.sweep(Infinity);
   assert.ok(swept.sizes().total < kept.sizes().total / 4);
-  image.close();
+  snapshot.close();
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { grant, imageOf, put, remove, restored, revoke, run } from "./requests.fixture.ts";
+import { grant, snapshotOf, put, remove, restored, revoke, run } from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 
 function contended(): EtcdStore {
@@ -19,7 +19,7 @@ test("the oldest key of a lock has its holder, also in a snapshot and after a ne
   assert.deepEqual(store.locks(), HELD);
   run(store, put("job/c3", "new", { lease: "c3" }));
   assert.deepEqual(store.locks(), HELD);
-  assert.deepEqual(restored(imageOf(store)).locks(), HELD);
+  assert.deepEqual(restored(snapshotOf(store)).locks(), HELD);
 });
 
 test("the end of a lease or the deletion of a key ends its part in the lock", () => {

@@ -174,7 +174,7 @@ export function refusal(result: { readonly type: string }): string {
 }
 
 /** All pieces of a snapshot. */
-export function imageOf(store: EtcdStore): Uint8Array[] {
+export function snapshotOf(store: EtcdStore): Uint8Array[] {
   const source = store.snapshot();
   const pieces: Uint8Array[] = [];
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);

@@ -9,8 +9,8 @@
 import { type Codec, decode, MalformedInput, Reader, text, uint } from "@quorate/kernel";
 import {
   type Applied,
-  ImageSink,
-  ImageSource,
+  RowSnapshotSink,
+  RowSnapshotSource,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
@@ -46,7 +46,7 @@ import { isAboutData, type LeaseExpiry, leaseExpiry, settlement, TAG } from "./c
 import { Sweeper } from "./compaction.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { hashInSteps, type HashResult } from "./hash.ts";
-import { KeyspaceReader, KeyspaceRows } from "./image.ts";
+import { KeyspaceReader, KeyspaceRows } from "./snapshot-format.ts";
 import { Keyspace } from "./keyspace.ts";
 import { keysOf, type Lease } from "./leases.ts";
 import { isRangeLocked, isTxnLocked } from "./locked.ts";
@@ -252,15 +252,15 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   // Snapshots.
 
   snapshot(): SnapshotSource {
-    return new ImageSource(new KeyspaceRows(this.keyspace));
+    return new RowSnapshotSource(new KeyspaceRows(this.keyspace));
   }
 
   receive(): SnapshotSink {
-    return new ImageSink(new KeyspaceReader());
+    return new RowSnapshotSink(new KeyspaceReader());
   }
 
   install(state: SnapshotSink): void {
-    this.replace((state as ImageSink<KeyspaceReader>).rows.keyspace); // `receive` has created it.
+    this.replace((state as RowSnapshotSink<KeyspaceReader>).rows.keyspace); // `receive` has created it.
   }
 
   /** Opens the present state as a database that etcd restores. */

@@ -177,7 +177,6 @@ export class LedgerClient {
     deadlineMs: number,
   ): Promise<readonly (DecidedAnswer | undefined)[]> {
     const endMs = Math.min(deadlineMs, performance.now() + SHARED_MS);
-    // Nodes of earlier builds reject the field `keyspaces` here.
     const transactions = requests.map(({ tx, key, participants, keyspaces }) => {
       return { tx, key, participants, keyspaces: hasKeys(keyspaces) ? keyspaces : undefined };
     });

@@ -39,7 +39,7 @@ export interface Moment {
   readonly timeMs: number;
 }
 
-/** A node with all fields that an image or a rollback must restore. */
+/** A node with all fields that a snapshot or a rollback must restore. */
 export interface FullRecord extends NodeRecord {
   readonly acl: Acl;
   readonly lifetime: Lifetime | undefined;

@@ -48,7 +48,7 @@ export class Sessions {
     for (const session of this.sessions.values()) {
       if (session.server === server) this.sessions.set(session.id, { ...session, server: "" });
     }
-    // Sorted, so that the order is the same on replicas that were restored from an image.
+    // Sorted, so that the order is the same on replicas that were restored from a snapshot.
     return this.all()
       .filter(
         ({ server: at, renewedMs, timeoutMs }) => at === "" && renewedMs + timeoutMs <= timeMs,

@@ -8,8 +8,8 @@
 
 import {
   type Applied,
-  ImageSink,
-  ImageSource,
+  RowSnapshotSink,
+  RowSnapshotSource,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
@@ -29,7 +29,7 @@ import {
 import { DataTree, type Moment } from "./data-tree.ts";
 import { DigestLog } from "./digest-log.ts";
 import { Code } from "./errors.ts";
-import { type LoadingTree, StoreReader, StoreRows } from "./image.ts";
+import { type LoadingTree, StoreReader, StoreRows } from "./snapshot-format.ts";
 import { Int } from "./node-table.ts";
 import { Operations } from "./operations.ts";
 import { ROOT } from "./paths.ts";
@@ -71,7 +71,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   expired = 0;
   /** For comparisons of replicas. */
   readonly digests: DigestLog = new DigestLog();
-  /** The latest image of this replica, written or read, and the time of day then. */
+  /** The latest snapshot of this replica, written or read, and the time of day then. */
   lastImage: { readonly zxid: number; readonly timeMs: number } | undefined;
   private loading: LoadingTree | undefined;
   /** Whether a gateway collects events and released sessions. */
@@ -298,18 +298,18 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   snapshot(): SnapshotSource {
     const { tree, loading, sessions, zxid } = this;
     this.lastImage = { zxid, timeMs: Date.now() };
-    return new ImageSource(
+    return new RowSnapshotSource(
       new StoreRows({ tree, loading, sessions, zxid, history: this.digest() }),
     );
   }
 
   receive(): SnapshotSink {
-    return new ImageSink(new StoreReader());
+    return new RowSnapshotSink(new StoreReader());
   }
 
-  install(image: SnapshotSink): void {
-    // All images come from {@link receive}.
-    const { state } = (image as ImageSink<StoreReader>).rows;
+  install(snapshot: SnapshotSink): void {
+    // All snapshots come from {@link receive}.
+    const { state } = (snapshot as RowSnapshotSink<StoreReader>).rows;
     this.loading = state.loading;
     this.sessions = state.sessions;
     this.history = state.history;

@@ -5,7 +5,7 @@ import { keepAliveCommand, authCommand, prepareCommand, settleCommand } from "..
 import {
   compact,
   grant,
-  imageOf,
+  snapshotOf,
   listed,
   op,
   put,
@@ -181,7 +181,7 @@ test("a role that is deleted is taken from its users", () => {
 
 test("a snapshot contains users, roles and whether they are enforced", () => {
   const store = guarded();
-  const other = restored(imageOf(store));
+  const other = restored(snapshotOf(store));
   assert.equal(other.digest(), store.digest());
   assert.deepEqual(other.accounts.state, store.accounts.state);
   assert.equal(as(other, "ann", put("b")), "put");

@@ -4,7 +4,7 @@ import { MalformedInput } from "@quorate/kernel";
 import {
   compact,
   grant,
-  imageOf,
+  snapshotOf,
   listed,
   put,
   remove,
@@ -30,7 +30,7 @@ test("a raised revision is compacted, and a snapshot keeps it with all keys and 
   const revision = store.revision + 2 ** 40;
   const { keys, leases, live } = store.sizes();
   store.bumpRevision(2 ** 40);
-  const copy = restored(imageOf(store));
+  const copy = restored(snapshotOf(store));
   assert.deepEqual([copy.revision, copy.compactRevision], [revision, revision]);
   const sizes = copy.sizes();
   assert.deepEqual([sizes.keys, sizes.leases, sizes.live], [keys, leases, live]);
@@ -39,7 +39,7 @@ test("a raised revision is compacted, and a snapshot keeps it with all keys and 
 
 test("a snapshot restores history and leases", () => {
   const store = busy();
-  const copy = restored(imageOf(store));
+  const copy = restored(snapshotOf(store));
   assert.equal(copy.digest(), store.digest());
   assert.deepEqual(copy.hashKv(), store.hashKv());
   assert.deepEqual(copy.leaseKeys("a1"), store.leaseKeys("a1"));
@@ -56,7 +56,7 @@ test("a snapshot restores history and leases", () => {
 
 test("a snapshot contains the state at its start, whatever changes while it is read", () => {
   const store = busy();
-  const expected = imageOf(store);
+  const expected = snapshotOf(store);
   const source = store.snapshot();
   const pieces = [source.next()!];
   run(store, put("new", "x"), revoke("a1"), remove("\0", "\0"), compact(store.revision));
@@ -65,7 +65,7 @@ test("a snapshot contains the state at its start, whatever changes while it is r
   source.close();
   assert.deepEqual(restored(pieces).digest(), restored(expected).digest());
   assert.ok(store.sweep(Infinity));
-  assert.equal(restored(imageOf(store)).digest(), store.digest());
+  assert.equal(restored(snapshotOf(store)).digest(), store.digest());
 });
 
 test("nothing is removed from the log while a snapshot is open", () => {
@@ -83,14 +83,14 @@ test("nothing is removed from the log while a snapshot is open", () => {
 test("chunks have 1 byte to 256 KiB, also with larger values", () => {
   const store = new EtcdStore();
   run(store, put("a", "x".repeat(1_000_000)), put("b", "y"));
-  const pieces = imageOf(store);
+  const pieces = snapshotOf(store);
   for (const { length } of pieces) assert.ok(length > 0 && length <= 262_144);
   assert.equal(restored(pieces).digest(), store.digest());
 });
 
 test("a snapshot can arrive in chunks of any size", () => {
   const store = busy();
-  const whole = Buffer.concat(imageOf(store));
+  const whole = Buffer.concat(snapshotOf(store));
   const pieces: Uint8Array[] = [];
   for (let at = 0; at < whole.length; at += 7) pieces.push(whole.subarray(at, at + 7));
   assert.equal(restored(pieces).digest(), store.digest());
@@ -98,7 +98,7 @@ test("a snapshot can arrive in chunks of any size", () => {
 
 test("a truncated, altered or extended snapshot is not installed", () => {
   const store = busy();
-  const whole = Buffer.concat(imageOf(store));
+  const whole = Buffer.concat(snapshotOf(store));
   const before = new EtcdStore();
   run(before, put("mine"));
   const refused = (bytes: Uint8Array): void => {
@@ -121,7 +121,7 @@ test("a truncated, altered or extended snapshot is not installed", () => {
 
 test("a restored store continues like the original", () => {
   const store = busy();
-  const copy = restored(imageOf(store));
+  const copy = restored(snapshotOf(store));
   for (let i = 0; i < 300; i++) {
     const command = i % 3 === 0 ? remove(`k${i % 50}`) : put(`k${(i * 3) % 50}`, `w${i}`);
     assert.deepEqual(copy.apply(command), store.apply(command));
@@ -140,6 +140,6 @@ test("the format of snapshots on disk does not change", () => {
   const written =
     "09000000010105049abadce00e0700000002010261311e000e00000003000300016b02020261316e65770c0000000300040004676f6e6504010009" +
     "0000000301050004676f6e650f0000000403a0f6bba2aca3c70b90b7b49108";
-  assert.equal(Buffer.concat(imageOf(store)).toString("hex"), written);
+  assert.equal(Buffer.concat(snapshotOf(store)).toString("hex"), written);
   assert.equal(restored([Buffer.from(written, "hex")]).digest(), store.digest());
 });

@@ -32,7 +32,7 @@ interface Header {
 
 const headerCodec: Codec<Header> = struct<Header>({ revision: uint, epoch: uint });
 
-export interface CellImage {
+export interface CellSnapshot {
   readonly header: Header;
   readonly files: readonly FileNode[];
   readonly sessions: readonly SessionRecord[];
@@ -41,19 +41,19 @@ export interface CellImage {
 
 export class CellRows implements RowSource {
   readonly format: number = FORMAT;
-  private readonly image: CellImage;
+  private readonly snapshot: CellSnapshot;
   private next = 0;
 
-  constructor(image: CellImage) {
-    this.image = image;
+  constructor(snapshot: CellSnapshot) {
+    this.snapshot = snapshot;
   }
 
   writeHeader(writer: Writer): void {
-    headerCodec.write(writer, this.image.header);
+    headerCodec.write(writer, this.snapshot.header);
   }
 
   writeRow(writer: Writer): number | undefined {
-    const { files, sessions, handles } = this.image;
+    const { files, sessions, handles } = this.snapshot;
     let at = this.next++;
     if (at < files.length) return write(nodeCodec, writer, files[at]!, FILE);
     at -= files.length;
@@ -64,7 +64,7 @@ export class CellRows implements RowSource {
   }
 
   writeEnd(writer: Writer): void {
-    uint.write(writer, countOf(this.image));
+    uint.write(writer, countOf(this.snapshot));
   }
 
   close(): void {
@@ -72,7 +72,7 @@ export class CellRows implements RowSource {
   }
 }
 
-export class CellReader implements RowSink, CellImage {
+export class CellReader implements RowSink, CellSnapshot {
   readonly format: number = FORMAT;
   header: Header = { revision: 0, epoch: 0 };
   readonly files: FileNode[] = [];
@@ -103,6 +103,6 @@ function write<T>(codec: Codec<T>, writer: Writer, record: T, kind: number): num
   return kind;
 }
 
-function countOf({ files, sessions, handles }: CellImage): number {
+function countOf({ files, sessions, handles }: CellSnapshot): number {
   return files.length + sessions.length + handles.length;
 }

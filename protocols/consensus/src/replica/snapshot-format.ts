@@ -46,7 +46,7 @@ export interface RowSink {
 }
 
 /** Cuts the rows of a snapshot into pieces. */
-export class ImageSource implements SnapshotSource {
+export class RowSnapshotSource implements SnapshotSource {
   private readonly rows: RowSource;
   /** Written bytes, of which those up to `taken` were returned. */
   private readonly writer: Writer = new Writer();
@@ -127,7 +127,7 @@ export class ImageSource implements SnapshotSource {
 }
 
 /** Reassembles the rows of a snapshot from its pieces. */
-export class ImageSink<Rows extends RowSink> implements SnapshotSink {
+export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
   readonly rows: Rows;
   /** The start of an incomplete item. */
   private readonly input: Writer = new Writer();

@@ -35,10 +35,10 @@ function contents({ tree, zxid, sessions }: ZooKeeperStore): unknown {
 
 function restored(pieces: readonly Uint8Array[]): ZooKeeperStore {
   const store = new ZooKeeperStore();
-  const image = store.receive();
-  for (const piece of pieces) image.write(piece);
-  image.finish?.();
-  store.install(image);
+  const snapshot = store.receive();
+  for (const piece of pieces) snapshot.write(piece);
+  snapshot.finish?.();
+  store.install(snapshot);
   return store;
 }
 
@@ -53,7 +53,7 @@ function populated(): TestClient {
   return client;
 }
 
-test("an image shows the tree at the time it was begun, whatever changes meanwhile", () => {
+test("a snapshot shows the tree at the time it was begun, whatever changes meanwhile", () => {
   const client = populated();
   const expected = contents(client.store);
   const digest = client.store.digest();
@@ -93,7 +93,7 @@ test("a restored store continues like the original", () => {
   assert.equal(copy.digest(), client.store.digest());
 });
 
-test("an image can be written whatever permissions a client has requested", () => {
+test("a snapshot can be written whatever permissions a client has requested", () => {
   const client = new TestClient();
   const { tree } = client.store;
   const acl = [{ permissions: -1, scheme: "digest", id: "a:b" }];
@@ -104,7 +104,7 @@ test("an image can be written whatever permissions a client has requested", () =
   assert.equal(tree.aclAt(tree.find("/a")!)[0]!.permissions, Permission.all);
 });
 
-test("an altered or truncated image is rejected", () => {
+test("an altered or truncated snapshot is rejected", () => {
   const source = new TestClient().store.snapshot();
   const piece = source.next()!;
   source.close();
