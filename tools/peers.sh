@@ -89,7 +89,7 @@ zookeeper_from_spark() {
 from_history() {
   git -C "$root" cat-file -e "$1^{commit}" || fail "this clone lacks commit $1: run \"git fetch --unshallow\""
   git -C "$root" archive "$1" | tar -x
-  node tools/setup.mjs
+  node tools/setup.mjs --product
 }
 
 install_peer() (

@@ -17,6 +17,8 @@ node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --key
 up=$!
 until curl --silent --fail 127.0.0.1:27000/health >/dev/null; do sleep 0.5; done
 
+# The clients are those of this clone.
+cd "$here/../.."
 node --input-type=module <<'END'
 import { execFileSync } from "node:child_process";
 import { connect } from "quorate";
