@@ -42,6 +42,8 @@ interface Route {
   readonly endpoint: string;
   readonly connection: GrpcConnection;
   readonly metadata: Readonly<Record<string, string>>;
+  /** Number of streams that were opened on it. */
+  streams: number;
 }
 
 /** A stream, and a function to call when its node does not serve. */
@@ -50,6 +52,11 @@ export interface OpenStream<Request, Response> extends GrpcStream<Request, Respo
 }
 
 const CONNECT_MS = 2000;
+/**
+ * Streams after which a connection is replaced. Each lock has a watch, which ends with a reset of its stream, and servers
+ * limit both the open streams and the resets of a connection.
+ */
+const STREAMS = 1000;
 /** A call that can be repeated is sent to another node after this part of its time. */
 const ATTEMPTS = 3;
 /** A node without a leader rejects calls with this metadata, before it executes anything. */
@@ -127,6 +134,7 @@ export class Endpoints {
     });
     const { isBackground = false } = options;
     const stream = route.connection.stream(method, { metadata: route.metadata, isBackground });
+    if (++route.streams === STREAMS) this.connections.replace(route);
     return { ...stream, leave: () => this.connections.leave(route) };
   }
 
@@ -168,7 +176,7 @@ export class Endpoints {
     });
     this.wasConnected = true;
     const metadata = { ...REQUIRE_LEADER, ...(await this.logIn(connection)) };
-    return { endpoint, connection, metadata };
+    return { endpoint, connection, metadata, streams: 0 };
   }
 
   private async logIn(connection: GrpcConnection): Promise<{ readonly token?: string }> {

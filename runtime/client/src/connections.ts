@@ -45,8 +45,14 @@ export class Connections<R extends Route> {
   /** Further calls use the next node, unless another call has left this one already. */
   leave(route: R): void {
     if (this.route !== route) return;
-    this.route = undefined;
     this.failover.leave();
+    this.replace(route);
+  }
+
+  /** Further calls use a new connection to the current node. */
+  replace(route: R): void {
+    if (this.route !== route) return;
+    this.route = undefined;
     if (route.connection.retire === undefined) route.connection.close();
     else route.connection.retire();
   }
