@@ -1,6 +1,7 @@
 /**
  * Access by table. Each service declares in `src/access.fixture.ts` which clients may use each of its routes and calls.
  * `apps/server/src/access-table.long.test.ts` compares the rules with the routing tables of a node, and tries each in all roles.
+ * The tables named `access` share a node. Any other exported table is a variant, and gets a node with only its service.
  */
 
 import assert from "node:assert/strict";
@@ -35,6 +36,8 @@ export type AccessTable = (
 ) => {
   /** Settings that turn the service's access control on. */
   readonly flags?: Readonly<Record<string, string>>;
+  /** Settings of the service that no flag expresses. */
+  readonly settings?: object;
   /** Creates users and protected data. `addresses` has `host:port` by the name of the port. */
   readonly open: (addresses: Readonly<Record<string, string>>) => Promise<readonly RouteSet[]>;
 };
@@ -52,6 +55,11 @@ export function headersOf(role: Role, authorization?: string): Headers {
 export function post(url: string, body: object, headers: Headers = {}): Promise<Response> {
   const all = { ...headers, "content-type": "application/json" };
   return fetch(`http://${url}`, { method: "POST", headers: all, body: JSON.stringify(body) });
+}
+
+/** A router lists its paths when it refuses an unknown one. */
+export async function pathsAt(address: string): Promise<readonly string[]> {
+  return ((await (await fetch(`http://${address}/unknown`)).json()) as { paths: string[] }).paths;
 }
 
 /** For routes that refuse by status 401 or 403. Also fails if an anonymous client is shown protected data. */

@@ -15,6 +15,7 @@ import {
   type AccessTable,
   byStatus,
   OPERATOR_TOKEN,
+  pathsAt,
   ROLES,
   type RouteSet,
 } from "@quorate/testkit/access";
@@ -48,39 +49,50 @@ function filesOf(t: TestContext): (content: string) => string {
   };
 }
 
-function start(t: TestContext, flags: object): Promise<Addresses> {
+function start(
+  t: TestContext,
+  flags: object,
+  further: ReadonlyMap<string, object | undefined> = new Map(),
+): Promise<Addresses> {
   const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0 };
   const settings = nodeSettings({
     flags: { ...place, services: "all", logLevel: "fatal", ...flags },
   });
-  const node = new RunningNode({ settings, onFatal: assert.ifError });
+  const ofService = new Map(settings.ofService);
+  for (const [name, more] of further) ofService.set(name, { ...ofService.get(name), ...more });
+  const node = new RunningNode({ settings: { ...settings, ofService }, onFatal: assert.ifError });
   atEnd(t, () => node.stop());
   return node.start();
 }
 
+interface Declared {
+  readonly service: string;
+  /** The name of the export. */
+  readonly name: string;
+  readonly table: AccessTable;
+}
+
 /** A service without routes and ports needs no table. */
-async function accessTables(): Promise<readonly AccessTable[]> {
-  const files = Object.values(services)
-    .map(
-      ({ name }) => new URL("access.fixture.js", import.meta.resolve(`@quorate/${name}/service`)),
-    )
-    .filter((file) => fs.existsSync(file));
-  return Promise.all(
-    files.map(async ({ href }) => ((await import(href)) as { access: AccessTable }).access),
-  );
+async function tablesOf(service: string): Promise<readonly Declared[]> {
+  const file = new URL("access.fixture.js", import.meta.resolve(`@quorate/${service}/service`));
+  if (!fs.existsSync(file)) return [];
+  const tables = (await import(file.href)) as Record<string, AccessTable>;
+  return Object.entries(tables).map(([name, table]) => ({ service, name, table }));
 }
 
 /** Both routers of the http port list their paths when they refuse an unknown one. */
 async function ownRoutes(address: string): Promise<readonly RouteSet[]> {
-  const { paths } = (await (await fetch(`http://${address}/unknown`)).json()) as {
-    paths: string[];
-  };
   const headers = { connection: "upgrade", upgrade: "websocket" };
   const [refusal] = await once(http.get(`http://${address}/unknown`, { headers }), "response");
   const upgrades = (await text(refusal as http.IncomingMessage)).match(/(?<= )\/\S*/g) ?? [];
   const admits = byStatus(address);
+  // Without a replicated service, the node has no operations of its own.
+  const { groups } = (await (await fetch(`http://${address}/status`)).json()) as {
+    groups: unknown[];
+  };
+  const rules = groups.length > 0 ? NODE_RULES : { anonymous: NODE_RULES.anonymous };
   return [
-    { port: "http", routes: paths, rules: NODE_RULES, admits },
+    { port: "http", routes: await pathsAt(address), rules, admits },
     { port: "http websocket", routes: upgrades, rules: {}, admits },
   ];
 }
@@ -107,11 +119,15 @@ async function violationsOf(set: RouteSet): Promise<readonly string[]> {
   return violations;
 }
 
-test("each route of each port admits the roles that its rule names, and no others", async (t) => {
+async function walk(t: TestContext, running: string, declared: readonly Declared[]): Promise<void> {
   const file = filesOf(t);
-  const tables = (await accessTables()).map((table) => table(t, file));
+  const tables = declared.map(({ table }) => table(t, file));
   const flags = Object.fromEntries(tables.flatMap((table) => Object.entries(table.flags ?? {})));
-  const addresses = await start(t, { ...flags, operatorTokenFile: file(OPERATOR_TOKEN) });
+  const addresses = await start(
+    t,
+    { ...flags, services: running, operatorTokenFile: file(OPERATOR_TOKEN) },
+    new Map(declared.map(({ service }, at) => [service, tables[at]!.settings])),
+  );
   await until(async () => (await fetch(`http://${addresses["http"]}/health`)).ok);
   const opened = await Promise.all(tables.map((table) => table.open(addresses)));
   const sets = [...(await ownRoutes(addresses["http"]!)), ...opened.flat()];
@@ -140,6 +156,38 @@ test("each route of each port admits the roles that its rule names, and no other
   for (const set of sets) {
     await t.test(set.port, async () => assert.equal((await violationsOf(set)).join("\n"), ""));
   }
+}
+
+const all = (await Promise.all(Object.values(services).map(({ name }) => tablesOf(name)))).flat();
+const common = all.filter(({ name }) => name === "access");
+
+test("each route of each port admits the roles that its rule names, and no others", (t) =>
+  walk(t, "all", common));
+
+for (const variant of all.filter((each) => !common.includes(each))) {
+  test(`the routes of ${variant.service} follow their rules in the variant ${variant.name}`, (t) =>
+    walk(t, variant.service, [variant]));
+}
+
+test("with certificates for peers only, a stranger cannot name a member that was added by its address", async (t) => {
+  const file = filesOf(t);
+  const authority = new Authority("authority");
+  const { cert, key } = authority.issue({ names: ["n1", "127.0.0.1"] });
+  const files = {
+    peerCertFile: file(cert),
+    peerKeyFile: file(key),
+    peerTrustedCaFile: file(authority.pem),
+  };
+  const operatorTokenFile = file(OPERATOR_TOKEN);
+  const addresses = await start(t, {
+    ...files,
+    operatorTokenFile,
+    services: "etcd",
+    insecure: true,
+  });
+  const admits = byStatus(addresses["http"]!);
+  assert.equal(await admits("/members/claim", "anonymous"), false);
+  assert.equal(await admits("/members/claim", "operator"), true);
 });
 
 test("a node that requires certificates serves no client without one, even on its own machine", async (t) => {

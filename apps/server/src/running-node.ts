@@ -311,8 +311,10 @@ export class RunningNode {
       history: () => this.history.read(),
       request: this.request,
     });
+    const checksCertificates =
+      (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
     const shared = [
-      ...memberOperations(this.members, settings.insecure && this.clientTls?.ca === undefined),
+      ...memberOperations(this.members, settings.insecure && !checksCertificates),
       ...consensusOperations(this.node),
       backupOperation(this.node, settings),
     ];

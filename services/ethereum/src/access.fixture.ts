@@ -1,8 +1,12 @@
-/** The rights at a node of a network. Its chain is public, and a transaction is authorized by its signature. */
+/** The rights over HTTP and WebSocket. A chain is public, and a transaction is authorized by its signature. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import type { TestContext } from "node:test";
 
-import { type AccessTable, byStatus, post } from "@quorate/testkit/access";
+import { type AccessTable, byStatus, post, type RouteSet } from "@quorate/testkit/access";
+import { atEnd } from "@quorate/testkit/cleanup";
+import { WebSocket } from "ws";
 
 import { Dispatcher } from "./rpc/dispatcher.ts";
 import { CODES } from "./rpc/errors.ts";
@@ -21,25 +25,63 @@ const PUBLIC = `debug_getRawBlock debug_getRawHeader debug_getRawReceipts debug_
   net_peerCount net_version rpc_modules txpool_content txpool_contentFrom txpool_inspect txpool_status web3_clientVersion
   web3_sha3`;
 
-export const access: AccessTable = (t) => ({
-  flags: { chain: "proof-of-authority" },
-  open: async ({ http = "", ethereum = "" }) => {
-    const admits = async (method: string): Promise<boolean> => {
-      const response = await post(ethereum, { jsonrpc: "2.0", id: 1, method, params: [] });
-      const { error } = (await response.json()) as { error?: { code: number } };
-      return error?.code !== CODES.method;
-    };
-    const { mock } = t.mock.method(Dispatcher.prototype, "answer");
-    assert.ok(!(await admits("evm_mine")));
-    const { methods } = (mock.calls[0]!.this as Dispatcher)["options"];
-    mock.restore();
-    const operator = "blocks block account proof validators stake vote".replaceAll(
-      /\w+/g,
-      "/ethereum/$&",
-    );
-    return [
-      { port: "http", rules: { operator }, admits: byStatus(http) },
-      { port: "ethereum", routes: Object.keys(methods), rules: { anonymous: PUBLIC }, admits },
-    ];
-  },
-});
+const CONTROLS = `autoImpersonateAccount dropTransaction getAutomine impersonateAccount metadata mine reset setBalance setCode
+  setCoinbase setLoggingEnabled setNextBlockBaseFeePerGas setNonce setPrevRandao setStorageAt stopImpersonatingAccount`;
+const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sign eth_signTransaction eth_signTypedData_v4 personal_sign
+  evm_increaseTime evm_mine evm_revert evm_setAutomine evm_setBlockGasLimit evm_setIntervalMining evm_setNextBlockTimestamp
+  evm_snapshot ${CONTROLS.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
+const OPERATIONS = "blocks block account proof validators stake vote".replaceAll(
+  /\w+/g,
+  "/ethereum/$&",
+);
+
+export const access: AccessTable = tableOf("proof-of-authority", PUBLIC);
+/** Any client may use all accounts and set the state. */
+export const developmentChain: AccessTable = tableOf("dev", `${PUBLIC} ${DEVELOPMENT}`);
+
+type Send = (request: object) => Promise<string>;
+
+function tableOf(chain: string, methods: string): AccessTable {
+  return (t) => ({
+    flags: { chain },
+    open: async ({ http = "", ethereum = "" }) => {
+      const socket = new WebSocket(`ws://${ethereum}`);
+      atEnd(t, () => socket.terminate());
+      await once(socket, "open");
+      const overHttp: Send = async (request) => (await post(ethereum, request)).text();
+      const overSocket: Send = async (request) => {
+        socket.send(JSON.stringify(request));
+        return String((await once(socket, "message"))[0]);
+      };
+      return [
+        { port: "http", rules: { operator: OPERATIONS }, admits: byStatus(http) },
+        await routesOf(t, "ethereum", overHttp, methods),
+        await routesOf(
+          t,
+          "ethereum websocket",
+          overSocket,
+          `${methods} eth_subscribe eth_unsubscribe`,
+        ),
+      ];
+    },
+  });
+}
+
+async function routesOf(
+  t: TestContext,
+  port: string,
+  send: Send,
+  anonymous: string,
+): Promise<RouteSet> {
+  const admits = async (method: string): Promise<boolean> => {
+    const response = await send({ jsonrpc: "2.0", id: 1, method, params: [] });
+    const { error } = JSON.parse(response) as { error?: { code: number } };
+    return error?.code !== CODES.method;
+  };
+  const { mock } = t.mock.method(Dispatcher.prototype, "answer");
+  assert.ok(!(await admits("unknown")));
+  const call = mock.calls[0]!;
+  mock.restore();
+  const methods = { ...(call.this as Dispatcher)["options"].methods, ...call.arguments[2] };
+  return { port, routes: Object.keys(methods), rules: { anonymous }, admits };
+}

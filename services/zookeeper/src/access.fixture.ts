@@ -4,10 +4,20 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import net from "node:net";
 import { text } from "node:stream/consumers";
+import type { TestContext } from "node:test";
 
-import { parseAddress } from "@quorate/net";
-import { type AccessTable, byStatus, type Role, type Rules, SECRET } from "@quorate/testkit/access";
-import { atEnd } from "@quorate/testkit/cleanup";
+import { HttpPort } from "@quorate/http";
+import { formatAddress, parseAddress } from "@quorate/net";
+import {
+  type AccessTable,
+  byStatus,
+  pathsAt,
+  type Role,
+  type RouteSet,
+  type Rules,
+  SECRET,
+} from "@quorate/testkit/access";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
 import { ClientConnection } from "./client/connection.ts";
@@ -24,6 +34,7 @@ import {
   watchTree,
   writeAcl,
 } from "./client/requests.ts";
+import { readZooConfig } from "./compat/zoo-config.ts";
 import { CLOSE, Read, RECONFIG } from "./gateway/opcodes.ts";
 import { WORDS } from "./gateway/words.ts";
 import { Code } from "./state/errors.ts";
@@ -59,6 +70,8 @@ const OPCODES: Readonly<Record<string, number>> = {
   reconfig: RECONFIG,
 };
 const LOGINS = { anonymous: undefined, user: "ann:a", admin: "super:s", operator: "super:s" };
+const ADMIN = `digest ${LOGINS.admin}`;
+const AUTHORIZATIONS = { user: `digest ${LOGINS.user}`, admin: ADMIN, operator: ADMIN };
 const ACL = [{ permissions: 31, scheme: "digest", id: digestOf(LOGINS.user) }];
 const PATH = `/${SECRET}`;
 const CHILD = `${PATH}/child`;
@@ -66,30 +79,14 @@ const CHILD = `${PATH}/child`;
 export const access: AccessTable = (t, file) => ({
   flags: { zookeeperSuperFile: file(digestOf(LOGINS.admin)) },
   open: async ({ http = "", zookeeper = "" }) => {
-    const owner = await until(() => connect(zookeeper, "user"));
-    atEnd(t, () => owner.close());
-    const renewing = setInterval(
-      () => void owner.request(read("exists", "/")).catch(() => {}),
-      5000,
-    );
-    atEnd(t, () => clearInterval(renewing));
-    await owner.request(create(PATH, { acl: ACL }));
-    // Commands that list ephemeral nodes or watches would show these paths.
-    await owner.request(create(`${PATH}/lock-0000000001`, { acl: ACL, flags: EPHEMERAL }));
-    await owner.request(watchTree(PATH));
-    const admin = `digest ${LOGINS.admin}`;
+    await protect(t, zookeeper);
     return [
       {
         port: "http",
         rules: HTTP_RULES,
-        admits: byStatus(http, { user: `digest ${LOGINS.user}`, admin, operator: admin }),
+        admits: byStatus(http, AUTHORIZATIONS),
       },
-      {
-        port: "zookeeper",
-        routes: Object.keys(OPCODES),
-        rules: REQUEST_RULES,
-        admits: (name, role) => admits(zookeeper, name, role),
-      },
+      requestsAt(zookeeper),
       {
         port: "zookeeper words",
         routes: Object.keys(WORDS),
@@ -105,6 +102,72 @@ export const access: AccessTable = (t, file) => ({
     ];
   },
 });
+
+export const zooCfg: AccessTable = (t, file) => {
+  const config = `dataDir=${temporaryDirectory(t)}
+clientPortAddress=127.0.0.1
+clientPort=0
+admin.serverPort=0
+metricsProvider.className=PrometheusMetricsProvider
+metricsProvider.httpHost=127.0.0.1
+metricsProvider.httpPort=0
+DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
+  // The node does not report these ports.
+  const { mock } = t.mock.method(HttpPort.prototype, "listen");
+  return {
+    settings: { zooConfig: readZooConfig(file(config)) },
+    open: async ({ http, zookeeper = "" }) => {
+      await protect(t, zookeeper);
+      const bound = await Promise.all(mock.calls.map(({ result }) => result!));
+      const [admin = "", metrics = "", ...others] = bound
+        .map(formatAddress)
+        .filter((address) => address !== http);
+      assert.deepEqual(others, []);
+      const { operator = "", ...rules } = HTTP_RULES;
+      return [
+        requestsAt(zookeeper),
+        {
+          port: "AdminServer",
+          routes: await pathsAt(admin),
+          rules,
+          admits: byStatus(admin, AUTHORIZATIONS),
+        },
+        // As in ZooKeeper, this port has no operators, and shows protected paths to every client.
+        {
+          port: "AdminServer",
+          rules: { anonymous: operator },
+          admits: async (path) => (await fetch(`http://${admin}${path}`)).ok,
+        },
+        {
+          port: "metrics",
+          routes: await pathsAt(metrics),
+          rules: { anonymous: "/metrics" },
+          admits: byStatus(metrics),
+        },
+      ];
+    },
+  };
+};
+
+async function protect(t: TestContext, zookeeper: string): Promise<void> {
+  const owner = await until(() => connect(zookeeper, "user"));
+  atEnd(t, () => owner.close());
+  const renewing = setInterval(() => void owner.request(read("exists", "/")).catch(() => {}), 5000);
+  atEnd(t, () => clearInterval(renewing));
+  await owner.request(create(PATH, { acl: ACL }));
+  // Commands that list ephemeral nodes or watches would show these paths.
+  await owner.request(create(`${PATH}/lock-0000000001`, { acl: ACL, flags: EPHEMERAL }));
+  await owner.request(watchTree(PATH));
+}
+
+function requestsAt(address: string): RouteSet {
+  return {
+    port: "zookeeper",
+    routes: Object.keys(OPCODES),
+    rules: REQUEST_RULES,
+    admits: (name, role) => admits(address, name, role),
+  };
+}
 
 function digestOf(login: string): string {
   return `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
