@@ -4,8 +4,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { connect } from "@quorate/client";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
+import { Transactions } from "@quorate/transactions/client";
 
 import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
@@ -70,6 +72,56 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   assert.equal((await ask("kv", "put", "more", "yes", ...there)).status, 0);
   up.child.kill("SIGINT");
   await up.exited;
+});
+
+test("a backup contains the acknowledged writes of each replicated service", async (t) => {
+  const directory = temporaryDirectory(t);
+  const serve = async (name: string, ...flags: readonly string[]) => {
+    const place = ["--name", "n1", "--data-dir", path.join(directory, name), "--port-base", "0"];
+    const node = new Running(t, ["serve", ...place, ...flags]);
+    const line = await node.line((each) => each.startsWith("n1 serves"));
+    const http = addressIn(line, "http");
+    await until(async () => (await fetch(`http://${http}/health`)).ok);
+    const stores = [
+      addressIn(line, "etcd"),
+      addressIn(line, "keyspace-orders"),
+      `zookeeper://${addressIn(line, "zookeeper")}`,
+      `chubby://${http}`,
+    ];
+    const transactions = new Transactions({ endpoints: [http] });
+    t.after(() => transactions.close());
+    return { stores, transactions, at: ["--endpoints", http] };
+  };
+  const old = await serve("old", "--services", "all", "--keyspaces", "orders");
+  for (const [index, address] of old.stores.entries()) {
+    await using q = connect(address);
+    await q.put("saved", `in store ${index}`);
+  }
+  const order = ({ transactions }: typeof old) =>
+    transactions.run((tx) => tx.keyspace("orders").put("7", "lamp"), { key: "order 7" });
+  const { tx } = await order(old);
+  const notes = ["notes", "--text", "text"];
+  await run(["documents", "import", ...notes, ...old.at], { input: "saved" });
+
+  const file = path.join(directory, "backup");
+  const saved = await ask("backup", file, ...old.at, "--json");
+  const { groups } = JSON.parse(saved.stdout) as { readonly groups: readonly { name: string }[] };
+  assert.equal(
+    groups
+      .map(({ name }) => name)
+      .toSorted()
+      .join(" "),
+    "chubby documents etcd keyspace-orders transactions zookeeper",
+  );
+  await ask("restore", file, "--data-dir", path.join(directory, "new"), "--name", "n1");
+
+  const restored = await serve("new");
+  for (const [index, address] of restored.stores.entries()) {
+    await using q = connect(address);
+    assert.equal(await q.get("saved"), `in store ${index}`);
+  }
+  assert.equal((await order(restored)).tx, tx, "the ledger has the idempotency key");
+  assert.match((await ask("documents", "export", ...notes, ...restored.at)).stdout, /^saved/);
 });
 
 test("a damaged or incomplete backup is rejected before anything is written", async (t) => {
