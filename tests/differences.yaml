@@ -8,7 +8,7 @@ etcd:
     original: since 3.7
     quorate: "`UNIMPLEMENTED`"
   - case: "`keys_only`"
-    original: "3.7 omits the lease"
+    original: "3.7 omits the lease, unless sorted by value"
     quorate: includes it
   - case: HashKV at a compacted revision
     original: since 3.5 keeps the latest hashes
@@ -23,22 +23,22 @@ etcd:
     original: "3.4 answers at once"
     quorate: answered when all watchers have their events
   - case: watch from the compacted revision
-    original: omits some of its changes
+    original: omits deletions before 3.5.16; 3.6 omits a put that its transaction deleted
     quorate: sends all
   - case: a watcher loses its permission
     original: continues
     quorate: is cancelled
   - case: renewal of a lease
-    original: in the leader's memory
+    original: is forwarded to the leader
     quorate: waits for the disks of a quorum
   - case: leases after an election
-    original: have their full time again
+    original: have their full time again, unless checkpoints are enabled
     quorate: expire up to two seconds later
   - case: a lease ends while its client waits for a lock
     original: "3.4 grants a lock without a key"
     quorate: "`mutex: session is expired`, at once"
   - case: observers of an election
-    original: get each proclamation
+    original: also get the leaders in between
     quorate: get the latest leader
   - case: space after a compaction
     original: needs `defrag` and `alarm disarm`
@@ -53,7 +53,7 @@ etcd:
     original: limited in number and requests
     quorate: any number, all requests
   - case: peer URLs of a member
-    original: several
+    original: several; in 3.4 a learner does not stay one when they change
     quorate: one; a learner stays a learner when it changes
   - case: certificate for peers
     original: needs no member name
@@ -68,16 +68,16 @@ etcd:
     original: exits
     quorate: waits
   - case: "`--force-new-cluster`"
-    original: acts at every start; ids stay
-    quorate: "[acts once](#force-a-new-cluster); ids change"
+    original: "3.4 acts at every start with data; ids stay"
+    quorate: "[acts once](#force-a-new-cluster); ids change, unless it was the only member"
   - case: exit status after SIGTERM
     original: "143"
     quorate: "0"
   - case: simple tokens
-    original: are stored
+    original: are in the memory of each member
     quorate: can be checked by every member, also after a restart
   - case: MemberList, Status, AuthStatus, list of alarms
-    original: "3.5.30 needs a user"
+    original: "3.5.30 needs a user; 3.7 needs no `root` for AuthStatus"
     quorate: need none, as Patroni 3.0 expects
   - case: JSON requests of web pages
     original: follow `--cors`
