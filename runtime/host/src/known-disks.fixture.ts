@@ -5,16 +5,8 @@ import type { DiskState } from "@quorate/kernel";
 import type { KnownDisks } from "./transport/handshake.ts";
 
 export class DisksInMemory extends Map<string, DiskState> implements KnownDisks {
-  private readonly changed: () => void;
-
-  constructor(changed: () => void = () => undefined) {
-    super();
-    this.changed = changed;
-  }
-
   advance(node: string, position: number): void {
     this.set(node, { ...this.get(node)!, position });
-    this.changed();
   }
 }
 

@@ -95,10 +95,6 @@ class Cluster {
       }
     }
   }
-
-  async until(name: string, holds: (members: readonly Member[]) => boolean): Promise<void> {
-    await until(() => holds(this.group(name).members));
-  }
 }
 
 function pause(): Promise<void> {
@@ -136,7 +132,7 @@ test("an earlier change does not shorten the time of a removed node to receive i
     await cluster.start("n4");
     const address = cluster.address("n4");
     await cluster.reconfigure("n1", { type: "add", node: "n4", as: "learner", address });
-    await cluster.until("n4", (members) => partOf(members, "n4") === "learner");
+    await until(() => partOf(cluster.group("n4").members, "n4") === "learner");
     await delay(500);
     // Half of the second after the first change has passed. A slow machine only makes the measured time longer.
     const startMs = performance.now();
@@ -155,12 +151,12 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await cluster.start("n4");
       const address = cluster.address("n4");
       await cluster.reconfigure("n2", { type: "add", node: "n4", as: "voter", address });
-      await cluster.until("n4", (members) => partOf(members, "n4") === "voter");
+      await until(() => partOf(cluster.group("n4").members, "n4") === "voter");
       await cluster.group("n4").read("linearizable");
       assert.equal((cluster.group("n4").machine as Journal).length, 100);
 
       await cluster.reconfigure("n4", { type: "remove", node: "n1" });
-      await cluster.until("n4", (members) => partOf(members, "n1") === undefined);
+      await until(() => partOf(cluster.group("n4").members, "n1") === undefined);
       await cluster.stop("n1");
       // Without n1, two of {n2 n3 n4} form a quorum, n4 among them.
       await cluster.stop("n3");
@@ -180,7 +176,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await cluster.start("n4");
       const address = cluster.address("n4");
       await cluster.reconfigure("n1", { type: "add", node: "n4", as: "voter", address });
-      await cluster.until("n4", (members) => partOf(members, "n4") === "voter");
+      await until(() => partOf(cluster.group("n4").members, "n4") === "voter");
       while (!cluster.group("n4").isLeader) await cluster.group("n1").transfer("n4").catch(pause);
       await cluster.start("n3");
       await cluster.group("n3").read("linearizable");
@@ -195,11 +191,11 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       const address = cluster.address("n4");
       await cluster.reconfigure("n1", { type: "add", node: "n4", as: "learner", address });
       await cluster.group("n3").execute(bytes("x"));
-      await cluster.until("n4", (members) => partOf(members, "n4") === "learner");
+      await until(() => partOf(cluster.group("n4").members, "n4") === "learner");
       await cluster.reconfigure("n3", { type: "promote", node: "n4" });
-      await cluster.until("n4", (members) => partOf(members, "n4") === "voter");
+      await until(() => partOf(cluster.group("n4").members, "n4") === "voter");
       await cluster.reconfigure("n3", { type: "demote", node: "n4" });
-      await cluster.until("n4", (members) => partOf(members, "n4") === "learner");
+      await until(() => partOf(cluster.group("n4").members, "n4") === "learner");
       await assert.rejects(
         cluster.group("n2").reconfigure([{ type: "add", node: "n1", as: "voter" }]),
         /nothing was changed: n1 already has that role/,
@@ -212,7 +208,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await cluster.start("n4");
       const address = cluster.address("n4");
       await cluster.reconfigure("n1", { type: "add", node: "n4", as: "learner", address });
-      await cluster.until("n4", (members) => partOf(members, "n4") === "learner");
+      await until(() => partOf(cluster.group("n4").members, "n4") === "learner");
       await cluster.reconfigure("n1", { type: "remove", node: "n4" });
       await until(() => cluster.fatal.length > 0);
       const [error] = cluster.fatal.splice(0);

@@ -11,7 +11,12 @@ import { WebSocket } from "ws";
 import * as Y from "yjs";
 
 import { tokenAccess } from "./gateway/access.ts";
-import { type Editor, openWithYWebsocket, startDocuments } from "./service.fixture.ts";
+import {
+  beforeRenewal,
+  type Editor,
+  openWithYWebsocket,
+  startDocuments,
+} from "./service.fixture.ts";
 import { CLOSE } from "./wire/channel.ts";
 import { addressOf, MESSAGE, SYNC, syncMessage } from "./wire/messages.ts";
 
@@ -37,13 +42,13 @@ test("after a short break all users see each other at once", limits, async (t) =
     return editor;
   });
   const all = (): boolean => editors.every((one) => editors.every((other) => sees(one, other)));
-  await until(all);
+  await beforeRenewal(all);
   const [ann, bob] = editors as [Editor, Editor];
   // Without a message to the others, as when a network fails.
   ann.provider.ws!.close();
-  await until(() => !sees(bob, ann));
+  await beforeRenewal(() => !sees(bob, ann));
   const before = performance.now();
-  await until(all);
+  await beforeRenewal(all);
   // With other servers it takes until the clients renew their states, up to 15 s.
   assert.ok(performance.now() - before < 10_000);
 });
@@ -52,7 +57,7 @@ test("a user without a state is visible", limits, async (t) => {
   const { url } = await startDocuments(t);
   const ann = openWithYWebsocket(t, url, "a");
   const bob = openWithYWebsocket(t, url, "a");
-  await until(() => sees(ann, bob) && sees(bob, ann));
+  await beforeRenewal(() => sees(ann, bob) && sees(bob, ann));
 });
 
 test(
@@ -67,7 +72,7 @@ test(
       received.push(new Uint8Array(data as ArrayBuffer)[0]!);
     });
     ann.provider.awareness.setLocalState({ x: 1 });
-    await until(() => received.includes(MESSAGE.awareness));
+    await beforeRenewal(() => received.includes(MESSAGE.awareness));
   },
 );
 

@@ -9,6 +9,7 @@ import { rethrow, startService } from "@quorate/testkit/service";
 import { WebSocket } from "ws";
 import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
+import { until } from "@quorate/testkit/wait";
 
 import { documents as service } from "./service.ts";
 import { DocumentServer, type DocumentServerOptions } from "./gateway/server.ts";
@@ -89,4 +90,9 @@ export function openWithYWebsocket(
     doc.destroy();
   });
   return { doc, text: doc.getText("text"), provider };
+}
+
+/** Waits for a change of awareness. After 15 s, the renewal of states or their expiry would hide a lost message. */
+export async function beforeRenewal(holds: () => boolean): Promise<void> {
+  await until(holds.toString(), holds, 15_000);
 }

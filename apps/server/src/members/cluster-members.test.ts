@@ -2,12 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { MembershipChange } from "@quorate/consensus";
+import { Journal } from "@quorate/consensus/conformance";
 import {
+  type Group,
   type GroupStatus,
   HostError,
   type HostErrorData,
   type Member as Part,
 } from "@quorate/host";
+import { TestGroup } from "@quorate/host/testing";
 
 import { ClusterMembers } from "./cluster-members.ts";
 import { memberOperations } from "./operations.ts";
@@ -45,8 +48,9 @@ class FakeGroup {
 
   async transfer(): Promise<string> {
     this.asked.push("transfer");
-    this.leader = "n2";
-    return "n2";
+    const next = this.status().voters.find((node) => node !== this.leader);
+    this.leader = next ?? assert.fail("no other voter can lead");
+    return this.leader;
   }
 }
 
@@ -56,11 +60,11 @@ const add: MembershipChange = { type: "add", node: "n4", as: "voter", address: "
 const refusedFor = (problem: "pending" | "notReady" | "alreadyMember" | "usedName") =>
   ({ code: "changeRefused", problem, node: "n4" }) as const;
 
-function cluster(...groups: readonly FakeGroup[]): ClusterMembers {
+function cluster(...groups: readonly (FakeGroup | Group<number>)[]): ClusterMembers {
   return new ClusterMembers({
     self: "n1",
     groups: () => groups,
-    isHealthy: () => groups.every(({ leader }) => leader !== undefined),
+    isHealthy: () => groups.every((group) => group.status().leader !== undefined),
     configured,
     announced: () => undefined,
     request: { timeoutMs: 1 },
@@ -184,9 +188,21 @@ test("a removal can be checked without being made", async () => {
 });
 
 test("a member steps down in the groups that it leads", async () => {
-  const groups = [new FakeGroup("etcd", [voter("n1")]), new FakeGroup("locks", [voter("n1")])];
+  const groups = ["etcd", "locks"].map(
+    (name) => new FakeGroup(name, [voter("n1"), voter("n2"), voter("n3")]),
+  );
   groups[1]!.leader = "n3";
   const members = cluster(...groups);
   assert.deepEqual(await members.stepDown("n1"), new Map([["etcd", "n2"]]));
   assert.equal((await members.stepDown("n1")).size, 0);
+});
+
+test("a real group refuses a repeated change, a used name, and a step-down of its only voter", async (t) => {
+  const { group } = await TestGroup.start(t, new Journal());
+  const members = cluster(group);
+  assert.equal(await members.change([add]), undefined);
+  assert.equal((await members.change([add]))?.problem, "alreadyMember");
+  assert.equal(await members.change([{ type: "remove", node: "n4" }]), undefined);
+  assert.equal((await members.change([add]))?.problem, "usedName");
+  await assert.rejects(members.stepDown("n1"), HostError);
 });

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { encode, uint, Writer } from "@quorate/kernel";
 import { type Address, beginFrame, endFrame, PeerWarnings, Turn } from "@quorate/net";
 import { Authority } from "@quorate/testkit/authority";
+import { until } from "@quorate/testkit/wait";
 
 import { DisksInMemory, freshDisk } from "../known-disks.fixture.ts";
 import type { PeerTls } from "./certificates.ts";
@@ -19,12 +20,11 @@ const GROUP = 1;
 class End {
   departure: Departure = undefined;
   position = 0;
-  readonly disks: DisksInMemory = new DisksInMemory(() => this.changed());
+  readonly disks: DisksInMemory = new DisksInMemory();
   readonly received: number[] = [];
   readonly warned: string[] = [];
   private readonly refusals: Refusal[] = [];
   private ups = 0;
-  private changed: () => void = () => undefined;
   readonly transport: Transport;
 
   constructor(node: string, peers: ReadonlyMap<string, Address>, tls?: PeerTls) {
@@ -45,42 +45,31 @@ class End {
       frameBytes: 1000,
       onPeer: (_peer, state) => {
         if (state === "up") this.ups++;
-        this.changed();
       },
       onRefused: (_peer, { reason }) => {
         this.refusals.push(reason);
-        this.changed();
       },
       warnings: new PeerWarnings((_from, text) => this.warned.push(text)),
     });
     this.transport.register(GROUP, {
       accept: (_from, reader) => {
         this.received.push(uint.read(reader));
-        this.changed();
       },
     });
   }
 
   async isUp(times: number = 1): Promise<void> {
-    await this.until(() => this.ups >= times);
+    await until(() => this.ups >= times);
   }
 
   async isRefused(): Promise<Refusal | undefined> {
-    await this.until(() => this.refusals.length > 0);
+    await until(() => this.refusals.length > 0);
     return this.refusals[0];
   }
 
   async has(count: number): Promise<readonly number[]> {
-    await this.until(() => this.received.length >= count);
+    await until(() => this.received.length >= count);
     return this.received;
-  }
-
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) {
-      await new Promise<void>((resolve) => {
-        this.changed = resolve;
-      });
-    }
   }
 }
 
@@ -111,7 +100,7 @@ test("a node receives the durable position of the member that it dials", async (
     other.transport.connect();
     for (const position of [3, 17]) {
       member.position = position;
-      await other.until(() => other.disks.get("n1")?.position === position);
+      await until(() => other.disks.get("n1")?.position === position);
     }
     assert.equal(
       member.disks.size,
@@ -191,7 +180,7 @@ test("after a renewal, the expiry of the former certificate ends no connection",
   await b.isUp();
   b.transport.renewTls(authority.credentials("b"));
   t.mock.timers.tick(30_000);
-  await b.until(() => !b.transport.links.get("a")!.isUp);
+  await until(() => !b.transport.links.get("a")!.isUp);
   t.mock.timers.tick(1);
   await b.isUp(2);
   t.mock.timers.tick(600_000);

@@ -6,7 +6,7 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 import * as Y from "yjs";
 
-import { startDocuments } from "../service.fixture.ts";
+import { beforeRenewal, startDocuments } from "../service.fixture.ts";
 import { SharedDocument, type SharedDocumentOptions, type Storage, yjsReplica } from "./index.ts";
 
 const limits = { timeout: 20_000 };
@@ -65,7 +65,7 @@ test("the example in the README", limits, async (t) => {
   await until(() => yjs.getText("text").toJSON() === "Hello");
   await until(() => notes.isStored && other.status === "open");
   notes.awareness.setLocalState({ name: "Ann" });
-  await until(() => other.awareness.getStates().get(doc.client)?.["name"] === "Ann");
+  await beforeRenewal(() => other.awareness.getStates().get(doc.client)?.["name"] === "Ann");
 });
 
 test(

@@ -10,7 +10,7 @@ import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 import * as Y from "yjs";
 
-import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
+import { beforeRenewal, openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 import { tokenAccess } from "./access.ts";
 
 const limits = { timeout: 20_000 };
@@ -59,8 +59,8 @@ test(
     await until(() => bob.text.toJSON() === "hello" && !ann.provider.hasUnsyncedChanges);
     bob.text.insert(5, "!");
     await until(() => ann.text.toJSON() === "hello!");
-    await until(() => ann.provider.awareness?.getStates().size === 2);
-    await until(() => bob.provider.awareness.getStates().size === 2);
+    await beforeRenewal(() => ann.provider.awareness?.getStates().size === 2);
+    await beforeRenewal(() => bob.provider.awareness.getStates().size === 2);
   },
 );
 
@@ -141,7 +141,7 @@ test(
     await until(() => ann.provider.synced && bob.provider.synced);
     const seen = (): boolean =>
       bob.provider.awareness.getStates().has(ann.provider.document.clientID);
-    await until(seen);
+    await beforeRenewal(seen);
     let wasGone = false;
     bob.provider.awareness.on("change", () => (wasGone ||= !seen()));
     access = "write";

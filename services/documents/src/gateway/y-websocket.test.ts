@@ -7,7 +7,7 @@ import { systemClock } from "@quorate/service";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
+import { beforeRenewal, openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 import { CLOSE } from "../wire/channel.ts";
 
 const limits = { timeout: 20_000 };
@@ -29,10 +29,10 @@ test("two y-websocket clients edit one text and see each other", limits, async (
     const state = bob.provider.awareness.getStates().get(ann.doc.clientID);
     return (state?.["user"] as { name: string } | undefined)?.name;
   };
-  await until(() => name() === "Ann");
+  await beforeRenewal(() => name() === "Ann");
   assert.equal(other.text.toJSON(), "");
   ann.provider.disconnect();
-  await until(() => !bob.provider.awareness.getStates().has(ann.doc.clientID));
+  await beforeRenewal(() => !bob.provider.awareness.getStates().has(ann.doc.clientID));
 });
 
 test(

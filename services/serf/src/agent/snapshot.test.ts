@@ -126,5 +126,9 @@ test("a restarted agent rejoins the members of its snapshot", async (t) => {
     snapshotPath,
     bind: { host: "127.0.0.1", port: b.addresses.gossip.port },
   });
-  await until("b knows a", () => again.service.agent.members().length === 2);
+  await until(
+    "b knows a, before a's periodic reconnect or exchange",
+    () => again.service.agent.members().length === 2,
+    20_000,
+  );
 });

@@ -135,7 +135,7 @@ test("silent connections and incomplete messages do not keep other nodes from jo
     });
   for (let i = 0; i < 140; i++) await dial(Uint8Array.from([6, 0x83]));
   assert.equal(await b.service.agent.join([a.address], false), 1);
-  await until("all are closed", () => closed === 140);
+  await until("the timeout of streams has closed all", () => closed === 140, 20_000);
 });
 
 test("a malformed message over a stream is answered with the reason", async (t) => {

@@ -6,7 +6,7 @@ import type { DecidedAnswer } from "@quorate/commit/ledger";
 import type { CommitRequest } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
 
-/** Records the requests. It aborts the transaction `conflict`, and loses the shared answer to `lost`. */
+/** Records the requests. It aborts the transaction `conflict`, and loses the shared answer to `lost`, or all with `broken`. */
 class FakeLedger {
   readonly requests: string[] = [];
 
@@ -17,6 +17,7 @@ class FakeLedger {
 
   commitAll(all: readonly CommitRequest[]): Promise<readonly (DecidedAnswer | undefined)[]> {
     this.requests.push(`shared: ${all.map(({ tx }) => tx).join(" ")}`);
+    if (all.some(({ tx }) => tx === "broken")) return Promise.resolve([]);
     return Promise.resolve(all.map(({ tx }) => (tx === "lost" ? undefined : answerTo(tx))));
   }
 }
@@ -42,6 +43,11 @@ test("transactions with key spaces share a request, and each has its own outcome
     requests: ["shared: first conflict lost", "alone: lost"],
     outcomes: ["committed", "aborted", "committed"],
   });
+});
+
+test("after a shared request has failed, each transaction is sent alone", async () => {
+  const { requests } = await commitAtOnce(writing("first"), writing("broken"));
+  assert.deepEqual(requests, ["shared: first broken", "alone: first", "alone: broken"]);
 });
 
 test("large transactions, and those without key spaces, are not part of that request", async () => {
