@@ -107,6 +107,7 @@ export class Quorate {
 
   /**
    * Deletes a key, or all keys with a prefix. Returns the number of keys that existed.
+   * On etcd and ZooKeeper these include the keys of locks below the prefix, which {@link list} omits: their holders lose them.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */

@@ -37,11 +37,15 @@ export interface Replicated<State, Command, Result> {
    * Applies a command after all earlier ones. Resolves to its result when a majority has stored its changes.
    * @throws TypeError if JSON does not preserve the command
    * @throws QuorateError; its `outcome` says whether the command may have been applied
+   * @example
+   * const total = await counter.execute(5);
    */
   readonly execute: (command: Command) => Promise<Result>;
   /**
    * A copy of the state, with the effects of all commands with a known result. `select` chooses the part to be copied.
    * @throws QuorateError
+   * @example
+   * const total = await counter.read((state) => state.total);
    */
   readonly read: { (): Promise<State>; <Part>(select: (state: State) => Part): Promise<Part> };
 }
@@ -61,7 +65,11 @@ export class Node {
   private node: RunningNode | undefined;
   private addresses: Readonly<Record<string, string>> = {};
 
-  /** @throws Error that names the wrong option */
+  /**
+   * @throws Error that names the wrong option
+   * @example
+   * const node = new Node({ name: "n1", dataDir: "data/n1" });
+   */
   constructor({ name, dataDir, cluster, services = ["etcd"], flags, onFatal }: NodeOptions) {
     const members = Object.entries(cluster ?? {}).map((member) => member.join("="));
     this.settings = nodeSettings({
@@ -83,6 +91,11 @@ export class Node {
    * Replicates a state machine under a name. Call it before {@link start}, on all nodes alike.
    * @throws TypeError that names the wrong property of the machine
    * @throws RangeError after the start, or if the name collides with that of another machine
+   * @example
+   * const counter = node.replicate("counter", {
+   *   initial: { total: 0 },
+   *   apply: (state, amount: number) => (state.total += amount),
+   * });
    */
   replicate<State, Command, Result>(
     name: string,
@@ -108,13 +121,19 @@ export class Node {
   /**
    * Resolves when the node serves. A new cluster serves when most of its nodes have started. With the flag `join`, the
    * node first waits for `quorate members add`.
+   * @example
+   * await node.start();
    */
   start(): Promise<void> {
     this.started ??= this.run();
     return this.started;
   }
 
-  /** `host:port` of a port of this node, by its name: `etcd`, `http`, `peer`. */
+  /**
+   * `host:port` of a port of this node, by its name: `etcd`, `http`, `peer`.
+   * @example
+   * await fetch(`http://${node.address("http")}/health`);
+   */
   address(port: string): string {
     const address = this.addresses[port];
     if (address === undefined)
@@ -122,12 +141,21 @@ export class Node {
     return address;
   }
 
-  /** A client of this node, for keys, locks and leaders. */
+  /**
+   * A client of this node, for keys, locks and leaders.
+   * @example
+   * await using q = node.connect();
+   * await q.put("greeting", "hello");
+   */
   connect(): Quorate {
     return connect(this.address("etcd"));
   }
 
-  /** Transfers leadership to another node within `graceMs`, and stops. */
+  /**
+   * Transfers leadership to another node within `graceMs`, and stops.
+   * @example
+   * process.once("SIGTERM", () => void node.stop());
+   */
   async stop(graceMs: number = 1000): Promise<void> {
     this.stopping.abort();
     await this.node?.stop(graceMs);

@@ -24,31 +24,51 @@ export function parseCellName(
 export class Cells {
   private readonly cells: ReadonlyMap<string, Chubby>;
 
-  /** @param cells - A client for each cell, by its name. */
+  /**
+   * @param cells - A client for each cell, by its name.
+   * @example
+   * const cells = new Cells({ eu: new Chubby({ endpoints: ["eu1:7000"] }) });
+   */
   constructor(cells: Readonly<Record<string, Chubby>>) {
     const [first] = Object.values(cells);
     const local = first === undefined ? [] : [[LOCAL, first] as const];
     this.cells = new Map([...local, ...Object.entries(cells)]);
   }
 
-  /** The contents of a file; undefined if it does not exist. See {@link Chubby.read}. */
+  /**
+   * The contents of a file; undefined if it does not exist. See {@link Chubby.read}.
+   * @example
+   * const limits = await cells.read("/ls/eu/config/limits");
+   */
   async read(name: string): Promise<FileContents | undefined> {
     const { cell, path } = this.find(name);
     return cell.read(path);
   }
 
-  /** What a directory contains, with paths in its cell. */
+  /**
+   * What a directory contains, with paths in its cell.
+   * @example
+   * const files = await cells.list("/ls/local/config");
+   */
   async list(name: string): Promise<readonly Stat[]> {
     const { cell, path } = this.find(name);
     return cell.list(path);
   }
 
+  /**
+   * @example
+   * const file = await cells.open("/ls/eu/config/limits");
+   */
   async open(name: string, options?: OpenOptions): Promise<OpenFile> {
     const { cell, path } = this.find(name);
     return cell.open(path, options);
   }
 
-  /** See {@link Chubby.lock}. */
+  /**
+   * See {@link Chubby.lock}.
+   * @example
+   * const lock = await cells.lock("/ls/eu/reports");
+   */
   async lock(name: string, options?: AcquireOptions & OpenOptions): Promise<HeldLock> {
     const { cell, path } = this.find(name);
     return cell.lock(path, options);

@@ -5,7 +5,11 @@ export class HeldLock {
   readonly sequencer: string;
   /** The number in the sequencer: higher for each later holder. */
   readonly generation: number;
-  /** Gives the lock to the next client. */
+  /**
+   * Gives the lock to the next client.
+   * @example
+   * await lock.release();
+   */
   readonly release: () => Promise<void>;
   private readonly isCertain: () => boolean;
   private readonly controller = new AbortController();
@@ -30,7 +34,11 @@ export class HeldLock {
     return !this.controller.signal.aborted && this.isCertain();
   }
 
-  /** Aborts once the lock is given up, lost, or no longer certain. */
+  /**
+   * Aborts once the lock is given up, lost, or no longer certain.
+   * @example
+   * await fetch(url, { headers: { sequencer: lock.sequencer }, signal: lock.signal });
+   */
   get signal(): AbortSignal {
     return this.controller.signal;
   }

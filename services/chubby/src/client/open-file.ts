@@ -28,6 +28,10 @@ export interface FileContents {
 
 /** The part of the client that files use. */
 export interface FileCalls {
+  /**
+   * @example
+   * const text = new TextDecoder().decode((await file.read()).contents);
+   */
   read(path: string): Promise<FileContents | undefined>;
   call(name: string, body: object): Promise<JsonAnswer>;
   onClosed(handle: number): void;
@@ -89,6 +93,9 @@ export class OpenFile {
   /**
    * Replaces the contents. Returns the new content generation.
    * @param generation - That which the file must have: otherwise the call fails with `staleGeneration`.
+   * @example
+   * const generation = await file.write("4");
+   * await file.write("5", generation);
    */
   async write(contents: Uint8Array | string, generation?: number): Promise<number> {
     const base64 = Buffer.from(contents).toString("base64");
@@ -96,10 +103,19 @@ export class OpenFile {
     return answer.type === "written" ? answer.generation : 0;
   }
 
+  /**
+   * @example
+   * const { stat } = await file.read();
+   * await file.setAcl({ ...stat.acl, write: "admins" }, stat.aclGeneration);
+   */
   async setAcl(acl: Acl, generation?: number): Promise<void> {
     await this.change("setAcl", { acl, generation });
   }
 
+  /**
+   * @example
+   * await file.delete();
+   */
   async delete(): Promise<void> {
     await this.change("delete", {});
   }
@@ -107,6 +123,8 @@ export class OpenFile {
   /**
    * Waits for the lock. If this file holds it already, the result is the same lock, certain again.
    * @throws ChubbyError if the lock cannot be had, or the abort reason of `signal`.
+   * @example
+   * const lock = await file.acquire({ signal: AbortSignal.timeout(5000) });
    */
   async acquire({ mode = "exclusive", signal }: AcquireOptions = {}): Promise<HeldLock> {
     signal?.throwIfAborted();
@@ -122,7 +140,11 @@ export class OpenFile {
     });
   }
 
-  /** Undefined if another client holds the lock. */
+  /**
+   * Undefined if another client holds the lock.
+   * @example
+   * const lock = await file.tryAcquire("shared");
+   */
   tryAcquire(mode: LockMode = "exclusive"): Promise<HeldLock | undefined> {
     return this.changes.run(async () => {
       try {
@@ -134,7 +156,11 @@ export class OpenFile {
     });
   }
 
-  /** Gives up the lock. To stop waiting for it, abort the signal of {@link acquire}. */
+  /**
+   * Gives up the lock. To stop waiting for it, abort the signal of {@link acquire}.
+   * @example
+   * await file.release();
+   */
   async release(): Promise<void> {
     this.endLock();
     await this.changes.run(() => {
@@ -144,16 +170,28 @@ export class OpenFile {
     });
   }
 
-  /** From now on, changes through this file fail once the sequencer is no longer valid. */
+  /**
+   * From now on, changes through this file fail once the sequencer is no longer valid.
+   * @example
+   * await file.setSequencer(lock.sequencer);
+   */
   async setSequencer(sequencer: string): Promise<void> {
     await this.change("setSequencer", { sequencer });
   }
 
-  /** Makes all further calls fail, and keeps the file open, with its lock. */
+  /**
+   * Makes all further calls fail, and keeps the file open, with its lock.
+   * @example
+   * lock.signal.addEventListener("abort", () => file.poison());
+   */
   poison(): void {
     this.isPoisoned = true;
   }
 
+  /**
+   * @example
+   * await file.close();
+   */
   async close(): Promise<void> {
     this.endLock();
     // A later `acquire` could arrive before this request, and would report a lock that ends with it.

@@ -44,6 +44,10 @@ export class EditorStates {
     return this.known.states;
   }
 
+  /**
+   * @example
+   * const online = shared.awareness.getStates().size;
+   */
   getStates(): ReadonlyMap<number, AwarenessState> {
     return this.states;
   }
@@ -52,17 +56,29 @@ export class EditorStates {
     return this.states.get(this.clientID) ?? null;
   }
 
-  /** @param state - `null` for offline. */
+  /**
+   * @param state - `null` for offline.
+   * @example
+   * shared.awareness.setLocalState({ user: { name: "Ann" } });
+   */
   setLocalState(state: AwarenessState | null): void {
     this.emit(this.known.show(state, now()), "local");
   }
 
-  /** Sets one field of the local state, unless that is null. */
+  /**
+   * Sets one field of the local state, unless that is null.
+   * @example
+   * shared.awareness.setLocalStateField("isTyping", true);
+   */
   setLocalStateField(field: string, value: AwarenessState[string]): void {
     const state = this.getLocalState();
     if (state !== null) this.setLocalState({ ...state, [field]: value });
   }
 
+  /**
+   * @example
+   * shared.awareness.on("change", ({ added, removed }) => console.log(added, removed));
+   */
   on(event: StatesEvent, listener: StatesListener): void {
     this.listeners[event].add(listener);
   }

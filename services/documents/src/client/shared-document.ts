@@ -68,6 +68,11 @@ export class SharedDocument {
   /** What the program could read at the last call of `onChange`. */
   private reported: string;
 
+  /**
+   * @example
+   * const doc = yjsReplica(Y, new Y.Doc());
+   * const shared = new SharedDocument({ endpoints: ["http://127.0.0.1:7000"], name: "notes", doc });
+   */
   constructor(options: SharedDocumentOptions) {
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
     this.options = options;
@@ -123,7 +128,11 @@ export class SharedDocument {
     return `${this.status} ${this.isStored} ${this.problem}`;
   }
 
-  /** Connects again after a refusal, with a new token. Has no effect after {@link close}. */
+  /**
+   * Connects again after a refusal, with a new token. Has no effect after {@link close}.
+   * @example
+   * if (shared.status === "refused") shared.reconnect();
+   */
   reconnect(): void {
     if (this.isClosed) return;
     this.refusal = "";
@@ -133,7 +142,11 @@ export class SharedDocument {
     this.connect();
   }
 
-  /** Ends the connection. Edits that are not stored yet are lost unless there is a storage. */
+  /**
+   * Ends the connection. Edits that are not stored yet are lost unless there is a storage.
+   * @example
+   * if (shared.isStored) shared.close();
+   */
   close(): void {
     if (this.isClosed) return;
     this.current = "closed";

@@ -52,6 +52,8 @@ const MERGED = 100;
 /**
  * @param prefix - Of the databases' names, to separate applications of one origin.
  * @throws Error if there is no IndexedDB here.
+ * @example
+ * const shared = new SharedDocument({ endpoints, name: "notes", doc, storage: indexedDbStorage() });
  */
 export function indexedDbStorage(prefix: string = "quorate-documents"): Storage {
   const { indexedDB } = globalThis as { readonly indexedDB?: Factory };

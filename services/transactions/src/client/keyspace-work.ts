@@ -37,14 +37,22 @@ export class KeyspaceWork {
     this.readRange = readRange;
   }
 
-  /** The value of a key, with the writes of this transaction; undefined if it does not exist. */
+  /**
+   * The value of a key, with the writes of this transaction; undefined if it does not exist.
+   * @example
+   * const item = (await keys.get("orders/7"))?.toString();
+   */
   async get(key: string): Promise<Buffer | undefined> {
     const write = this.writes.get(key);
     if (write !== undefined) return write.value;
     return (await this.read(this.reads.keys, { key, isPrefix: false })).values.get(key);
   }
 
-  /** All keys that begin with `prefix` in order, with their values and the writes of this transaction. */
+  /**
+   * All keys that begin with `prefix` in order, with their values and the writes of this transaction.
+   * @example
+   * for (const [key, value] of await keys.list("orders/")) console.log(key, value.toString());
+   */
   async list(prefix: string): Promise<ReadonlyMap<string, Buffer>> {
     const { values } = await this.read(this.reads.prefixes, { key: prefix, isPrefix: true });
     const all = new Map(values);
@@ -56,12 +64,20 @@ export class KeyspaceWork {
     return new Map([...all].toSorted(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b))));
   }
 
-  /** Sets a key when the transaction commits. */
+  /**
+   * Sets a key when the transaction commits.
+   * @example
+   * await keys.put("orders/7", "lamp");
+   */
   put(key: string, value: string | Uint8Array, { lease = "" }: PutOptions = {}): Promise<void> {
     return this.write(key, { value: Buffer.from(value), lease });
   }
 
-  /** Deletes a key when the transaction commits. */
+  /**
+   * Deletes a key when the transaction commits.
+   * @example
+   * await keys.delete("orders/7");
+   */
   delete(key: string): Promise<void> {
     return this.write(key, { value: undefined, lease: "" });
   }

@@ -59,26 +59,42 @@ export class Transaction {
     this.decider = decider;
   }
 
-  /** The part of the transaction in a PostgreSQL database that is registered under this name. */
+  /**
+   * The part of the transaction in a PostgreSQL database that is registered under this name.
+   * @example
+   * const { rows } = await tx.postgres("shop").query("SELECT * FROM orders WHERE id = $1 FOR UPDATE", [7]);
+   */
   postgres(name: string): PostgresWork {
     return {
       query: (sql, values) => this.query(name, "postgres", (branch) => branch.query(sql, values)),
     };
   }
 
-  /** The part of the transaction in a MariaDB database that is registered under this name. */
+  /**
+   * The part of the transaction in a MariaDB database that is registered under this name.
+   * @example
+   * await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
+   */
   mariadb(name: string): MariaDbWork {
     return {
       query: (sql, values) => this.query(name, "mariadb", (branch) => branch.query(sql, values)),
     };
   }
 
-  /** The part of the transaction at a service that is registered under this name. */
+  /**
+   * The part of the transaction at a service that is registered under this name.
+   * @example
+   * await tx.http("mail").add({ to: "ann", order: 7 });
+   */
   http(name: string): HttpWork {
     return { add: async (work) => (await this.branch(name, "http")).add(work) };
   }
 
-  /** The part of the transaction in a key space of the cluster, or in one of another that is registered under this name. */
+  /**
+   * The part of the transaction in a key space of the cluster, or in one of another that is registered under this name.
+   * @example
+   * const keys = tx.keyspace("etcd");
+   */
   keyspace(name: string): KeyspaceWork {
     const known = this.spaces.get(name) ?? this.remoteSpaces.get(name);
     if (known !== undefined) return known;

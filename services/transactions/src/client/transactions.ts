@@ -100,6 +100,10 @@ export class Transactions {
   private readonly calls = new Set<Promise<unknown>>();
   private isClosed = false;
 
+  /**
+   * @example
+   * const transactions = new Transactions({ endpoints: ["127.0.0.1:7000"] });
+   */
   constructor({ endpoints, tls, connections = 20, participants = {} }: TransactionsOptions) {
     this.endpoints = endpoints;
     this.ledger = new LedgerClient(endpoints, tls, undefined, true);
@@ -113,6 +117,11 @@ export class Transactions {
    * `work` runs again, so it should have no other side effects.
    *
    * @throws the error of `work`, or {@link TransactionAborted}: nothing was committed then, at no participant.
+   * @example
+   * const result = await transactions.run(async (tx) => {
+   *   await tx.postgres("shop").query("INSERT INTO orders VALUES ($1)", ["lamp"]);
+   *   await tx.keyspace("etcd").put("last-order", "lamp");
+   * });
    */
   run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
     return this.whileOpen(() => this.retry(work, options));
@@ -121,6 +130,8 @@ export class Transactions {
   /**
    * Returns the outcome of a transaction for which it was `unknown`. Aborts it if it is undecided. Outcomes are
    * forgotten after a day. @throws Error if the cluster does not answer, or the transaction is of another cluster.
+   * @example
+   * if (result.outcome === "unknown") console.log(await transactions.outcome(result.tx));
    */
   outcome(tx: TxId, timeoutMs: number = TIMEOUT_MS): Promise<Outcome | "forgotten"> {
     const deadlineMs = performance.now() + timeoutMs;
@@ -138,7 +149,11 @@ export class Transactions {
     });
   }
 
-  /** Refuses further calls, waits for the running ones, and closes the connections. */
+  /**
+   * Refuses further calls, waits for the running ones, and closes the connections.
+   * @example
+   * await transactions.close();
+   */
   async close(): Promise<void> {
     this.isClosed = true;
     await Promise.allSettled(this.calls);
