@@ -26,8 +26,11 @@ test("a client uses participants that were registered after its last transaction
   assert.equal(await register(home, addressOf(far)), "");
   assert.equal(await home.register({ name: "alice", type: "http", url: alice.url }, ""), "");
   // Only one of the two runs needs to update the list.
-  await Promise.all(USES.flatMap((use, i) => [clients[i]!.run(use), clients[i]!.run(use)]));
-  assert.deepEqual([far.keys.written, alice.balance], [["city", "city"], 2]);
+  const runs = await Promise.all(
+    USES.flatMap((use, i) => [clients[i]!.run(use), clients[i]!.run(use)]),
+  );
+  assert.deepEqual([await far.keys.written(), alice.balance], [["city"], 2]);
+  assert.deepEqual(new Set(runs.map(({ outcome }) => outcome)), new Set(["committed"]));
 });
 
 test("work with a name that is not registered runs only once", async (t) => {

@@ -68,7 +68,7 @@ test("a cluster reports no outcome for a transaction of another cluster", async 
   const { tx } = await transfer(connect(t, own));
   const wrong = connect(t, other);
   await assert.rejects(wrong.outcome(tx), /belong to another cluster/);
-  await assert.rejects(wrong.outcome(branchId(tx, "alice"), 100), /belong to another cluster/);
+  await assert.rejects(wrong.outcome(branchId(tx, "alice")), /belong to another cluster/);
   await assert.rejects(wrong.outcome("invoice 7"), /invoice 7 is not the name of a transaction/);
   assert.equal(await connect(t, other, own).outcome(tx), "committed");
 });
