@@ -30,7 +30,8 @@ export {
   type ValueOf,
 } from "./protobuf/fields.ts";
 export { fromJson, parseJson, toJson, type JsonNames } from "./protobuf/json.ts";
-export { type Fields, message, type MessageCodec, type MessageOf } from "./protobuf/message.ts";
+export { message, type MessageOf } from "./protobuf/message.ts";
+export type { Fields, MessageCodec } from "./protobuf/fields.ts";
 export { Writer } from "./protobuf/writer.ts";
 export { Health, HEALTH_METHODS, HealthService, type HealthStatus } from "./server/health.ts";
 export { describe, type DescribedMethod } from "./reflection/descriptors.ts";

@@ -233,8 +233,7 @@ export class Node {
       onMembers: (committed) => this.onMembers(committed),
       onFatal: (error) => this.fail(error),
     });
-    // The node never uses results, so their type does not matter to it.
-    this.groupsById.set(options.id, group as unknown as Group<unknown>);
+    this.groupsById.set(options.id, group);
     this.add(options.id, hosted);
     return group;
   }

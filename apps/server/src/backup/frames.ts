@@ -45,8 +45,11 @@ export class FrameWriter {
 /** Whether a file begins like a backup. */
 export async function hasTitle(file: string): Promise<boolean> {
   const handle = await open(file);
-  const title = await take(handle, TITLE.length).finally(() => handle.close());
-  return title.equals(TITLE);
+  try {
+    return (await take(handle, TITLE.length)).equals(TITLE);
+  } finally {
+    await handle.close();
+  }
 }
 
 /** Reads the frames of a file. @throws ServerError if it is no backup, or damaged. */

@@ -11,7 +11,7 @@ import http2, { type ClientHttp2Session, type ClientHttp2Stream } from "node:htt
 import { checkServerIdentity } from "@quorate/net";
 
 import { ProtobufError } from "../protobuf/error.ts";
-import type { MessageCodec } from "../protobuf/message.ts";
+import type { MessageCodec } from "../protobuf/fields.ts";
 import { Status } from "../server/status.ts";
 import { type CallStatus, LATE, statusOf, UNSENT } from "./call-status.ts";
 import { framed, MessageReader } from "./framing.ts";

@@ -5,7 +5,7 @@
  * that is set, distinguished by `type`.
  */
 
-import type { MessageCodec } from "./message.ts";
+import type { Writer } from "./writer.ts";
 
 /** The kinds of scalars. Reader and Writer have one method each, with the same name. */
 export type ScalarKind =
@@ -130,4 +130,21 @@ export function oneof<M extends Readonly<Record<string, Field<unknown>>>>(
 
 function scalar<T>(number: number, kind: ScalarKind, fallback: T): Field<T> {
   return { shape: "scalar", number, scalar: kind, fallback, codec: undefined, members: undefined };
+}
+
+/** A description: field names and fields. */
+export type Fields = Readonly<Record<string, Field<unknown>>>;
+
+/** Encodes and decodes one type of message. */
+export interface MessageCodec<T> {
+  readonly name: string;
+  readonly fields: Fields;
+  /** Creates a message with default values except for `values`. */
+  readonly create: (values?: Partial<T>) => T;
+  /** Decodes `bytes[start, end)`; bytes fields are views of it. Throws {@link ProtobufError}. */
+  readonly decode: (bytes: Uint8Array, start?: number, end?: number) => T;
+  /** Writes `message` in front of the writer's content: reset it first, then use `buffer` from `start` to `end`. */
+  readonly encode: (message: T, writer: Writer) => void;
+  /** Encodes into a new buffer. */
+  readonly toBytes: (message: T) => Buffer;
 }

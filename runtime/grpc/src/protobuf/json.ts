@@ -5,8 +5,7 @@
  */
 
 import { ProtobufError } from "./error.ts";
-import type { Field } from "./fields.ts";
-import type { MessageCodec } from "./message.ts";
+import type { Field, MessageCodec } from "./fields.ts";
 
 /** Names of the .proto files that the descriptions do not contain. */
 export interface JsonNames {

@@ -15,8 +15,9 @@ import {
   string,
   uint32,
   uint64,
+  type MessageCodec,
 } from "./fields.ts";
-import { message, type MessageCodec } from "./message.ts";
+import { message } from "./message.ts";
 import { Writer } from "./writer.ts";
 
 interface Point {

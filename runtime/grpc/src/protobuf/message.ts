@@ -9,29 +9,12 @@
 
 import { compile, type Compiled } from "./compile.ts";
 import { ProtobufError } from "./error.ts";
-import { type Field, noBytes, type ValueOf } from "./fields.ts";
+import { noBytes, type ValueOf, type Fields, type MessageCodec } from "./fields.ts";
 import { Reader } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
-/** A description: field names and fields. */
-export type Fields = Readonly<Record<string, Field<unknown>>>;
-
 /** The type of a message with these fields. */
 export type MessageOf<F> = { readonly [K in keyof F]: ValueOf<F[K]> };
-
-/** Encodes and decodes one type of message. */
-export interface MessageCodec<T> {
-  readonly name: string;
-  readonly fields: Fields;
-  /** Creates a message with default values except for `values`. */
-  readonly create: (values?: Partial<T>) => T;
-  /** Decodes `bytes[start, end)`; bytes fields are views of it. Throws {@link ProtobufError}. */
-  readonly decode: (bytes: Uint8Array, start?: number, end?: number) => T;
-  /** Writes `message` in front of the writer's content: reset it first, then use `buffer` from `start` to `end`. */
-  readonly encode: (message: T, writer: Writer) => void;
-  /** Encodes into a new buffer. */
-  readonly toBytes: (message: T) => Buffer;
-}
 
 /** Messages with deeper nesting are rejected. */
 const maxDepth = 100;

@@ -13,9 +13,10 @@ import {
   repeated,
   type ScalarKind,
   string,
+  type MessageCodec,
 } from "../protobuf/fields.ts";
 import { codecOf, type JsonNames } from "../protobuf/json.ts";
-import { message, type MessageCodec } from "../protobuf/message.ts";
+import { message } from "../protobuf/message.ts";
 
 export interface DescribedMethod {
   /** `/package.Service/Method` */

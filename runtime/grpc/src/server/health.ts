@@ -5,8 +5,8 @@
  * not read receives only the latest status once it does.
  */
 
-import { enumeration, string } from "../protobuf/fields.ts";
-import { message, type MessageCodec } from "../protobuf/message.ts";
+import { enumeration, string, type MessageCodec } from "../protobuf/fields.ts";
+import { message } from "../protobuf/message.ts";
 import type { DescribedMethod } from "../reflection/descriptors.ts";
 import type { CallHandler, ServerCall } from "./call.ts";
 import type { GrpcServer } from "./server.ts";
