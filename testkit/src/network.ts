@@ -1,20 +1,25 @@
-/** A network between nodes that can be partitioned: one proxy for each direction between two nodes. */
+/** A network between nodes that can be partitioned and throttled: one proxy for each direction between two nodes. */
 
 import { type Address, TcpProxy } from "./proxy.ts";
+import { type Speed, Wire } from "./wire.ts";
 
 export class Network<Name extends string | number> {
   private readonly names: readonly Name[];
   private readonly proxies = new Map<string, TcpProxy>();
+  private readonly wires = new Map<string, Wire>();
 
   constructor(names: readonly Name[]) {
     this.names = names;
+    for (const from of names) for (const to of names) this.wires.set(`${from} ${to}`, new Wire());
   }
 
   /** @param addressOf - The address for peers of each node. */
   async open(addressOf: (name: Name) => Address): Promise<void> {
     for (const from of this.names) {
       for (const to of this.names) {
-        if (from !== to) this.proxies.set(`${from} ${to}`, await TcpProxy.open(addressOf(to)));
+        if (from === to) continue;
+        const proxy = await TcpProxy.open(addressOf(to), this.wire(from, to), this.wire(to, from));
+        this.proxies.set(`${from} ${to}`, proxy);
       }
     }
   }
@@ -22,6 +27,16 @@ export class Network<Name extends string | number> {
   /** `host:port` at which `from` reaches `to`. */
   address(from: Name, to: Name): string {
     return this.proxy(from, to).address;
+  }
+
+  /** Sets the speed of all links; `{}` removes the limits. */
+  throttle(speed: Speed): void {
+    for (const wire of this.wires.values()) wire.speed = speed;
+  }
+
+  /** The direction from one node to another, with its speed and the bytes that it has carried. */
+  wire(from: Name, to: Name): Wire {
+    return this.wires.get(`${from} ${to}`)!;
   }
 
   /** Blocks the connections that `from` opens to `to`. */

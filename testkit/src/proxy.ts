@@ -1,9 +1,10 @@
-/** A TCP proxy that delays or loses bytes without an error at either end, as a real network does. */
+/** A TCP proxy that throttles, delays or loses bytes without an error at either end, as a real network does. */
 
 import { once } from "node:events";
 import net, { type AddressInfo, type Socket } from "node:net";
 
 import { close } from "./addresses.ts";
+import { Wire } from "./wire.ts";
 
 export interface Address {
   readonly host: string;
@@ -19,20 +20,27 @@ export class TcpProxy {
   private readonly sockets = new Set<Socket>();
   /** Sockets from which neither bytes nor the end of the connection are forwarded. */
   private readonly muted = new WeakSet<Socket>();
+  /** Sockets with bytes that wait for their wire, or for the receiver. */
+  private readonly waiting = new WeakSet<Socket>();
   private isCut = false;
   private next: { readonly text: string; readonly fault: Fault } | undefined;
 
-  static async open(target: Address): Promise<TcpProxy> {
-    const proxy = new TcpProxy(target);
+  /** @param there - Carries the requests, at its speed; `back` carries the replies. */
+  static async open(
+    target: Address,
+    there: Wire = new Wire(),
+    back: Wire = new Wire(),
+  ): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target, there, back);
     await once(proxy.listener.listen(0, "127.0.0.1"), "listening");
     return proxy;
   }
 
-  private constructor(target: Address) {
+  private constructor(target: Address, there: Wire, back: Wire) {
     this.listener = net.createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
       const server = net.connect({ ...target, noDelay: true });
-      this.forward(client, server, (request) => this.intercept(request, client, server));
-      this.forward(server, client, () => false);
+      this.forward(client, server, there, (request) => this.intercept(request, client, server));
+      this.forward(server, client, back, () => false);
     });
   }
 
@@ -52,7 +60,7 @@ export class TcpProxy {
   repair(bytes: "late" | "lost"): void {
     this.isCut = false;
     if (bytes === "lost") this.disconnect();
-    else for (const socket of this.sockets) socket.resume();
+    else for (const socket of this.sockets) if (!this.waiting.has(socket)) socket.resume();
   }
 
   /** Closes the open connections. Later ones work. */
@@ -118,22 +126,39 @@ export class TcpProxy {
   }
 
   /** Forwards bytes with back-pressure, and then the end of the connection. */
-  private forward(from: Socket, to: Socket, intercepts: (bytes: Buffer) => boolean): void {
+  private forward(
+    from: Socket,
+    to: Socket,
+    wire: Wire,
+    intercepts: (bytes: Buffer) => boolean,
+  ): void {
     this.sockets.add(from);
+    /** The end of the connection, while its last bytes wait. */
+    let end: (() => void) | undefined;
+    const endWith = (last: () => void): void => {
+      if (this.muted.has(from)) return;
+      if (this.waiting.has(from)) end = last;
+      else wire.follow(last);
+    };
+    const resume = (): void => {
+      this.waiting.delete(from);
+      if (end !== undefined) wire.follow(end);
+      if (!this.isCut) from.resume();
+    };
     from.on("data", (bytes: Buffer) => {
-      if (this.muted.has(from) || intercepts(bytes) || to.write(bytes)) return;
-      from.pause();
-      to.once("drain", () => {
-        if (!this.isCut) from.resume();
-      });
+      if (this.muted.has(from) || intercepts(bytes)) return;
+      this.waiting.add(from.pause());
+      wire.send(
+        bytes,
+        (segment) => to.write(segment),
+        () => (to.writableNeedDrain ? to.once("drain", resume) : resume()),
+      );
     });
-    from.on("end", () => {
-      if (!this.muted.has(from)) to.end();
-    });
+    from.on("end", () => endWith(() => to.end()));
     from.on("error", () => {});
     from.on("close", () => {
       this.sockets.delete(from);
-      if (!this.muted.has(from)) to.destroySoon();
+      endWith(() => to.destroySoon());
     });
     if (this.isCut) from.pause();
   }
