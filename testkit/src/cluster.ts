@@ -266,7 +266,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     const secure = security === undefined ? [] : ["--client-cert-auth"];
     return new NodeProcess({
       program,
-      arguments: [...given, ...secure, ...more],
+      arguments: [...more, ...given, ...secure],
       log: this.logFile(name),
     });
   }

@@ -32,6 +32,7 @@ import { HTTP, NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
 import { saveKept } from "./settings/kept-settings.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
+import { sharedSettings } from "./settings/shared-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
@@ -121,6 +122,7 @@ export class RunningNode {
       founders: founders.map((founder) => founder.name),
       listen: { host, port: portOf(PEER) },
       clusterToken: settings.clusterToken,
+      settings: sharedSettings(settings),
       dataDir: settings.dataDir,
       disk: options.disk,
       tls: settings.hostTls ?? settings.peerTls,

@@ -149,6 +149,7 @@ class RealNode {
       peers: ids.filter((id) => id !== this.id),
       addressOf: (peer) => addresses.get(peer),
       known: new DisksInMemory(),
+      settings: () => [],
       durablePosition: () => 0,
       departure: () => undefined,
       turn,

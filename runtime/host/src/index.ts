@@ -2,6 +2,7 @@ export { type Ports } from "./announced-ports.ts";
 export { BACKGROUND_SLICE_MS, yieldToRequests } from "./background.ts";
 export { changeGroup, type ChangeMembers, type MemberProblem } from "./change-members.ts";
 export { type HostTls, mutualTls, type PeerTls } from "./transport/certificates.ts";
+export { type SharedSetting } from "./transport/shared-settings.ts";
 export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./driver.ts";
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";
 export { StorageError } from "@quorate/storage";

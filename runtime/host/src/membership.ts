@@ -5,6 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 import { type Address, parseAddress } from "@quorate/net";
 
 import type { Group } from "./group.ts";
+import type { SharedSetting } from "./transport/shared-settings.ts";
 import type { Departure } from "./transport/handshake.ts";
 import { isUnstartedMember } from "./unstarted-member.ts";
 
@@ -76,4 +77,13 @@ export function departureOf(node: NodeId, groups: readonly Configured[]): Depart
   // An uncommitted removal may be reverted.
   const isCertain = former.every(({ log }) => log.configurationIndex <= log.commitIndex);
   return isCertain ? "certain" : "pending";
+}
+
+/** The engines with which the groups were founded. A node that joins has none yet, and later ones follow from the log. */
+export function foundingEngines(groups: readonly Group<unknown>[]): readonly SharedSetting[] {
+  return groups
+    .filter((group) => group.generation.number === 1 && group.members.length > 0)
+    .map(({ name, generation }) => {
+      return { name: `--consensus for ${name}`, value: generation.engine, isFixed: true };
+    });
 }

@@ -135,6 +135,13 @@ export class NodeMetrics {
       };
       sampled.counter(name, description, read, labels);
     }
+    sampled.gauge(
+      "quorate_setting_differences",
+      "Settings in which peers differ from this node.",
+      () => {
+        return transport.differences.length;
+      },
+    );
     sampled.counter("quorate_peers_received_messages_total", "Messages from all peers.", () => {
       return transport.receivedMessages;
     });

@@ -2,7 +2,6 @@
 
 import { randomBytes } from "node:crypto";
 
-import { members } from "@quorate/consensus";
 import type { NodeId, Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
@@ -10,6 +9,7 @@ import { DataDirectory, type Disk, type Wal } from "@quorate/storage";
 
 import { AnnouncedPorts, type Ports } from "./announced-ports.ts";
 import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
+import { checkDamage } from "./damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "./driver.ts";
 import { HostError } from "./errors.ts";
 import type { Group } from "./group.ts";
@@ -18,12 +18,13 @@ import { HealthWatch } from "./health.ts";
 import { type GroupOptions, hostGroup, type NodeEvent } from "./hosted-group.ts";
 import { type Hosted, type HostedOptions, HostedProcess } from "./hosted-process.ts";
 import { RecordedDisks } from "./known-disks.ts";
-import { departureOf, isJoining, otherVoters } from "./membership.ts";
+import { departureOf, foundingEngines, isJoining, otherVoters } from "./membership.ts";
 import { NodeMetrics } from "./metrics.ts";
 import { PeerAddresses } from "./peer-addresses.ts";
 import { Refusals } from "./refusals.ts";
 import type { Refused } from "./transport/handshake.ts";
 import type { HostTls, PeerTls } from "./transport/certificates.ts";
+import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
 import { QuietGroups, UnusedGroups } from "./quiet-groups.ts";
 
@@ -45,6 +46,8 @@ export interface NodeOptions {
   readonly listen?: Address;
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
+  /** What members compare, besides the engines of their groups. */
+  readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
   /** Default: the local disk. */
   readonly disk?: Disk | undefined;
@@ -164,6 +167,16 @@ export class Node {
   get peers(): ReadonlyMap<NodeId, boolean> {
     const links = this.transport?.links ?? new Map<NodeId, { isUp: boolean }>();
     return new Map([...links].map(([peer, link]) => [peer, link.isUp]));
+  }
+
+  /** The settings that members compare. */
+  get settings(): readonly SharedSetting[] {
+    return [...(this.options.settings ?? []), ...foundingEngines(this.groups)];
+  }
+
+  /** One sentence for each of them in which a peer differs. */
+  get differences(): readonly string[] {
+    return this.transport?.differences ?? [];
   }
 
   /** The members that this node has ever been connected to. */
@@ -321,7 +334,7 @@ export class Node {
       if (departureOf(name, this.groups) === "certain") {
         throw new HostError({ code: "removed", node: name });
       }
-      this.checkDamage(this.wal.statistics.recordsLost);
+      checkDamage(this.wal.statistics.recordsLost, this.groups, this.logger);
       this.unused.keep(this.wal, this.logger);
       this.metrics.observeLog(this.wal);
       const address = await this.listen(directory);
@@ -363,21 +376,6 @@ export class Node {
     this.unused.recover(group, record);
   }
 
-  /** Other members will resend lost entries. @throws HostError if there are none. */
-  private checkDamage(records: number): void {
-    if (records > 0) {
-      this.logger.warn(
-        { records },
-        "the log has damaged records; their entries are fetched from other members",
-      );
-    }
-    for (const { name, log } of this.groups) {
-      const entries = log.damaged?.size ?? 0;
-      if (entries === 0 || members(log.configuration).length !== 1) continue;
-      throw new HostError({ code: "beyondRepair", group: name, entries });
-    }
-  }
-
   private async listen(directory: DataDirectory): Promise<Address> {
     const { name, clusterId, options, turn, logger } = this;
     const { directoryId, starts } = directory.identity;
@@ -389,6 +387,7 @@ export class Node {
     this.savingDisks = setInterval(() => void this.saveDisks(), DISK_BOOK_MS).unref();
     const transport = new Transport({
       identity: { node: name, cluster: clusterId, disk },
+      settings: () => this.settings,
       formerClusters: formerClustersOf(options.clusterToken),
       durablePosition,
       listen: options.listen ?? options.members.get(name)!,

@@ -49,6 +49,7 @@ function startFalseMember(cluster: string, refused: (node: string) => void): Tra
     peers: [],
     addressOf: () => undefined,
     known: new DisksInMemory(),
+    settings: () => [],
     durablePosition: () => 0,
     departure: (node) => {
       refused(node);

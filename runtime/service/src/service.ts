@@ -41,6 +41,8 @@ export interface Service<S = object> {
    * data, and can only grow at its end.
    */
   readonly namedGroups?: { readonly setting: string; readonly prefix: string };
+  /** Values by the names of their flags, which never change after the founding. A member with others is rejected. */
+  readonly fixedSettings?: (settings: S, founderCount: number) => Readonly<Record<string, string>>;
   /** Whether its state must be the latest in a backup, since it refers to that of other groups. */
   readonly isSavedLast?: boolean;
   /** Returns the flags that are missing for access from other machines; "" if there are none. */

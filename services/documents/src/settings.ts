@@ -20,6 +20,7 @@ export const settings: SettingTable<DocumentsSettings> = {
     description: "size of all documents, with their versions, above which edits are refused",
     ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
     fallback: 2 ** 30,
+    isCompared: true,
   },
   documentsRate: {
     argument: "<number>",

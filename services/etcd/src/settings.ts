@@ -34,6 +34,7 @@ export const settings: SettingTable<EtcdSettings> = {
     description: "size of the etcd state, history included, above which writes are rejected",
     ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
     fallback: 2 ** 31,
+    isCompared: true,
   },
   etcdAddresses: {
     argument: "<list>",
@@ -80,12 +81,14 @@ export const settings: SettingTable<EtcdSettings> = {
     description: "operations that an etcd transaction may have",
     ...wholeNumber("a whole number", 1, 100_000),
     fallback: 128,
+    isCompared: true,
   },
   maxRequestBytes: {
     argument: "<bytes>",
     description: "maximum size of a request of etcd clients",
     ...wholeNumber("a whole number of bytes", 1024, 15 << 20),
     fallback: 3 << 19,
+    isCompared: true,
   },
   autoCompactionRetention: {
     argument: "<history>",
@@ -94,5 +97,6 @@ export const settings: SettingTable<EtcdSettings> = {
       /^\d{1,12}[smh]?$/.test(retention),
     ),
     fallback: "0",
+    isCompared: true,
   },
 };

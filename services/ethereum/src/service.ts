@@ -1,6 +1,6 @@
 import type { Service } from "@quorate/service";
 
-import { type EthereumSettings, settings } from "./settings.ts";
+import { type EthereumSettings, fixedSettings, settings } from "./settings.ts";
 
 /** An Ethereum chain with JSON-RPC. */
 export const ethereum: Service<EthereumSettings> = {
@@ -13,6 +13,7 @@ export const ethereum: Service<EthereumSettings> = {
     { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
   ],
   settings,
+  fixedSettings,
   packages: ["@ethereumjs/vm@10", "classic-level@3"],
   isForOneNode: ({ chain }) => chain === "dev",
   load: () => import("./prepare.ts"),

@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+
 import {
   file,
   oneOf,
@@ -75,6 +77,25 @@ export function chainKindOf(
 ): (typeof CHAINS)[number] {
   if (chain !== "") return chain;
   return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
+}
+
+/** What determines the first block. */
+export function fixedSettings(
+  given: EthereumSettings,
+  founderCount: number,
+): Readonly<Record<string, string>> {
+  const chain = {
+    "--chain": chainKindOf(given, founderCount),
+    "--chain-id": String(given.chainId),
+    "--validators": given.validators.join(","),
+  };
+  try {
+    const genesis = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
+    return { ...chain, "--genesis-file": genesis.replaceAll(/\s/g, "") };
+  } catch {
+    // The service reports this when it starts.
+    return chain;
+  }
 }
 
 /** Validators make a block every few seconds. A chain without one for this long has stopped. */

@@ -8,6 +8,9 @@ export const transactions: Service<TransactionsSettings> = {
   groupId: 20,
   groupCount: 1 + MAX_KEYSPACES,
   namedGroups: { setting: "keyspaces", prefix: KEYSPACE_PREFIX },
+  // By position, since the list may grow.
+  fixedSettings: ({ keyspaces }) =>
+    Object.fromEntries(keyspaces.map((name, i) => [`name ${i + 1} of --keyspaces`, name])),
   // The decisions must cover all transactions that have ended in a key space.
   isSavedLast: true,
   engines: ["raft", "paxos", "zab"],

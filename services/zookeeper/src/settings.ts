@@ -60,9 +60,13 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     argument: "<bytes>",
     description: "largest request of a ZooKeeper client",
     fallback: 0xfffff,
+    isCompared: true,
     ...wholeNumber("a whole number of bytes", 1, MAX_PACKET_BYTES),
   },
-  zookeeperEnforceQuotas: toggle("reject writes beyond the hard quotas in /zookeeper/quota"),
+  zookeeperEnforceQuotas: {
+    ...toggle("reject writes beyond the hard quotas in /zookeeper/quota"),
+    isCompared: true,
+  },
   zookeeperWords: {
     ...list("allowed four-letter words", "words such as ruok,cons, or *", /^([a-z]{4}|\*)$/),
     fallback: ["conf", "envi", "isro", "mntr", "ruok", "srvr", "stat"],
@@ -76,17 +80,20 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     ";",
   ),
   zookeeperJaasFile: file("ZooKeeper's SASL users, in the section Server of a JAAS file"),
-  zookeeperRequiredSchemes: list(
-    "reject ZooKeeper clients without an identity of one of these schemes",
-    "some of sasl,digest,x509,ip",
-    /^(sasl|digest|x509|ip)$/,
-  ),
-  zookeeperSkipAcl: toggle("give every ZooKeeper client all permissions"),
+  zookeeperRequiredSchemes: {
+    ...list(
+      "reject ZooKeeper clients without an identity of one of these schemes",
+      "some of sasl,digest,x509,ip",
+      /^(sasl|digest|x509|ip)$/,
+    ),
+    isCompared: true,
+  },
+  zookeeperSkipAcl: { ...toggle("give every ZooKeeper client all permissions"), isCompared: true },
 };
 
 function time(description: string, fallback: number, least: number = 0): Setting<number> {
   const kind = wholeNumber("a whole number of milliseconds", least, MAX_INT);
-  return { argument: "<ms>", description, fallback, ...kind };
+  return { argument: "<ms>", description, fallback, isCompared: true, ...kind };
 }
 
 function limit(what: string, fallback: number): Setting<number> {

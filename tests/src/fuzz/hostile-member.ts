@@ -27,7 +27,11 @@ import {
   virtualLogMessageCodec,
 } from "../../../protocols/consensus/dist/index.js";
 import { Node } from "../../../runtime/host/dist/index.js";
-import { helloCodec, MAGIC } from "../../../runtime/host/dist/transport/handshake.js";
+import {
+  helloCodec,
+  MAGIC,
+  NEWEST_VERSION,
+} from "../../../runtime/host/dist/transport/handshake.js";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import { NAMES } from "@quorate/testkit/cluster";
 import { damagedChunk, type Session } from "./bytes.ts";
@@ -64,7 +68,14 @@ export class HostileMember {
     const file = path.join(this.cluster.dataDir(to), "members.json");
     const known = JSON.parse(fs.readFileSync(file, "utf8")) as Readonly<Record<string, never>>;
     const identity = { node: from, cluster: this.clusterId, disk: known[from]! };
-    const hello = encode(helloCodec, { magic: MAGIC, oldest: 1, newest: 1, identity, to });
+    const hello = encode(helloCodec, {
+      magic: MAGIC,
+      oldest: NEWEST_VERSION,
+      newest: NEWEST_VERSION,
+      identity,
+      to,
+      settings: [],
+    });
     return [
       framed(hello),
       ...Array.from({ length: 1 + random.below(20) }, () => this.frame(random)),

@@ -149,6 +149,8 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   const verdicts = seen.groups.map((group) => verdict(group, alarmsOf(seen, group.name), paint));
   const chain = chainOf(seen);
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
+  const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
+  verdicts.push(...differences.map((difference) => paint("yellow", difference)));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
 }
 

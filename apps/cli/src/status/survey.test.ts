@@ -19,6 +19,8 @@ function answered(
     clusterId: "c",
     clusterToken: "quorate",
     accessFlags: [],
+    settings: {},
+    differences: [],
     founders: [],
     removed: [],
     pid: 1,

@@ -43,7 +43,13 @@ async function serve(
 ): Promise<string> {
   const unused = (): never => assert.fail("only operations are requested here");
   const handler = routes({
-    reporter: { reason: "", confirmedReason: unused, alarms: unused, report: unused },
+    reporter: {
+      reason: "",
+      differences: [],
+      confirmedReason: unused,
+      alarms: unused,
+      report: unused,
+    },
     history: { read: unused },
     view: { look: unused, histories: unused },
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },

@@ -14,7 +14,10 @@ import { PAGE_HEADERS, pageRoutes } from "./pages.ts";
 import { operationRoute } from "./operations.ts";
 
 export interface RoutesOptions {
-  readonly reporter: Pick<Reporter, "reason" | "confirmedReason" | "alarms" | "report">;
+  readonly reporter: Pick<
+    Reporter,
+    "reason" | "confirmedReason" | "alarms" | "differences" | "report"
+  >;
   readonly history: Pick<History, "read">;
   readonly view: Pick<ClusterView, "look" | "histories">;
   readonly registry: Pick<NodeMetrics["registry"], "metrics" | "contentType">;
@@ -73,5 +76,12 @@ async function health(
   const alarm = [...reporter.alarms().values()].flat().find((name) => !excluded.includes(name));
   if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
   const isHealthy = reason === "";
-  return json(isHealthy ? 200 : 503, { health: String(isHealthy), reason });
+  // They do not fail the check: a rolling restart that changes a setting would wait forever.
+  const { differences } = reporter;
+  const body = {
+    health: String(isHealthy),
+    reason,
+    ...(differences.length > 0 && { differences }),
+  };
+  return json(isHealthy ? 200 : 503, body);
 }

@@ -33,6 +33,8 @@ class FakeMember {
     clusterId: "c",
     clusterToken: "token",
     accessFlags: [],
+    settings: {},
+    differences: [],
     founders: [{ name: "n1", peer: "127.0.0.1:7001" }],
     removed: ["old"],
     pid: 1,

@@ -30,6 +30,8 @@ function report(lastIndex: number, more: Partial<NodeReport> = {}): NodeReport {
     clusterId: "c",
     clusterToken: "t",
     accessFlags: [],
+    settings: {},
+    differences: [],
     founders: members,
     removed: [],
     pid: 1,

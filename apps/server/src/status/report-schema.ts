@@ -70,6 +70,10 @@ const reportSchema = v.object({
   peers: v.record(v.string(), v.boolean()),
   /** The members that the node has ever been connected to. */
   met: v.optional(v.array(text), []),
+  /** The settings that members compare: flag → value. */
+  settings: v.optional(v.record(v.string(), text), {}),
+  /** One sentence for each of them in which a peer differs. */
+  differences: v.optional(v.array(text), []),
   groups: v.array(groupSchema),
   /** The members' states by gossip: name → state. */
   gossip: v.optional(v.record(v.string(), text), {}),
@@ -120,6 +124,8 @@ export interface NodeReport {
   readonly members: readonly MemberReport[];
   readonly peers: Readonly<Record<string, boolean>>;
   readonly met: readonly string[];
+  readonly settings: Readonly<Record<string, string>>;
+  readonly differences: readonly string[];
   readonly groups: readonly GroupReport[];
   readonly gossip: Readonly<Record<string, string>>;
   readonly stats: Readonly<Record<string, Readonly<Record<string, number>>>>;

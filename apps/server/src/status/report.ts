@@ -75,6 +75,11 @@ export class Reporter {
     return new Map([...this.services.values()].flatMap(({ alarms }) => alarms?.() ?? []));
   }
 
+  /** The settings in which peers differ from this node. */
+  get differences(): readonly string[] {
+    return this.node.differences;
+  }
+
   async report(): Promise<NodeReport> {
     const { node, settings, members, reason } = this;
     return {
@@ -100,6 +105,8 @@ export class Reporter {
       members: members.list().map((member) => this.memberReport(member)),
       peers: Object.fromEntries(node.peers),
       met: node.met,
+      settings: Object.fromEntries(node.settings.map(({ name, value }) => [name, value])),
+      differences: this.differences,
       groups: this.groups(),
       gossip: this.gossip(),
       stats: this.stats(),

@@ -18,14 +18,16 @@ import {
 const own = { node: "n1", cluster: "c", disk: freshDisk("d1") };
 const hello: Hello = {
   magic: MAGIC,
-  oldest: 1,
-  newest: 1,
+  oldest: 2,
+  newest: 2,
   identity: { node: "n2", cluster: "c", disk: freshDisk("d2") },
   to: "n1",
+  settings: [],
 };
 function acceptor(more: Partial<Acceptor> = {}): Acceptor {
   return {
     own,
+    settings: [],
     members: new Set(["n2", "n3"]),
     known: new DisksInMemory(),
     departure: () => undefined,
@@ -42,6 +44,23 @@ test("a member of the same cluster is accepted, also after a restart", () => {
   assert.equal(judge(hello, host), undefined);
 });
 
+test("a build from before the cluster version is rejected, and a later one may extend its hello", () => {
+  // Its hello ends before the settings.
+  const earlier = encode(helloCodec, { ...hello, oldest: 1, newest: 1 }).subarray(0, -1);
+  assert.equal(judge(decode(helloCodec, earlier), acceptor())?.reason, "version");
+  const later = Uint8Array.of(...encode(helloCodec, { ...hello, newest: 3 }), 1, 2, 3);
+  assert.equal(judge(decode(helloCodec, later), acceptor()), undefined);
+});
+
+test("only another value of a fixed setting is rejected, before the disk is recorded", () => {
+  const id = { name: "--chain-id", value: "1", isFixed: true };
+  const limit = { name: "--max-txn-ops", value: "128", isFixed: false };
+  const host = acceptor({ settings: [id, limit] });
+  const refused = judge({ ...hello, settings: [{ ...id, value: "5" }] }, host);
+  assert.match(refused!.text, /^--chain-id is 1 on n1, but 5 on n2/);
+  assert.equal(judge({ ...wiped, settings: [{ ...limit, value: "9" }] }, host), undefined);
+});
+
 test("any other node is rejected with the reason", () => {
   const departures = new Map<string, Departure>([
     ["n7", "pending"],
@@ -50,7 +69,7 @@ test("any other node is rejected with the reason", () => {
   const refusal = (change: Partial<Hello>) =>
     judge({ ...hello, ...change }, acceptor({ departure: (node) => departures.get(node) }));
   const identity = hello.identity;
-  assert.equal(refusal({ oldest: 2, newest: 9 })?.reason, "version");
+  assert.equal(refusal({ oldest: 3, newest: 9 })?.reason, "version");
   assert.equal(refusal({ identity: { ...identity, cluster: "other" } })?.reason, "cluster");
   assert.equal(refusal({ to: "n7" })?.reason, "wrongNode");
   assert.equal(refusal({ identity: { ...identity, node: "n9" } })?.reason, "unknownNode");

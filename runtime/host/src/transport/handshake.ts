@@ -1,7 +1,7 @@
 /**
  * The first two frames on a connection between nodes. The dialler sends its identity, the name of
- * the member that it expects, and the versions that it supports. The acceptor accepts or rejects
- * it, with a reason for the operator.
+ * the member that it expects, the versions that it supports and its shared settings. The acceptor
+ * accepts or rejects it, with a reason for the operator.
  *
  * With TLS the certificate proves the dialler's name. Without TLS the hello is not authenticated,
  * so nothing in it is recorded, and a rejection contains no secrets.
@@ -20,9 +20,11 @@ import {
   union,
 } from "@quorate/kernel";
 
-/** Versions of the frames and messages that this build supports. */
-export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 1;
+import { differencesOf, type SharedSetting, sharedSettingsCodec } from "./shared-settings.ts";
+
+/** Versions of the frames and messages that this build supports. Builds of version 1 skip unknown commands. */
+export const OLDEST_VERSION = 2;
+export const NEWEST_VERSION = 2;
 
 /** The first bytes of a hello. */
 export const MAGIC: Uint8Array = Uint8Array.from("QUORATE\n", (c) => c.charCodeAt(0));
@@ -41,6 +43,7 @@ export interface Hello {
   readonly identity: Identity;
   /** The member that the dialler expects at the address. */
   readonly to: NodeId;
+  readonly settings: readonly SharedSetting[];
 }
 
 export type Refusal =
@@ -53,19 +56,26 @@ export type Refusal =
   /** The removal is not committed yet: the node may connect again. */
   | "leavingNode"
   /** The acceptor's cluster has replaced that of the dialler after the loss of a majority. */
-  | "replacedCluster";
+  | "replacedCluster"
+  /** A fixed setting differs. */
+  | "settings";
 
 /** Whether the removal of a former member is committed. */
 export type Departure = "certain" | "pending" | undefined;
 
 export type Answer =
-  | { readonly type: "welcome"; readonly version: number; readonly identity: Identity }
+  | {
+      readonly type: "welcome";
+      readonly version: number;
+      readonly identity: Identity;
+      readonly settings: readonly SharedSetting[];
+    }
   | { readonly type: "refused"; readonly reason: Refusal; readonly text: string };
 
 export type Refused = Extract<Answer, { type: "refused" }>;
 
 /** Maximum length of a hello or its answer. */
-export const HANDSHAKE_BYTES = 4096;
+export const HANDSHAKE_BYTES = 16_384;
 /** Timeout for a connection, handshake included. */
 export const HANDSHAKE_MS = 5000;
 
@@ -75,13 +85,28 @@ const identityCodec: Codec<Identity> = struct<Identity>({
   disk: diskStateCodec,
 });
 
-export const helloCodec: Codec<Hello> = struct<Hello>({
+/** The same in all versions. */
+const greetingCodec = struct<Omit<Hello, "settings">>({
   magic: bytes,
   oldest: uint,
   newest: uint,
   identity: identityCodec,
   to: text,
 });
+
+/** Also reads a hello of an earlier or a later version, so that its sender gets an answer. */
+export const helloCodec: Codec<Hello> = {
+  write(writer, hello) {
+    greetingCodec.write(writer, hello);
+    sharedSettingsCodec.write(writer, hello.settings);
+  },
+  read(reader) {
+    const greeting = greetingCodec.read(reader);
+    const settings = greeting.newest < OLDEST_VERSION ? [] : sharedSettingsCodec.read(reader);
+    reader.take(reader.left);
+    return { ...greeting, settings };
+  },
+};
 
 const REFUSALS: readonly Refusal[] = [
   "version",
@@ -92,6 +117,7 @@ const REFUSALS: readonly Refusal[] = [
   "removedNode",
   "leavingNode",
   "replacedCluster",
+  "settings",
 ];
 
 const refusalCodec: Codec<Refusal> = {
@@ -100,7 +126,7 @@ const refusalCodec: Codec<Refusal> = {
 };
 
 export const answerCodec: Codec<Answer> = union<Answer>({
-  welcome: [1, { version: uint, identity: identityCodec }],
+  welcome: [1, { version: uint, identity: identityCodec, settings: sharedSettingsCodec }],
   refused: [2, { reason: refusalCodec, text }],
 });
 
@@ -119,6 +145,7 @@ export interface KnownDisks {
 /** The acceptor's state for the decision on a hello. */
 export interface Acceptor {
   readonly own: Identity;
+  readonly settings: readonly SharedSetting[];
   /** The ids of the clusters that this one replaces. */
   readonly formerClusters?: readonly string[] | undefined;
   readonly members: ReadonlySet<NodeId>;
@@ -135,7 +162,8 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   const { node, cluster } = hello.identity;
   const versions = `${own.node} supports protocol versions ${OLDEST_VERSION} to ${NEWEST_VERSION}`;
   if (hello.newest < OLDEST_VERSION || hello.oldest > NEWEST_VERSION) {
-    return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}`);
+    const remedy = "stop all members and start them with the same release";
+    return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
   }
   if (formerClusters?.includes(cluster) === true) {
     return refuse(
@@ -149,7 +177,9 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   if (hello.to !== own.node) {
     return refuse("wrongNode", `this is ${own.node}, not ${hello.to}: check the addresses`);
   }
-  if (members.has(node)) return checkDisk(hello.identity, known, isProven);
+  // The disk of a founder with wrong settings is not recorded, so that it can begin again with an empty one.
+  if (members.has(node))
+    return checkSettings(hello, acceptor) ?? checkDisk(hello.identity, known, isProven);
   switch (departure(node)) {
     case "certain":
       return refuse(
@@ -161,6 +191,16 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
     case undefined:
       return refuse("unknownNode", `${node} is not a member, according to ${own.node}`);
   }
+}
+
+function checkSettings(hello: Hello, { own, settings }: Acceptor): Refused | undefined {
+  const fixed = settings.filter(({ isFixed }) => isFixed);
+  const [difference] = differencesOf([own.node, fixed], [hello.identity.node, hello.settings]);
+  if (difference === undefined) return undefined;
+  return refuse(
+    "settings",
+    `${difference}: all members need the same value; a founder that began with a wrong one also needs an empty data directory`,
+  );
 }
 
 /**

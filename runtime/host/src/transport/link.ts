@@ -34,10 +34,12 @@ import {
   OLDEST_VERSION,
   type Refused,
 } from "./handshake.ts";
+import type { SharedSetting } from "./shared-settings.ts";
 
 export interface LinkOptions {
   readonly peer: NodeId;
   readonly own: Identity;
+  readonly settings: () => readonly SharedSetting[];
   readonly known: KnownDisks;
   readonly turn: Turn;
   /** Opens a connection to the peer's current address, if its port is known. Calls `connected` when bytes can be sent. */
@@ -78,6 +80,8 @@ export class Link {
   droppedMessages = 0;
   /** The last dialled address. */
   address: Address = { host: "", port: 0 };
+  /** The last answer to a hello, unless the peer has stopped since. */
+  answer: Answer | undefined;
 
   private readonly options: LinkOptions;
   private readonly out = new Writer();
@@ -219,6 +223,7 @@ export class Link {
       newest: NEWEST_VERSION,
       identity: own,
       to: peer,
+      settings: this.options.settings(),
     });
     writer.raw(hello);
     endFrame(writer, start);
@@ -226,6 +231,7 @@ export class Link {
   }
 
   private onAnswer(socket: Socket, answer: Answer): void {
+    this.answer = answer;
     // This node has dialled the member's address, which authenticates the identity.
     const replaced =
       answer.type === "welcome"
@@ -269,6 +275,7 @@ export class Link {
     const wasUp = this.ready;
     this.socket = undefined;
     this.ready = false;
+    if (wasUp || refused) this.answer = undefined;
     // In a new cluster the first votes wait until the peer listens, instead of being repeated after a timeout.
     if (wasUp || this.retryMs === LAST_RETRY_MS) this.out.length = 0;
     if (this.closed) return;

@@ -35,6 +35,7 @@ class End {
         cluster: "c",
         disk: freshDisk(node),
       },
+      settings: () => [],
       listen: LOOPBACK,
       peers: peers.keys(),
       addressOf: (peer) => peers.get(peer),
@@ -150,7 +151,9 @@ test("an answer counts for the member that was dialled, whatever name it contain
   const identity = { node: "n3", cluster: "c", disk: freshDisk("n1") };
   const writer = new Writer();
   const frame = beginFrame(writer);
-  writer.raw(encode(answerCodec, { type: "welcome", version: NEWEST_VERSION, identity }));
+  writer.raw(
+    encode(answerCodec, { type: "welcome", version: NEWEST_VERSION, identity, settings: [] }),
+  );
   endFrame(writer, frame);
   const answer = writer.finish();
   const member = createServer((socket) => socket.end(answer)).listen(0, "127.0.0.1");

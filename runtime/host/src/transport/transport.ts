@@ -53,6 +53,7 @@ import {
   type Refused,
 } from "./handshake.ts";
 import { Link } from "./link.ts";
+import { differencesOf, type SharedSetting } from "./shared-settings.ts";
 
 /** Handles the messages for one group. */
 export interface Receiver {
@@ -62,6 +63,8 @@ export interface Receiver {
 
 export interface TransportOptions {
   readonly identity: Identity;
+  /** Called for each handshake. */
+  readonly settings: () => readonly SharedSetting[];
   /** The ids of the clusters that this one replaces. */
   readonly formerClusters?: readonly string[] | undefined;
   readonly listen: Address;
@@ -136,6 +139,17 @@ export class Transport {
   /** Connections to the other members. */
   get links(): ReadonlyMap<NodeId, Link> {
     return this.known;
+  }
+
+  /** One sentence for each setting in which a running peer differs, and for each peer with an incompatible release. */
+  get differences(): readonly string[] {
+    const { identity, settings } = this.options;
+    return [...this.known].flatMap(([peer, { answer }]) => {
+      if (answer?.type === "welcome") {
+        return differencesOf([identity.node, settings()], [peer, answer.settings]);
+      }
+      return answer?.reason === "settings" || answer?.reason === "version" ? [answer.text] : [];
+    });
   }
 
   /** Adds a peer: dials it, again if its address has changed and it is not connected, and accepts its connections. */
@@ -233,11 +247,12 @@ export class Transport {
   }
 
   private link(peer: NodeId): Link {
-    const { identity: own, known, turn } = this.options;
+    const { identity: own, settings, known, turn } = this.options;
     const { addressOf, onPeer, onRefused, warnings } = this.options;
     const link = new Link({
       peer,
       own,
+      settings,
       known,
       turn,
       dial: (connected) => {
@@ -298,6 +313,7 @@ export class Transport {
       throw new MalformedInput("not a Quorate node");
     }
     const { identity, formerClusters, known, departure } = this.options;
+    const settings = this.options.settings();
     const isProven = this.tls !== undefined;
     const members = new Set(this.known.keys());
     const { certificates } = this;
@@ -309,8 +325,21 @@ export class Transport {
       (isHostTls(certificates)
         ? checkHost(socket, node, host, certificates)
         : checkCertificate(socket, hello)) ??
-      judge(hello, { own: identity, formerClusters, members, known, departure, isProven });
-    const answer: Answer = refused ?? { type: "welcome", version: NEWEST_VERSION, identity };
+      judge(hello, {
+        own: identity,
+        settings,
+        formerClusters,
+        members,
+        known,
+        departure,
+        isProven,
+      });
+    const answer: Answer = refused ?? {
+      type: "welcome",
+      version: NEWEST_VERSION,
+      identity,
+      settings,
+    };
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
       this.options.warnings.warn(hello.identity.node, refused.text);
