@@ -36,6 +36,7 @@ import { sharedSettings } from "./settings/shared-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
+import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
 import { clientCertificates, type ClientPortTls, portTls, requestTls } from "./tls.ts";
 import { version } from "./version.ts";
 
@@ -80,7 +81,8 @@ export class RunningNode {
   private readonly node: Node;
   private readonly members: ClusterMembers;
   private readonly definitions: readonly Service[];
-  private readonly services = new Map<string, PreparedService>();
+  private readonly supervisor: Supervisor;
+  private readonly watched = new WeakSet<Group<unknown>>();
   private readonly bound = new Map<string, Address>();
   private readonly stopping = new AbortController();
   private readonly reporter: Reporter;
@@ -128,12 +130,24 @@ export class RunningNode {
       tls: settings.hostTls ?? settings.peerTls,
       logger: this.logger,
       onEvent: (event) => this.history.note(event),
+      onThrown: (id, error) => {
+        const service = this.supervisor.ownerOf(id);
+        service?.fail(error);
+        return service !== undefined;
+      },
       onFatal: (error) => {
         this.reporter.phase = "failed";
         options.onFatal(error);
       },
     });
     this.history = new History(this.node);
+    this.supervisor = new Supervisor({
+      node: this.node,
+      definitions: this.definitions,
+      prepare: (definition, supervision) => this.prepare(definition, supervision),
+      onServing: (addresses) => this.onServing(addresses),
+      onEvent: (service, text) => this.history.add(service, text),
+    });
     this.members = new ClusterMembers({
       self: name,
       groups: () => this.node.groups,
@@ -148,7 +162,7 @@ export class RunningNode {
       settings,
       this.members,
       this.definitions,
-      this.services,
+      this.supervisor,
     );
   }
 
@@ -164,19 +178,20 @@ export class RunningNode {
     try {
       // Opened first, so that a second process with the same settings fails before it writes.
       this.bound.set(HTTP.name, await this.listenHttp());
-      for (const definition of replicated) await this.prepare(definition);
+      for (const definition of replicated) await this.supervisor.prepare(definition);
       this.bound.set(PEER.name, await this.node.start());
       this.save();
       this.options.onListening?.(this.addresses);
-      for (const definition of replicated) await this.listen(definition);
+      for (const definition of replicated) await this.supervisor.listen(definition);
       this.announce();
       this.history.start();
       this.watchGroups();
       if (others.length > 0) await this.hasLeaders();
       for (const definition of others) {
-        await this.prepare(definition);
-        await this.listen(definition);
+        await this.supervisor.prepare(definition);
+        await this.supervisor.listen(definition);
       }
+      this.supervisor.endStart();
       this.announce();
       if (this.reporter.phase === "starting") this.reporter.phase = "serving";
     } catch (error) {
@@ -189,6 +204,10 @@ export class RunningNode {
   /** Whether a service has a replicated group, and so a leader. */
   get isReplicated(): boolean {
     return this.node.groups.length > 0;
+  }
+
+  private get services(): ReadonlyMap<string, PreparedService> {
+    return this.supervisor.services;
   }
 
   private get addresses(): Addresses {
@@ -236,6 +255,11 @@ export class RunningNode {
     this.node.separate(new Set(members));
   }
 
+  /** Makes a service fail as if it had thrown `error`, for tests. */
+  failService(name: string, error: unknown): void {
+    this.supervisor.fail(name, error);
+  }
+
   /** Transfers leadership within `graceMs`, finishes running calls, stops. Safe to call twice. */
   async stop(graceMs: number = 0): Promise<void> {
     this.reporter.phase = "stopping";
@@ -243,7 +267,7 @@ export class RunningNode {
     this.stopping.abort();
     const callsMs = Math.min(graceMs, CALLS_MS);
     try {
-      await Promise.all([...this.services.values()].map((service) => service.close(callsMs)));
+      await this.supervisor.close(callsMs);
     } finally {
       try {
         await this.node.stop({ graceMs });
@@ -260,17 +284,22 @@ export class RunningNode {
     if (joinedCluster !== undefined) saveCluster(dataDir, joinedCluster);
   }
 
-  private async prepare(definition: Service): Promise<void> {
+  private async prepare(definition: Service, supervision: Supervision): Promise<PreparedService> {
     const { settings } = this.options;
     const { name, groupId, ports } = definition;
     const { electionMs, heartbeatMs, checkpointBytes, host, portOf } = settings;
     const byName = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
     const { prepare } = await load(definition);
-    const service = await prepare(
+    return prepare(
       {
+        ...supervision,
         node: this.node,
         logger: this.logger.child({ service: name }),
-        listenAt: (port) => ({ host, port: portOf(byName.get(port)!) }),
+        // After a failure, a service keeps the ports that the system has chosen.
+        listenAt: (port) => ({
+          host,
+          port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0),
+        }),
         tls: this.tls,
         clientCertificates: clientCertificates(this.clientTls),
         members: settings.cluster,
@@ -292,16 +321,16 @@ export class RunningNode {
         version: version(),
         // They were resolved with the table of that service.
         settingsOf: (other) => settings.ofService.get(other.name) as never,
-        prepared: this.services,
       },
       settings.ofService.get(name)!,
     );
-    this.services.set(name, service);
   }
 
-  private async listen({ name }: Service): Promise<void> {
-    const addresses = await this.services.get(name)!.listen();
+  private onServing(addresses: Readonly<Record<string, Address>>): void {
     for (const [port, address] of Object.entries(addresses)) this.bound.set(port, address);
+    if (this.reporter.phase !== "serving") return;
+    this.announce();
+    this.watchGroups();
   }
 
   private async listenHttp(): Promise<Address> {
@@ -335,7 +364,7 @@ export class RunningNode {
         history: this.history,
         view,
         registry: this.node.metrics.registry,
-        serviceCount: () => this.services.size,
+        serviceChanges: () => this.supervisor.changes,
         operations,
         rules: this.rules,
         hostNames: names,
@@ -381,6 +410,8 @@ export class RunningNode {
 
   private watchGroups(): void {
     for (const group of this.node.groups) {
+      if (this.watched.has(group)) continue;
+      this.watched.add(group);
       let { members } = group;
       const report = (): void => {
         const { name, leader, term } = group.status();

@@ -61,7 +61,7 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly onNote: (note: V["Note"]) => void;
   /** Receives errors thrown by callbacks of requests. They are faults of the caller and do not end the process. */
   readonly onError: (error: unknown) => void;
-  /** The process has violated an invariant: the node must stop. */
+  /** The process has thrown, and is stopped. */
   readonly onFatal: (error: unknown) => void;
   /** The response to requests that are pending when the driver stops: the outcome is unknown. */
   readonly stopped: V["Response"];
@@ -115,6 +115,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   start(): void {
+    if (this.stopped) return;
     this.running = true;
     this.step((process) => process.onStart(this));
   }
@@ -212,7 +213,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   checkpoint(records: Iterable<V["Record"]>): void {
     this.options.log.checkpoint(
       this.options.group,
-      new EncodedRecords(this.options.records, records),
+      new EncodedRecords(this.options.records, records, (error) => this.fail(error)),
     );
   }
 
@@ -345,8 +346,10 @@ class EncodedRecords<T> implements IterableIterator<Uint8Array> {
   private readonly codec: Codec<T>;
   private readonly records: Iterator<T>;
   private readonly writer = new Writer();
+  private readonly onFatal: (error: unknown) => void;
 
-  constructor(codec: Codec<T>, records: Iterable<T>) {
+  constructor(codec: Codec<T>, records: Iterable<T>, onFatal: (error: unknown) => void) {
+    this.onFatal = onFatal;
     this.codec = codec;
     this.records = records[Symbol.iterator]();
   }
@@ -356,11 +359,16 @@ class EncodedRecords<T> implements IterableIterator<Uint8Array> {
   }
 
   next(): IteratorResult<Uint8Array> {
-    const { done, value } = this.records.next();
-    if (done === true) return { done: true, value: undefined };
-    this.writer.length = 0;
-    this.codec.write(this.writer, value);
-    return { done: false, value: this.writer.view() };
+    try {
+      const { done, value } = this.records.next();
+      if (done === true) return { done: true, value: undefined };
+      this.writer.length = 0;
+      this.codec.write(this.writer, value);
+      return { done: false, value: this.writer.view() };
+    } catch (error) {
+      this.onFatal(error);
+      throw error;
+    }
   }
 
   /** Also closes a source that was never read, so that it can release its resources. */

@@ -77,6 +77,8 @@ export class Group<Result> {
   readonly name: string;
   /** Durations of commands that were submitted here. */
   readonly latencies: LatencySamples = new LatencySamples();
+  /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
+  isStopped = false;
   private readonly driver: GroupDriver<Result>;
   private readonly replica: Replica<VirtualLogVocabulary, Result>;
   private readonly virtualLog: VirtualLog;
@@ -126,7 +128,7 @@ export class Group<Result> {
   }
 
   get isLeader(): boolean {
-    return this.replica.log.role === "leader";
+    return this.replica.log.role === "leader" && !this.isStopped;
   }
 
   /** Time since the last request, message or timer of the group on this node. */
@@ -310,9 +312,9 @@ export class Group<Result> {
       name,
       engine,
       generation,
-      role,
+      role: this.isStopped ? "follower" : role,
       term,
-      leader,
+      leader: this.isStopped ? undefined : leader,
       commitIndex,
       appliedIndex: applied,
       lastIndex,

@@ -56,4 +56,7 @@ export class HostedProcess<V extends Vocabulary> {
 export type Hosted = Pick<
   HostedProcess<Vocabulary>,
   "recover" | "start" | "stop" | "onDurable" | "unreachable" | "accept"
->;
+> & {
+  /** Resolves when the process has read the records that were passed to it. Absent if it does so at once. */
+  readonly recovered?: () => Promise<void>;
+};

@@ -23,6 +23,7 @@ export { type GroupOptions, type NodeEvent } from "./hosted-group.ts";
 export { RecordedDisks } from "./known-disks.ts";
 export { memberAddress } from "./membership.ts";
 export { clusterIdOf, recoveredToken } from "./cluster-id.ts";
-export { Node, type NodeOptions, type ProcessOptions } from "./node.ts";
+export { type NodeOptions } from "./node-options.ts";
+export { Node, type ProcessOptions } from "./node.ts";
 export { givenName, unusedName } from "./reused-name.ts";
 export { isUnstartedMember, unstartedMember } from "./unstarted-member.ts";

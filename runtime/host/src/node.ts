@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import type { NodeId, Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
-import { DataDirectory, type Disk, type Wal } from "@quorate/storage";
+import { DataDirectory, type Wal } from "@quorate/storage";
 
 import { AnnouncedPorts, type Ports } from "./announced-ports.ts";
 import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
@@ -15,56 +15,20 @@ import { HostError } from "./errors.ts";
 import type { Group } from "./group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./group-health.ts";
 import { HealthWatch } from "./health.ts";
-import { type GroupOptions, hostGroup, type NodeEvent } from "./hosted-group.ts";
+import { type GroupOptions, hostGroup } from "./hosted-group.ts";
 import { type Hosted, type HostedOptions, HostedProcess } from "./hosted-process.ts";
 import { RecordedDisks } from "./known-disks.ts";
 import { departureOf, foundingEngines, isJoining, otherVoters } from "./membership.ts";
 import { NodeMetrics } from "./metrics.ts";
+import type { NodeOptions } from "./node-options.ts";
 import { PeerAddresses } from "./peer-addresses.ts";
+import { ProcessTable } from "./process-table.ts";
+import { QuietGroups } from "./quiet-groups.ts";
 import { Refusals } from "./refusals.ts";
 import type { Refused } from "./transport/handshake.ts";
-import type { HostTls, PeerTls } from "./transport/certificates.ts";
+import type { PeerTls } from "./transport/certificates.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
-import { QuietGroups, UnusedGroups } from "./quiet-groups.ts";
-
-export interface NodeOptions {
-  readonly name: NodeId;
-  /**
-   * Members and the addresses of their peer ports, this node included. Addresses in the log take
-   * precedence. A node that joins needs enough members to find the cluster.
-   *
-   * Port 0 stands for the port that the member announces ({@link Node.announce}).
-   */
-  readonly members: ReadonlyMap<NodeId, Address>;
-  /**
-   * The founders of the cluster: the same on every node, and never changed. Default: all of
-   * `members`. Any other node joins: it waits until {@link Group.reconfigure} on a member adds it.
-   */
-  readonly founders?: readonly NodeId[];
-  /** Address of the peer port, if it differs from this node's address in `members`. */
-  readonly listen?: Address;
-  /** Distinguishes clusters with the same members. */
-  readonly clusterToken?: string;
-  /** What members compare, besides the engines of their groups. */
-  readonly settings?: readonly SharedSetting[];
-  readonly dataDir: string;
-  /** Default: the local disk. */
-  readonly disk?: Disk | undefined;
-  /** Maximum size of a file of the log, in bytes. Default 64 MiB. */
-  readonly segmentBytes?: number;
-  readonly tls?: PeerTls | HostTls | undefined;
-  /**
-   * If disk or event loop repeatedly take longer than this, the node counts as slow and transfers
-   * leadership. Default 250 ms; half of an election timeout is a good value.
-   */
-  readonly slowMs?: number;
-  readonly logger?: Logger;
-  /** Receives events that are also in the log. */
-  readonly onEvent?: (event: NodeEvent) => void;
-  /** The node has stopped because of this error. */
-  readonly onFatal: (error: unknown) => void;
-}
 
 /** A process beside the groups: a protocol of its own, such as that of a blockchain. */
 export type ProcessOptions<V extends Vocabulary> = Omit<
@@ -93,15 +57,7 @@ export class Node {
   private readonly addresses: PeerAddresses;
   private readonly founders: readonly NodeId[];
   private readonly options: NodeOptions;
-  /** Groups and other processes, by their ids in the log and in messages. */
-  private readonly hosted = new Map<number, Hosted>();
-  private readonly groupsById = new Map<number, Group<unknown>>();
-  /**
-   * Group ids that cannot be used: those of closed groups, and of groups in the log that were not
-   * added before the start.
-   */
-  private readonly taken = new Set<number>();
-  private readonly unused = new UnusedGroups();
+  private readonly processes = new ProcessTable();
   private readonly quiet = new QuietGroups();
   private directory: DataDirectory | undefined;
   private wal: Wal | undefined;
@@ -125,7 +81,7 @@ export class Node {
     flush: () => this.openLog().flush(),
     checkpoint: (group, records) => {
       this.openLog().checkpoint(group, records);
-      this.quiet.shortenLog(this.openLog(), this.groupsById, group);
+      this.quiet.shortenLog(this.openLog(), this.processes.groups, group);
     },
   };
   private readonly sender: SharedTransport = {
@@ -160,7 +116,7 @@ export class Node {
   }
 
   get groups(): readonly Group<unknown>[] {
-    return [...this.groupsById.values()];
+    return [...this.processes.groups.values()];
   }
 
   /** Whether this node can send to each other member. */
@@ -244,10 +200,9 @@ export class Node {
       logger: this.logger,
       onEvent: this.options.onEvent ?? (() => {}),
       onMembers: (committed) => this.onMembers(committed),
-      onFatal: (error) => this.fail(error),
+      onFatal: (error) => this.onThrown(options.id, error),
     });
-    this.groupsById.set(options.id, group);
-    this.add(options.id, hosted);
+    this.add(options.id, hosted, group);
     return group;
   }
 
@@ -258,7 +213,7 @@ export class Node {
   host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V> {
     this.checkId(options.group);
     const { name: self, log, sender: transport, turn } = this;
-    const onFatal = (error: unknown): void => this.fail(error);
+    const onFatal = (error: unknown): void => this.onThrown(options.group, error);
     const hosted = new HostedProcess<V>({ ...options, self, log, transport, turn, onFatal });
     this.add(options.group, hosted);
     return hosted.driver;
@@ -267,19 +222,31 @@ export class Node {
   /** @throws HostError */
   private checkId(id: number): void {
     const isReady = this.state === "new" || this.state === "running";
-    if (isReady && !this.hosted.has(id) && !this.taken.has(id)) return;
+    if (isReady && this.processes.isFree(id)) return;
     const reason = isReady
       ? `group ${id} exists, or existed before; add groups of an earlier run before the start`
       : `group ${id} cannot be added while the node is ${this.state}`;
     throw new HostError({ code: "configuration", reason });
   }
 
-  private add(id: number, hosted: Hosted): void {
-    this.hosted.set(id, hosted);
+  private add(id: number, hosted: Hosted, group?: Group<unknown>): void {
+    const canStart = this.processes.add(id, hosted, group);
     if (this.state !== "running") return;
     this.transport?.register(id, hosted);
+    if (!canStart) return;
     this.onMembers(false);
     hosted.start();
+  }
+
+  /** Stops the processes with these ids and keeps their data. Others that are hosted with the same ids wait for {@link resume}. */
+  suspend(ids: readonly number[]): void {
+    for (const id of ids) this.processes.suspend(id, this.wal);
+  }
+
+  /** Recovers and starts the processes that replace suspended ones. @throws StorageError, or what a process throws at a record */
+  async resume(ids: readonly number[]): Promise<void> {
+    await this.processes.resume(ids, this.openLog());
+    this.onMembers(false);
   }
 
   /**
@@ -287,15 +254,12 @@ export class Node {
    * continues elsewhere, remove this node from its members first. The id cannot be reused.
    */
   async closeGroup(id: number, graceMs: number = 1000): Promise<void> {
-    const group = this.groupsById.get(id);
+    const group = this.processes.groups.get(id);
     if (group?.isLeader === true && group.members.length > 1) {
       await group.transfer(undefined, graceMs).catch(() => {});
     }
-    this.hosted.get(id)?.stop();
+    this.processes.remove(id);
     this.transport?.unregister(id);
-    this.hosted.delete(id);
-    this.groupsById.delete(id);
-    this.taken.add(id);
     // An empty checkpoint replaces the records. If the node restarts before it is complete, they
     // are recovered again.
     this.log.checkpoint(id, []);
@@ -331,17 +295,17 @@ export class Node {
         },
         (group, record) => this.recover(group, record),
       );
+      await this.processes.recovered(this.wal, this.logger);
       if (departureOf(name, this.groups) === "certain") {
         throw new HostError({ code: "removed", node: name });
       }
       checkDamage(this.wal.statistics.recordsLost, this.groups, this.logger);
-      this.unused.keep(this.wal, this.logger);
       this.metrics.observeLog(this.wal);
       const address = await this.listen(directory);
       // `stop` waits for this.
       if (this.isStopped) throw new HostError({ code: "stopped" });
       this.state = "running";
-      for (const each of this.hosted.values()) each.start();
+      for (const each of this.processes.hosted.values()) each.start();
       this.transport?.connect();
       this.health.start((slow) => this.onHealth(slow));
       return address;
@@ -359,21 +323,21 @@ export class Node {
       await Promise.allSettled(leading.map((group) => group.transfer(undefined, graceMs)));
     }
     this.state = "stopped";
-    for (const each of this.hosted.values()) each.stop();
+    for (const each of this.processes.hosted.values()) each.stop();
     await this.starting;
     await this.release();
   }
 
-  /** Stops the node, since a process beside it cannot continue. */
-  abort(error: unknown): void {
-    this.fail(error);
+  private recover(id: number, record: Uint8Array): void {
+    try {
+      this.processes.recover(id, record);
+    } catch (error) {
+      if (this.options.onThrown?.(id, error) !== true) throw error;
+    }
   }
 
-  private recover(group: number, record: Uint8Array): void {
-    const hosted = this.hosted.get(group);
-    if (hosted !== undefined) return hosted.recover(record);
-    this.taken.add(group);
-    this.unused.recover(group, record);
+  private onThrown(id: number, error: unknown): void {
+    if (this.options.onThrown?.(id, error) !== true) this.fail(error);
   }
 
   private async listen(directory: DataDirectory): Promise<Address> {
@@ -405,14 +369,14 @@ export class Node {
           this.announced.sendTo(peer);
           this.addresses.sendTo([peer]);
         } else if (state === "unreachable") {
-          for (const each of this.hosted.values()) each.unreachable(peer);
+          for (const each of this.processes.hosted.values()) each.unreachable(peer);
         }
       },
       onRefused: (peer, refused) => this.onRefused(peer, refused),
       warnings: this.warnings,
     });
     this.transport = transport;
-    for (const [id, each] of this.hosted) transport.register(id, each);
+    for (const [id, each] of this.processes.hosted) transport.register(id, each);
     this.announced.attach(transport);
     this.addresses.attach(transport);
     this.metrics.observeTransport(transport);
@@ -454,13 +418,13 @@ export class Node {
 
   private onDurable(place: number): void {
     this.health.durable(place);
-    for (const each of this.hosted.values()) each.onDurable(place);
+    for (const each of this.processes.hosted.values()) each.onDurable(place);
   }
 
   private fail(error: unknown): void {
     if (this.state === "stopped") return;
     this.state = "stopped";
-    for (const each of this.hosted.values()) each.stop();
+    for (const each of this.processes.hosted.values()) each.stop();
     this.logger.fatal({ err: error }, error instanceof Error ? error.message : String(error));
     this.options.onFatal(error);
   }

@@ -55,8 +55,16 @@ export interface ServiceHost {
     readonly name: string;
     readonly settings: SettingTable<S>;
   }) => S;
-  /** The services of this node with a lower `groupId`, by name. */
-  readonly prepared: ReadonlyMap<string, PreparedService>;
+  /**
+   * A service of this node with a lower `groupId`; undefined if the node has none of that name. When that service fails, this
+   * one fails, too.
+   */
+  readonly uses: (name: string) => PreparedService | undefined;
+  /**
+   * Reports that the service cannot go on, as an error in a step of its processes does. The node closes it, shows the error's
+   * message to operators, and starts it again from the disk, unless the error has the property `isPermanent: true`.
+   */
+  readonly fail: (error: unknown) => void;
 }
 
 /** The memory that the state of a service takes on a node. Beyond the maximum, calls that add data are refused. */

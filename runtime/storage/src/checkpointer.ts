@@ -54,10 +54,16 @@ export interface CheckpointSettings {
   onTooLarge(): void;
 }
 
+/** A record of a checkpoint, or a promise that resolves when the next one can be read. */
+export type CheckpointItem = Uint8Array | Promise<void>;
+
 interface Job {
   readonly group: number;
   readonly sequence: number;
-  readonly records: Iterator<Uint8Array>;
+  readonly records: Iterator<CheckpointItem>;
+  isAbandoned: boolean;
+  /** Resolves when `records` can go on. */
+  more: Promise<void> | undefined;
 }
 
 /** Runs the checkpoints of all groups. */
@@ -66,6 +72,10 @@ export class Checkpointer {
   /** The latest requested checkpoint of each group that has not begun. */
   private readonly waiting: Map<number, Job> = new Map<number, Job>();
   private running: Promise<void> | undefined;
+  private current: Job | undefined;
+  private collecting: Promise<void> | undefined;
+  /** Number of calls of {@link keepFiles} that have not ended. */
+  private readers = 0;
   private stopped = false;
   /** Ends the current pause early. */
   private endPause: (() => void) | undefined;
@@ -78,13 +88,37 @@ export class Checkpointer {
   begin(
     group: number,
     sequence: number,
-    records: Iterable<Uint8Array> | Iterator<Uint8Array>,
+    records: Iterable<CheckpointItem> | Iterator<CheckpointItem>,
   ): void {
     const iterator = Symbol.iterator in records ? records[Symbol.iterator]() : records;
     this.waiting.get(group)?.records.return?.();
     this.waiting.delete(group);
-    this.waiting.set(group, { group, sequence, records: iterator });
+    this.waiting.set(group, {
+      group,
+      sequence,
+      records: iterator,
+      isAbandoned: false,
+      more: undefined,
+    });
     this.running ??= this.run();
+  }
+
+  /** Abandons the unfinished checkpoints of a group. */
+  abandon(group: number): void {
+    this.waiting.get(group)?.records.return?.();
+    this.waiting.delete(group);
+    if (this.current?.group === group) this.current.isAbandoned = true;
+  }
+
+  /** Deletes no file while `read` runs. */
+  async keepFiles(read: () => Promise<void>): Promise<void> {
+    this.readers++;
+    try {
+      await this.collecting;
+      await read();
+    } finally {
+      this.readers--;
+    }
   }
 
   /** Deletes files that remained after a crash. */
@@ -103,18 +137,20 @@ export class Checkpointer {
 
   private async run(): Promise<void> {
     try {
-      if (this.waiting.size === 0) await this.collect();
+      if (this.waiting.size === 0) await (this.collecting = this.collect());
       for (;;) {
         const [job] = this.waiting.values();
         if (job === undefined || this.stopped) break;
         this.waiting.delete(job.group);
-        if (await this.write(job)) await this.collect();
+        this.current = job;
+        if (await this.write(job)) await (this.collecting = this.collect());
       }
     } catch (error) {
       this.stopped = true;
       this.settings.onFailure(error);
     } finally {
       this.running = undefined;
+      this.current = undefined;
     }
   }
 
@@ -137,7 +173,7 @@ export class Checkpointer {
       await file.close();
     }
     if (complete) complete = await this.settings.durableBelow(job.sequence);
-    if (!complete || this.stopped) {
+    if (!complete || this.stopped || job.isAbandoned) {
       job.records.return?.();
       await files.unlink(aside);
       return false;
@@ -157,7 +193,7 @@ export class Checkpointer {
     let offset = 0;
     let unsynced = 0;
     for (let more = true; more;) {
-      if (this.stopped) return false;
+      if (this.stopped || job.isAbandoned) return false;
       more = this.fillSlice(job, encoder);
       const slice = encoder.take();
       await file.write(slice, slice.length, offset);
@@ -170,6 +206,7 @@ export class Checkpointer {
       statistics.checkpointBytes += slice.length;
       const isAhead = offset >= MIN_LEAD * (statistics.bytes - logBytesBefore);
       await (more && isAhead ? this.pause() : nextTurn());
+      await job.more;
     }
     return true;
   }
@@ -197,11 +234,17 @@ export class Checkpointer {
           encoder.end();
           return false;
         }
+        if (record.value instanceof Promise) {
+          job.more = record.value;
+          break;
+        }
         encoder.add(record.value);
         if (count % RECORDS_PER_LOOK === 0 && performance.now() > deadline) break;
       }
       return true;
     } catch (cause) {
+      // The group has reacted to its error.
+      if (job.isAbandoned) return false;
       throw new StorageError({ code: "checkpointRecords", group: job.group, cause });
     }
   }
@@ -209,7 +252,8 @@ export class Checkpointer {
   /** Steps 4 and 5. */
   private async collect(): Promise<void> {
     const { files, directory, retention, statistics } = this.settings;
-    if (this.stopped) return;
+    // Files that are kept now are deleted after the next checkpoint.
+    if (this.stopped || this.readers > 0) return;
     const count = retention.deletable;
     const manifest = this.settings.appendManifest();
     if (!(await this.settings.durableBelow(manifest + 1))) return;

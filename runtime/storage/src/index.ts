@@ -1,4 +1,5 @@
 export { type Visitor } from "./checkpoint-file.ts";
+export { type CheckpointItem } from "./checkpointer.ts";
 export { DataDirectory, type DataDirectoryOptions, type Identity } from "./data-directory.ts";
 export { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./disk.ts";
 export { type Owner, StorageError, type StorageFault } from "./errors.ts";

@@ -78,6 +78,8 @@ export class Recovery {
   private seed: number | undefined;
   /** The next expected sequence number. */
   private next = 1;
+  /** In a log that is open: the sequence number of the first record that is not read. */
+  private end: number | undefined;
   /** Start and end of the last mark in the current segment. */
   private markStart = 0;
   private markEnd = 0;
@@ -105,23 +107,46 @@ export class Recovery {
       if (latest > 0) throw this.missing(latest);
       return listing;
     }
-    for (const checkpoint of checkpoints) {
-      const path = join(this.directory, checkpoint.name);
-      await readCheckpoint(this.files, path, checkpoint, this.visitor);
-      this.retention.group(checkpoint.group).checkpoint = checkpoint.sequence;
-    }
-    this.next = first;
-    let tail: Tail | undefined;
-    const paths = segments.map((start) => join(this.directory, segmentName(start)));
-    for (const [index, start] of segments.entries()) {
-      this.paths = paths.slice(index);
-      tail = await this.readSegment(start, segments[index + 1]);
-    }
+    const tail = await this.readFiles({ checkpoints, segments });
     this.checkClaims(first);
     if (this.refusal !== undefined) throw this.refusal.error;
     if (tail === undefined || this.seed === undefined) throw this.missing(first);
     const { seed, next, retention, manifest, inventory, lost } = this;
     return { seed, next, retention, tail, listing, manifest, inventory, lost };
+  }
+
+  /** Reads a log that is open, without the checkpoints of other groups. All records before `end` must be durable. */
+  async replay(groups: ReadonlySet<number>, end: number): Promise<void> {
+    const listing = sortNames(await this.files.list(this.directory));
+    this.end = end;
+    // So that a damaged record which such a checkpoint replaces is no error.
+    for (const { group, sequence } of listing.checkpoints) {
+      this.retention.group(group).checkpoint = sequence;
+    }
+    await this.readFiles({
+      checkpoints: listing.checkpoints.filter(({ group }) => groups.has(group)),
+      segments: listing.segments.filter((start) => start < end),
+    });
+    if (this.refusal !== undefined) throw this.refusal.error;
+  }
+
+  private async readFiles({
+    checkpoints,
+    segments,
+  }: Pick<Listing, "checkpoints" | "segments">): Promise<Tail | undefined> {
+    for (const checkpoint of checkpoints) {
+      const path = join(this.directory, checkpoint.name);
+      await readCheckpoint(this.files, path, checkpoint, this.visitor);
+      this.retention.group(checkpoint.group).checkpoint = checkpoint.sequence;
+    }
+    this.next = segments[0] ?? 1;
+    let tail: Tail | undefined;
+    const paths = segments.map((start) => join(this.directory, segmentName(start)));
+    for (const [index, start] of segments.entries()) {
+      this.paths = paths.slice(index);
+      tail = await this.readSegment(start, segments[index + 1] ?? this.end);
+    }
+    return tail;
   }
 
   private async readSegment(start: number, following: number | undefined): Promise<Tail> {
@@ -182,6 +207,7 @@ export class Recovery {
     let offset = HEADER_BYTES;
     [this.markStart, this.markEnd, this.sealed] = [offset, offset, false];
     for (;;) {
+      if (this.next === this.end) return offset;
       const at = offset - window.start;
       const status = cursor.read(window.bytes, window.view, at, window.size - offset, seed);
       if (status === PARTIAL && (await window.extend(offset, cursor.size))) continue;

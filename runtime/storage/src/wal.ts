@@ -19,7 +19,7 @@ import { invariant } from "@quorate/kernel";
 
 import { Batch } from "./batch.ts";
 import { type Visitor } from "./checkpoint-file.ts";
-import { Checkpointer } from "./checkpointer.ts";
+import { Checkpointer, type CheckpointItem } from "./checkpointer.ts";
 import { Files } from "./disk.ts";
 import { diskError, StorageError } from "./errors.ts";
 import { CONTROL_GROUP, frameBytes, MAX_RECORD_BYTES, MAX_PLACEHOLDER_BYTES } from "./frame.ts";
@@ -233,7 +233,7 @@ export class Wal {
    *
    * @throws StorageError the earlier failure; `closed`.
    */
-  checkpoint(group: number, records: Iterable<Uint8Array> | Iterator<Uint8Array>): void {
+  checkpoint(group: number, records: Iterable<CheckpointItem> | Iterator<CheckpointItem>): void {
     this.refuseIfOver();
     invariant(
       group >>> 0 === group && group !== CONTROL_GROUP,
@@ -241,6 +241,26 @@ export class Wal {
     );
     this.retention.group(group).bytes = 0;
     this.checkpointer.begin(group, this.next, records);
+  }
+
+  /** Abandons the unfinished checkpoints of a group, which keeps its earlier records. */
+  abandonCheckpoints(group: number): void {
+    this.checkpointer.abandon(group);
+  }
+
+  /**
+   * Visits the records that some groups have appended so far, as {@link open} would. Other groups may append meanwhile.
+   * @throws StorageError if the log has failed or is damaged; what the visitor throws.
+   */
+  async replay(groups: ReadonlySet<number>, visitor: Visitor): Promise<void> {
+    const end = this.next;
+    await this.durableBelow(end);
+    this.refuseIfOver();
+    const { disk = nodeDisk, directory } = this.options;
+    const recovery = new Recovery(new Files(disk), directory, (group, record) => {
+      if (groups.has(group)) visitor(group, record);
+    });
+    await this.checkpointer.keepFiles(() => recovery.replay(groups, end));
   }
 
   /** Writes all appended records and a mark, abandons unfinished checkpoints, and closes the files. */

@@ -79,6 +79,7 @@ async function prepareNetwork(
     origins,
     tls,
     version: `quorate/${host.version}`,
+    onFatal: host.fail,
   });
   return {
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),

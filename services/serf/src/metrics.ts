@@ -11,11 +11,12 @@ interface ServiceCounters {
   readonly droppedEvents: number;
 }
 
+/** Returns a function that removes the metrics from the registry. */
 export function registerMetrics(
   registry: Registry,
   agent: Agent,
   serviceCounters: () => ServiceCounters,
-): void {
+): () => void {
   const metrics = new SampledMetrics(registry);
   const { counters } = agent;
   const counted = [
@@ -72,4 +73,5 @@ export function registerMetrics(
     },
     ["name"],
   );
+  return () => metrics.close();
 }

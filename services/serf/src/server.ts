@@ -40,6 +40,7 @@ export class SerfService {
   readonly logs: LogHub;
   private readonly options: SerfServiceOptions;
   private readonly rpc: RpcServer;
+  private removeMetrics: (() => void) | undefined;
 
   constructor(options: SerfServiceOptions) {
     const { config, rpcAuthKey: authKey, isOperatorKey, onStopped } = options;
@@ -99,6 +100,7 @@ export class SerfService {
 
   /** Stops without leaving. May be called twice. */
   stop(): void {
+    this.removeMetrics?.();
     this.handlers.stop();
     this.rpc.close();
     this.agent.stop();
@@ -116,7 +118,7 @@ export class SerfService {
   }
 
   registerMetrics(registry: Registry): void {
-    registerMetrics(registry, this.agent, () => ({
+    this.removeMetrics = registerMetrics(registry, this.agent, () => ({
       clients: this.rpc.clients,
       droppedEvents: this.handlers.dropped,
     }));

@@ -29,7 +29,7 @@ export function prepare(
   const spaces = new Map(names.map((name, index) => [name, prepareKeyspace(shared, name, index)]));
   const own = Array.from(spaces, ([name, { keyspace }]) => [name, keyspace] as const);
   // The result of etcd's `prepare`.
-  const main = host.prepared.get(etcd.name) as EtcdService | undefined;
+  const main = host.uses(etcd.name) as EtcdService | undefined;
   const keyspaces = new Map(main === undefined ? own : [[etcd.name, main.keyspace], ...own]);
   const { denialOf } = host;
   const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf });

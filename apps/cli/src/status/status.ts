@@ -88,11 +88,20 @@ function alarmsOf({ nodes }: Survey, group: string): ReadonlyMap<string, readonl
   return raised;
 }
 
+/** One line for each service that has failed on a node. */
+function failuresOf({ nodes }: Survey): readonly string[] {
+  return nodes.flatMap(({ name, report }) => {
+    const failures = Object.entries(report?.failures ?? {});
+    return failures.map(([service, reason]) => `${service} has failed on ${name}: ${reason}`);
+  });
+}
+
 /**
- * Whether every group can commit and has no alarm, and the blockchain has new blocks. Without a group: whether all nodes are healthy, too.
+ * Whether every group can commit and has no alarm, no service has failed, and the blockchain has new blocks. Without a group: whether all nodes are healthy, too.
  */
 export function works(seen: Survey): boolean {
   const { groups, nodes } = seen;
+  if (failuresOf(seen).length > 0) return false;
   if ((chainOf(seen)?.age ?? 0) > STALLED_SECONDS) return false;
   if (groups.length === 0) return nodes.every(({ report }) => report?.healthy === true);
   return groups.every(({ name, quorum }) => quorum && alarmsOf(seen, name).size === 0);
@@ -151,10 +160,12 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
   verdicts.push(...differences.map((difference) => paint("yellow", difference)));
+  verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
 }
 
-function healthOf({ healthy, reason }: NodeReport, group: GroupReport | undefined): Cell {
+function healthOf({ healthy, reason, failures }: NodeReport, group: GroupReport | undefined): Cell {
+  if (group !== undefined && group.name in failures) return { text: "failed", colour: "red" };
   if (!healthy) return { text: reason, colour: "yellow" };
   const alarm = group?.alarms?.[0];
   if (alarm !== undefined) return { text: `ALARM ${alarm}`, colour: "red" };

@@ -26,6 +26,7 @@ function answered(
     pid: 1,
     healthy: true,
     reason: "",
+    failures: {},
     uptimeMs: 61_000,
     members: [],
     gossip: {},

@@ -46,6 +46,7 @@ async function serve(
     reporter: {
       reason: "",
       differences: [],
+      failures: {},
       confirmedReason: unused,
       alarms: unused,
       report: unused,
@@ -53,7 +54,7 @@ async function serve(
     history: { read: unused },
     view: { look: unused, histories: unused },
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },
-    serviceCount: () => ofLaterServices.length,
+    serviceChanges: () => ofLaterServices.length,
     ofServices: () => [],
     operations: () => [...table, own, ...ofLaterServices],
     rules: operatorRules({ clientTls: tls, operators, operatorTokenFile: "" }, assert.fail),

@@ -16,13 +16,13 @@ import { operationRoute } from "./operations.ts";
 export interface RoutesOptions {
   readonly reporter: Pick<
     Reporter,
-    "reason" | "confirmedReason" | "alarms" | "differences" | "report"
+    "reason" | "confirmedReason" | "alarms" | "differences" | "failures" | "report"
   >;
   readonly history: Pick<History, "read">;
   readonly view: Pick<ClusterView, "look" | "histories">;
   readonly registry: Pick<NodeMetrics["registry"], "metrics" | "contentType">;
-  /** Number of services that have started. The next one adds routes. */
-  readonly serviceCount: () => number;
+  /** Increases when a service starts or fails, which changes the routes. */
+  readonly serviceChanges: () => number;
   readonly operations: () => readonly Operation[];
   readonly rules: OperatorRules;
   /** Names under which browsers may reach the port, besides addresses. */
@@ -49,13 +49,13 @@ export function routes(options: RoutesOptions): HttpHandler {
     ["/metrics", get(metrics)],
     ...pageRoutes(),
   ];
-  // Built again when a service has started, not for each request.
+  // Built again after such a change, not for each request.
   let known: ReadonlyMap<string, Route> = new Map();
   let knownServices = -1;
   return router({
     routes: () => {
-      if (knownServices === options.serviceCount()) return known;
-      knownServices = options.serviceCount();
+      if (knownServices === options.serviceChanges()) return known;
+      knownServices = options.serviceChanges();
       const changes = operations().map((each) => [each.path, operationRoute(each, rules)] as const);
       known = new Map([...options.ofServices(), ...table, ...changes]);
       return known;
@@ -73,6 +73,8 @@ async function health(
   const isLocal = parameters.get("serializable") === "true";
   let reason = isLocal ? reporter.reason : await reporter.confirmedReason();
   const excluded = parameters.getAll("exclude");
+  const failure = Object.entries(reporter.failures).find(([name]) => !excluded.includes(name));
+  if (failure !== undefined) reason ||= failure.join(" has failed: ");
   const alarm = [...reporter.alarms().values()].flat().find((name) => !excluded.includes(name));
   if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
   const isHealthy = reason === "";

@@ -40,6 +40,7 @@ class FakeMember {
     pid: 1,
     healthy: true,
     reason: "",
+    failures: {},
     uptimeMs: 1,
     members: [listed("n1", "127.0.0.1:7001")],
     peers: {},

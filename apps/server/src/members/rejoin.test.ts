@@ -37,6 +37,7 @@ function report(lastIndex: number, more: Partial<NodeReport> = {}): NodeReport {
     pid: 1,
     healthy: true,
     reason: "",
+    failures: {},
     uptimeMs: 1,
     members,
     peers: { n1: false, n3: true },

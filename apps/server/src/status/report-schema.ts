@@ -64,6 +64,8 @@ const reportSchema = v.object({
   /** Whether the node can serve, as reported at `/health` apart from alarms. */
   healthy: v.boolean(),
   reason: text,
+  /** Why each service that has failed does not serve, by its name. */
+  failures: v.optional(v.record(v.string(), text), {}),
   uptimeMs: count,
   members: v.array(memberSchema),
   /** Whether there is a connection to each other member. */
@@ -120,6 +122,7 @@ export interface NodeReport {
   readonly pid: number;
   readonly healthy: boolean;
   readonly reason: string;
+  readonly failures: Readonly<Record<string, string>>;
   readonly uptimeMs: number;
   readonly members: readonly MemberReport[];
   readonly peers: Readonly<Record<string, boolean>>;

@@ -1,12 +1,13 @@
 /** The report of a node at `/status`, and the reason at `/health` while it cannot serve. */
 
-import type { Node } from "@quorate/host";
+import type { Group, Node } from "@quorate/host";
 import { formatAddress } from "@quorate/net";
 import type { Member, PreparedService, Service } from "@quorate/service";
 
 import type { ClusterMembers } from "../members/cluster-members.ts";
 import { HTTP, PEER } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
+import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
 import { memoryBytes } from "./memory.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
@@ -37,6 +38,7 @@ export class Reporter {
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly definitions: readonly Service[];
   private readonly services: ReadonlyMap<string, PreparedService>;
+  private readonly supervisor: Pick<Supervisor, "services" | "failures" | "ownerOf">;
   private readonly startedMs = performance.now();
 
   constructor(
@@ -44,27 +46,39 @@ export class Reporter {
     settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept" | "removed">,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     definitions: readonly Service[],
-    services: ReadonlyMap<string, PreparedService>,
+    supervisor: Reporter["supervisor"],
   ) {
     this.node = node;
     this.settings = settings;
     this.members = members;
     this.definitions = definitions;
-    this.services = services;
+    this.services = supervisor.services;
+    this.supervisor = supervisor;
+  }
+
+  /** Why each service that has failed does not serve, by its name. The node is healthy while another one runs. */
+  get failures(): Readonly<Record<string, string>> {
+    return this.supervisor.failures;
+  }
+
+  private get runningGroups(): readonly Group<unknown>[] {
+    return this.node.groups.filter(({ id }) => this.supervisor.ownerOf(id)?.failure === undefined);
   }
 
   /** The reason why the node cannot serve; "" if it can. */
   get reason(): string {
     if (this.phase === "starting") return STARTING;
     if (this.phase !== "serving") return `the node is ${this.phase}`;
-    const faults = this.node.groups.map((group) => this.node.faultOf(group));
+    const [failure] = Object.entries(this.failures);
+    if (failure !== undefined && this.services.size === 0) return failure.join(" has failed: ");
+    const faults = this.runningGroups.map((group) => this.node.faultOf(group));
     return faults.find((fault) => fault !== "") ?? "";
   }
 
   /** The same, confirmed by the leaders of all groups, and by the progress of other services. */
   async confirmedReason(): Promise<string> {
     if (this.reason !== "") return this.reason;
-    const { groups } = this.node;
+    const groups = this.runningGroups;
     const faults = await Promise.all(groups.map((group) => this.node.confirmedFaultOf(group)));
     const stalls = Array.from(this.services.values(), ({ stall }) => stall?.() ?? "");
     return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
@@ -101,6 +115,7 @@ export class Reporter {
       pid: process.pid,
       healthy: reason === "",
       reason,
+      failures: this.failures,
       uptimeMs: Math.round(performance.now() - this.startedMs),
       members: members.list().map((member) => this.memberReport(member)),
       peers: Object.fromEntries(node.peers),

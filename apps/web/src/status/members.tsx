@@ -87,8 +87,9 @@ function nodeCells({ report, reason, http, services }: Member): Cells {
   const { residentBytes = 0, memoryBytes } = report.counters;
   const memory =
     memoryBytes === undefined ? "" : `${size(residentBytes)} of ${size(memoryBytes)} memory`;
+  const failure = Object.entries(report.failures ?? {})[0]?.join(" has failed: ");
   return {
-    Health: health(report.healthy ? alarmsOf(report.groups) : report.reason, memory),
+    Health: health(report.healthy ? (failure ?? alarmsOf(report.groups)) : report.reason, memory),
     "Sends to": Object.entries(report.peers).map(([peer, isUp]) => {
       return isUp ? `${peer} ` : <span key={peer} class="bad">{`not ${peer} `}</span>;
     }),

@@ -22,6 +22,8 @@ export interface Member {
 interface Report {
   readonly healthy: boolean;
   readonly reason: string;
+  /** Why each service that has failed does not serve, by its name. */
+  readonly failures?: Readonly<Record<string, string>>;
   readonly uptimeMs: number;
   readonly peers: Readonly<Record<string, boolean>>;
   readonly groups: readonly Group[];

@@ -40,7 +40,7 @@ export interface LinkOptions {
   readonly mine: (header: Hash, target: bigint) => void;
   /** Why a block of another node was refused. */
   readonly onInvalid: (hash: Hash, reason: string) => void;
-  /** The disk has failed: the node must stop. */
+  /** The disk has failed: the chain cannot go on. */
   readonly onFatal: (error: unknown) => void;
 }
 

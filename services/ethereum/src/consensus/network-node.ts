@@ -56,6 +56,8 @@ export interface NetworkOptions {
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
+  /** The chain cannot go on, and must be closed. */
+  readonly onFatal: (error: unknown) => void;
 }
 
 /**
@@ -129,7 +131,7 @@ export class NetworkNode {
       ask: (request) => this.consensus.request(request, () => {}),
       mine: (header, target) => this.miner.search(header, target),
       onInvalid: (hash, reason) => node.logger.warn({ hash, reason }, "invalid block"),
-      onFatal: (error) => node.abort(error),
+      onFatal: options.onFatal,
     });
     const shared = {
       onError: (error: unknown) => node.logger.error({ err: error }, "a call has failed"),
@@ -172,8 +174,7 @@ export class NetworkNode {
    */
   async listen(address: Address): Promise<Address> {
     const { origins, tls, version, node: host, dataDir, chain, kind, key } = this.options;
-    const { stateHistory } = this.options;
-    const onError = (error: unknown): void => host.abort(error);
+    const { stateHistory, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
     const settings = { ...chain, ...(history && { history }) };
     this.open = await openExecution(dataDir, settings, this.genesis);

@@ -61,6 +61,7 @@ export class Network {
           origins: [],
           tls: undefined,
           version: "test",
+          onFatal,
           ...this.settings,
         });
         return { chain, close: () => chain.close() };

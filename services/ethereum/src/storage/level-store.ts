@@ -24,7 +24,9 @@ export class LevelStore implements Store {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new HostError({
         code: "configuration",
-        reason: `the chain in ${path} cannot be opened: ${reason}`,
+        reason:
+          `the chain in ${path} cannot be opened: ${reason}. ` +
+          "If it is damaged, replace that directory by a copy from another member, which is stopped while it is copied",
       });
     }
     return new LevelStore(database);

@@ -133,7 +133,7 @@ export class Ensemble {
     if (configuration !== this.latest) this.options.onChange(configuration);
     else if (type === "applied") return;
     this.latest = configuration;
-    this.reconciler.run().catch((error: unknown) => this.host.node.abort(error));
+    this.reconciler.run().catch(this.host.fail);
   }
 
   private onRole(): void {

@@ -1,0 +1,141 @@
+/**
+ * One service of a node, through its failures. A service that throws or cannot start is closed, and started again from the
+ * disk after a pause that grows with each failure. The rest of the node goes on.
+ */
+
+import { pause } from "@quorate/calls";
+import type { Node } from "@quorate/host";
+import { type Address, ListenError } from "@quorate/net";
+import type { Logger } from "@quorate/net/logging";
+import type { PreparedService, Service } from "@quorate/service";
+import { ServerError } from "@quorate/service/settings";
+
+export interface SupervisedOptions {
+  readonly definition: Service;
+  readonly node: Pick<Node, "suspend" | "resume">;
+  readonly logger: Logger;
+  /** Creates one run of the service, which reports its failure to `fail`. */
+  readonly prepare: (fail: (error: unknown) => void) => Promise<PreparedService>;
+  /** Resolves when the node has started. */
+  readonly started: Promise<void>;
+  readonly onServing: (addresses: Readonly<Record<string, Address>>) => void;
+  /** @param pauseMs - Time until the next start; undefined if there is none. */
+  readonly onFailed: (error: unknown, pauseMs: number | undefined) => void;
+}
+
+const FIRST_PAUSE_MS = 250;
+/** The longest pause. After a run of this length the pauses begin anew. */
+const MAX_PAUSE_MS = 60_000;
+
+/** The time from `prepare` to a failure or the stop. */
+interface Run {
+  readonly startedMs: number;
+  service?: PreparedService;
+  hasFailed?: true;
+}
+
+export class SupervisedService {
+  readonly definition: Service;
+  /** The ids of its processes. */
+  readonly ids: readonly number[];
+  /** The last error, until the service serves again. */
+  failure: { readonly error: unknown } | undefined;
+  failureCount = 0;
+  private readonly options: SupervisedOptions;
+  private readonly stopping = new AbortController();
+  private run: Run = { startedMs: 0 };
+  /** The step of a start that is in progress. A run that fails is closed after it. */
+  private starting: Promise<unknown> = Promise.resolve();
+  private restarting: Promise<void> = Promise.resolve();
+  private pauseMs = FIRST_PAUSE_MS;
+
+  constructor(options: SupervisedOptions) {
+    const { groupId, groupCount = 1 } = options.definition;
+    this.options = options;
+    this.definition = options.definition;
+    this.ids = Array.from({ length: groupId === 0 ? 0 : groupCount }, (_, at) => groupId + at);
+  }
+
+  /** Undefined before {@link prepare}, and from a failure to the next start. */
+  get service(): PreparedService | undefined {
+    return this.run.hasFailed ? undefined : this.run.service;
+  }
+
+  /** Creates the service. @throws for wrong settings, which no restart mends */
+  async prepare(): Promise<void> {
+    const run: Run = { startedMs: performance.now() };
+    this.run = run;
+    run.service = await this.options.prepare((error) => {
+      if (this.run === run) this.fail(error);
+    });
+    if (this.stopping.signal.aborted) await run.service.close(0);
+  }
+
+  /** Lets the service serve for the first time. @throws ListenError or ServerError, which no restart mends */
+  async listen(): Promise<void> {
+    const listening = this.serve();
+    this.starting = listening.catch(() => {});
+    await listening.catch((error: unknown) => {
+      if (error instanceof ListenError || error instanceof ServerError) throw error;
+      this.fail(error);
+    });
+  }
+
+  fail(error: unknown): void {
+    const { run, stopping } = this;
+    if (run.hasFailed) return;
+    run.hasFailed = true;
+    this.options.node.suspend(this.ids);
+    if (stopping.signal.aborted) return;
+    this.failure = { error };
+    this.failureCount++;
+    if (performance.now() - run.startedMs > MAX_PAUSE_MS) this.pauseMs = FIRST_PAUSE_MS;
+    const isPermanent = error instanceof Error && "isPermanent" in error && !!error.isPermanent;
+    this.options.onFailed(error, isPermanent ? undefined : this.pauseMs);
+    this.restarting = this.restart(isPermanent);
+  }
+
+  async close(graceMs: number): Promise<void> {
+    this.stopping.abort();
+    // A restart that waits for its service to serve ends when that is closed.
+    await this.service?.close(graceMs);
+    await this.restarting;
+  }
+
+  private async serve(): Promise<void> {
+    const addresses = await this.service?.listen();
+    if (addresses === undefined || this.run.hasFailed) return;
+    if (this.failure !== undefined) this.options.logger.info("serves again");
+    this.failure = undefined;
+    this.options.onServing(addresses);
+  }
+
+  private async restart(isPermanent: boolean): Promise<void> {
+    const { logger, started } = this.options;
+    const { signal } = this.stopping;
+    await this.starting;
+    await this.run.service?.close(0).catch((error: unknown) => {
+      logger.error({ err: error }, "the failed service cannot be closed");
+    });
+    delete this.run.service;
+    if (isPermanent) return;
+    await pause(this.pauseMs, { signal });
+    this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS);
+    await started;
+    if (signal.aborted) return;
+    // After this turn, so that a failure finds it in `starting`.
+    this.starting = Promise.resolve()
+      .then(() => this.startAgain())
+      .catch((error: unknown) => this.fail(error));
+    await this.starting;
+  }
+
+  private async startAgain(): Promise<void> {
+    const { signal } = this.stopping;
+    await this.prepare();
+    if (!signal.aborted) await this.options.node.resume(this.ids);
+    if (!signal.aborted) await this.serve();
+    // It may have opened a port after it was closed.
+    if (signal.aborted) await this.run.service?.close(0);
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The processes of a node, by their ids in the log and in messages. One that fails is suspended: it takes no steps and
+ * keeps its records, from which another process with its id can resume while the rest of the node runs.
+ */
+
+import type { Logger } from "@quorate/net/logging";
+import type { Wal } from "@quorate/storage";
+
+import type { Group } from "./group.ts";
+import type { Hosted } from "./hosted-process.ts";
+import { UnusedGroups } from "./quiet-groups.ts";
+
+export class ProcessTable {
+  readonly hosted: Map<number, Hosted> = new Map();
+  /** A suspended group stays until it is replaced, since it lists the members. */
+  readonly groups: Map<number, Group<unknown>> = new Map();
+  /** Ids that cannot be used: those of closed groups, and of groups in the log that were not added before the start. */
+  private readonly taken = new Set<number>();
+  private readonly suspended = new Set<number>();
+  private readonly unused = new UnusedGroups();
+
+  isFree(id: number): boolean {
+    return !this.hosted.has(id) && !this.taken.has(id);
+  }
+
+  /** Returns whether the process can start, which one in place of a suspended process cannot before {@link resume}. */
+  add(id: number, hosted: Hosted, group: Group<unknown> | undefined): boolean {
+    this.hosted.set(id, hosted);
+    if (group !== undefined) this.groups.set(id, group);
+    return !this.suspended.has(id);
+  }
+
+  /** Removes a process for good. */
+  remove(id: number): void {
+    this.hosted.get(id)?.stop();
+    this.hosted.delete(id);
+    this.groups.delete(id);
+    this.taken.add(id);
+  }
+
+  /** Passes a record to its process, when the log is opened. */
+  recover(id: number, record: Uint8Array): void {
+    const hosted = this.hosted.get(id);
+    if (hosted !== undefined) return hosted.recover(record);
+    // Its earlier records have gone to the process, so the rest must not become a checkpoint.
+    if (this.suspended.has(id)) return;
+    this.taken.add(id);
+    this.unused.recover(id, record);
+  }
+
+  /** Ends the recovery of all processes. */
+  async recovered(wal: Wal, logger: Logger): Promise<void> {
+    await Promise.all(Array.from(this.hosted.values(), async (each) => each.recovered?.()));
+    this.unused.keep(wal, logger);
+  }
+
+  suspend(id: number, wal: Wal | undefined): void {
+    const hosted = this.hosted.get(id);
+    if (hosted === undefined) return;
+    const group = this.groups.get(id);
+    if (group !== undefined) group.isStopped = true;
+    this.hosted.delete(id);
+    this.suspended.add(id);
+    // The state may be invalid.
+    wal?.abandonCheckpoints(id);
+    hosted.stop();
+  }
+
+  /** Recovers and starts the processes that have replaced suspended ones with these ids. */
+  async resume(ids: readonly number[], wal: Wal): Promise<void> {
+    const waiting = new Map(
+      [...this.hosted].filter(([id]) => ids.includes(id) && this.suspended.has(id)),
+    );
+    if (waiting.size === 0) return;
+    await wal.replay(new Set(waiting.keys()), (id, record) => waiting.get(id)!.recover(record));
+    for (const [id, hosted] of waiting) {
+      await hosted.recovered?.();
+      // It may have been suspended again.
+      if (this.hosted.get(id) !== hosted) continue;
+      this.suspended.delete(id);
+      hosted.start();
+    }
+  }
+}
