@@ -5,6 +5,7 @@
  */
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { test, type TestContext } from "node:test";
 
 import { NODE_PORTS, PORT_BASE } from "./addresses.ts";
@@ -95,6 +96,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   program: string;
   private readonly flags: readonly string[];
   private readonly portBase: number;
+  private readonly clockFiles = new Map<NodeName, string>();
   private readonly proxies: Network<NodeName> | undefined;
 
   /** Starts no node. */
@@ -150,6 +152,17 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
 
   others(name: NodeName): readonly NodeName[] {
     return this.names.filter((other) => other !== name);
+  }
+
+  /**
+   * Sets the clock of a node ahead of the machine's, or behind it, within a tenth of a second. The first call for a node takes effect
+   * at its next start.
+   */
+  setClock(name: NodeName, aheadMs: number): void {
+    const file = `${this.dataDir(name)}.clock`;
+    fs.writeFileSync(`${file}.next`, String(aheadMs));
+    fs.renameSync(`${file}.next`, file);
+    this.clockFiles.set(name, file);
   }
 
   /** Starts a node; `flags` replace others with the same names. Does not wait until it serves. */
@@ -268,6 +281,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
       program,
       arguments: [...more, ...given, ...secure],
       log: this.logFile(name),
+      clockFile: this.clockFiles.get(name),
     });
   }
 }

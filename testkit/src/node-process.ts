@@ -26,7 +26,11 @@ export interface NodeProcessOptions {
   readonly arguments: readonly string[];
   /** File to which standard error is appended. */
   readonly log: string;
+  /** File with the milliseconds by which the node's clock is ahead. Default: the clock is that of the machine. */
+  readonly clockFile?: string | undefined;
 }
+
+const WRONG_CLOCK = new URL("wrong-clock.js", import.meta.url).href;
 
 /** What a node sends to its parent process. */
 interface Message {
@@ -38,12 +42,13 @@ interface Message {
 export class NodeProcess extends Program {
   private addresses: Message["addresses"] | undefined;
 
-  constructor({ program = COMMAND, arguments: args, log }: NodeProcessOptions) {
+  constructor({ program = COMMAND, arguments: args, log, clockFile }: NodeProcessOptions) {
+    const preload = clockFile === undefined ? [] : ["--import", WRONG_CLOCK];
     // The node stops when the IPC channel closes, so it does not outlive a test that is killed.
     super(
       process.execPath,
-      [program, "serve", ...args],
-      {},
+      [...preload, program, "serve", ...args],
+      { WRONG_CLOCK_FILE: clockFile },
       { stdio: ["ignore", "ignore", "pipe", "ipc"] },
     );
     this.child.on("message", ({ type, addresses }: Message) => {

@@ -93,7 +93,7 @@ export class Group<Result> {
     replica: Replica<VirtualLogVocabulary, Result>,
     virtualLog: VirtualLog,
     onError: (error: unknown) => void,
-    time?: TimeSource,
+    time: TimeSource,
   ) {
     this.clock = new LogClock(time);
     this.onError = onError;
@@ -124,7 +124,9 @@ export class Group<Result> {
 
   /** The time that a command gets now, in milliseconds since 1970. Compare times in {@link machine} only with this one. */
   get nowMs(): number {
-    return this.clock.now(this.replica.execution.timeMs);
+    const logMs = this.replica.execution.timeMs;
+    // The command of a node that has just started or is cut off may reach the log later, with the time of a wrong clock.
+    return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
   }
 
   get isLeader(): boolean {

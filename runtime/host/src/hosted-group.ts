@@ -24,6 +24,7 @@ import type { Logger } from "@quorate/net/logging";
 import type { SharedLog, SharedTransport } from "./driver.ts";
 import { Group } from "./group.ts";
 import { HostedProcess } from "./hosted-process.ts";
+import type { TimeSource } from "./log-clock.ts";
 import type { NodeMetrics } from "./metrics.ts";
 import { sentence } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
@@ -59,6 +60,7 @@ export interface Surroundings {
   readonly log: SharedLog;
   readonly transport: SharedTransport;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
+  readonly clock: TimeSource;
   readonly metrics: NodeMetrics;
   readonly logger: Logger;
   readonly onEvent: (event: NodeEvent) => void;
@@ -119,6 +121,6 @@ export function hostGroup<Result>(
     onFatal: node.onFatal,
     stopped: { type: "rejected", reason: "stopped", leader: undefined, definite: false },
   });
-  const group = new Group(id, name, hosted.driver, replica, log, onError);
+  const group = new Group(id, name, hosted.driver, replica, log, onError, node.clock);
   return { group, hosted };
 }

@@ -3,11 +3,9 @@ import { test } from "node:test";
 
 import { LogClock } from "./log-clock.ts";
 
-test("time continues from a log that is ahead, until the clock of the node has caught up", (t) => {
+test("time continues from a log that is ahead, until the clock of the node has caught up", () => {
   let elapsedMs = 0;
-  t.mock.method(Date, "now", () => 1_000_000 + elapsedMs);
-  t.mock.method(performance, "now", () => elapsedMs);
-  const clock = new LogClock();
+  const clock = new LogClock({ now: () => elapsedMs, wallMs: () => 1_000_000 + elapsedMs });
   assert.equal(clock.now(999_000), 1_000_000);
   assert.equal(clock.now(1_005_000), 1_005_000);
   elapsedMs = 1000;

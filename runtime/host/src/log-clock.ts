@@ -1,9 +1,9 @@
 /**
- * The time of day for the commands of a group: the clock of this node, unless the time of the log is ahead of it.
+ * The time of day for the commands of a group: that of the cluster, unless the time of the log is ahead of it.
  *
- * The time of a log never decreases. After one command from a clock that was ahead, it would stand still until the other
- * clocks have reached it, and nothing would expire. So this clock continues from the time of the log, by the monotonic
- * clock. It runs slightly slower than that one, so that the difference shrinks.
+ * The time of a log never decreases. After a majority of the clocks was ahead, it would stand still until they have reached it
+ * again, and nothing would expire. So this clock continues from the time of the log, by the monotonic clock. It runs
+ * slightly slower than that one, so that the difference shrinks.
  */
 
 /** A difference of one second ends after 100 seconds. */
@@ -13,9 +13,9 @@ const RATE = 0.99;
 export interface TimeSource {
   now(): number;
   wallMs(): number;
+  /** Whether the time of day could not be compared with that of another node. */
+  readonly isUnchecked?: boolean;
 }
-
-const SYSTEM: TimeSource = { now: () => performance.now(), wallMs: () => Date.now() };
 
 export class LogClock {
   readonly source: TimeSource;
@@ -24,7 +24,7 @@ export class LogClock {
   /** When `baseMs` was set, by the monotonic clock. */
   private sinceMs = 0;
 
-  constructor(source: TimeSource = SYSTEM) {
+  constructor(source: TimeSource) {
     this.source = source;
   }
 

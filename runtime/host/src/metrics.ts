@@ -5,8 +5,9 @@ import { Buckets, type Report, SampledMetrics } from "@quorate/net/metrics";
 import type { Wal, WalStatistics } from "@quorate/storage";
 import { collectDefaultMetrics, Counter, Registry } from "prom-client";
 
+import type { ClusterClock } from "./cluster-clock.ts";
 import type { Group, GroupStatus } from "./group.ts";
-import { RoundTrips } from "./round-trips.ts";
+import type { Probes } from "./probes.ts";
 import type { Transport } from "./transport/transport.ts";
 
 const LOG_COUNTERS = [
@@ -72,8 +73,8 @@ export class NodeMetrics {
   readonly syncSeconds: Buckets = new Buckets(SYNC_BOUNDS);
   /** Called with the seconds of each durable write, for services with metrics of their own. */
   readonly syncListeners: Set<(seconds: number) => void> = new Set();
-  /** Round-trip times to peers, for the same services. */
-  readonly roundTrips: RoundTrips = new RoundTrips();
+  /** Called with the seconds of each round trip to a peer, for the same services. */
+  readonly roundTripListeners: Set<(peer: string, seconds: number) => void> = new Set();
   /** What the write-ahead log has done; undefined before the node starts. */
   log: Readonly<WalStatistics> | undefined;
   private transport: Transport | undefined;
@@ -121,7 +122,6 @@ export class NodeMetrics {
 
   observeTransport(transport: Transport): void {
     this.transport = transport;
-    this.roundTrips.attach(transport);
     const { sampled } = this;
     const labels = ["peer"];
     const help = "Whether this node can send to a peer.";
@@ -148,6 +148,21 @@ export class NodeMetrics {
     sampled.counter("quorate_peers_received_bytes_total", "Bytes from all peers.", () => {
       return transport.receivedBytes;
     });
+  }
+
+  observeProbes(probes: Probes, clock: ClusterClock): void {
+    this.sampled.gauge(
+      "quorate_clock_offset_seconds",
+      "Time by which the clock of a member is ahead of the median of all members; negative if behind.",
+      (report) => clock.offsets().forEach((ms, member) => report(ms / 1000, { member })),
+      ["member"],
+    );
+    this.sampled.gauge(
+      "quorate_peer_round_trip_seconds",
+      "Median of the last round trips to a peer.",
+      (report) => probes.roundTripsMs.forEach((ms, peer) => report(ms / 1000, { peer })),
+      ["peer"],
+    );
   }
 
   observeGroups(groups: () => readonly Group<unknown>[]): void {

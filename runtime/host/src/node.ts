@@ -8,6 +8,7 @@ import { createLogger, type Logger } from "@quorate/net/logging";
 import { DataDirectory, type Wal } from "@quorate/storage";
 
 import { AnnouncedPorts, type Ports } from "./announced-ports.ts";
+import { ClusterClock } from "./cluster-clock.ts";
 import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
 import { checkDamage } from "./damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "./driver.ts";
@@ -22,6 +23,7 @@ import { departureOf, foundingEngines, isJoining, otherVoters } from "./membersh
 import { NodeMetrics } from "./metrics.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { PeerAddresses } from "./peer-addresses.ts";
+import { Probes } from "./probes.ts";
 import { ProcessTable } from "./process-table.ts";
 import { QuietGroups } from "./quiet-groups.ts";
 import { Refusals } from "./refusals.ts";
@@ -53,6 +55,9 @@ export class Node {
   readonly warnings: PeerWarnings;
   /** Ports and URLs for clients that members have announced, this node included. */
   readonly announced: AnnouncedPorts = new AnnouncedPorts();
+  /** The time of day on which the members agree. Services take the time from it, not from `Date`. */
+  readonly clock: ClusterClock;
+  readonly probes: Probes;
 
   private readonly addresses: PeerAddresses;
   private readonly founders: readonly NodeId[];
@@ -111,6 +116,9 @@ export class Node {
     this.warnings = new PeerWarnings((from, text, cause) => {
       this.logger.warn(cause === undefined ? { from } : { from, err: cause }, text);
     });
+    this.clock = new ClusterClock(this.name);
+    this.probes = new Probes(this.clock, this.logger, this.metrics.roundTripListeners);
+    this.metrics.observeProbes(this.probes, this.clock);
     this.metrics.observeGroups(() => this.groups);
     this.metrics.observeWarnings(this.warnings);
   }
@@ -196,6 +204,7 @@ export class Node {
       log: this.log,
       transport: this.sender,
       turn: this.turn,
+      clock: this.clock,
       metrics: this.metrics,
       logger: this.logger,
       onEvent: this.options.onEvent ?? (() => {}),
@@ -366,6 +375,7 @@ export class Node {
         logger.debug({ peer, state }, "peer");
         if (state === "up") {
           this.refusals.accept(peer);
+          this.probes.sendTo(peer);
           this.announced.sendTo(peer);
           this.addresses.sendTo([peer]);
         } else if (state === "unreachable") {
@@ -377,6 +387,7 @@ export class Node {
     });
     this.transport = transport;
     for (const [id, each] of this.processes.hosted) transport.register(id, each);
+    this.probes.attach(transport);
     this.announced.attach(transport);
     this.addresses.attach(transport);
     this.metrics.observeTransport(transport);
@@ -431,6 +442,7 @@ export class Node {
 
   private async release(): Promise<void> {
     this.health.stop();
+    this.probes.stop();
     clearInterval(this.savingDisks);
     const closed = await Promise.allSettled([this.transport?.close(), this.wal?.close()]);
     await this.saveDisks();

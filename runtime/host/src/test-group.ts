@@ -6,6 +6,7 @@
 import type { PeerStatus, StateMachine } from "@quorate/consensus";
 import { createLogger } from "@quorate/net/logging";
 
+import { ClusterClock } from "./cluster-clock.ts";
 import type { Group, GroupStatus } from "./group.ts";
 import { hostGroup } from "./hosted-group.ts";
 import type { Hosted } from "./hosted-process.ts";
@@ -49,6 +50,7 @@ export class TestGroup<Result> {
         },
         transport: { send: () => {} },
         turn: { whenDrained: defer, atEnd: defer },
+        clock: new ClusterClock("n1"),
         metrics: new NodeMetrics(),
         logger: createLogger("n1", "error"),
         onEvent: () => {},

@@ -49,7 +49,11 @@ async function setUp(t: TestContext) {
   atEnd(t, stop);
   const start = async (keyspaces: Readonly<Record<string, Keyspace>>): Promise<Manager> => {
     const server = new TransactionServer({
-      node: { logger: node.logger, metrics: { registry: new Registry() } },
+      node: {
+        clock: { wallMs: Date.now },
+        logger: node.logger,
+        metrics: { registry: new Registry() },
+      },
       group,
       ledger,
       keyspaces: new Map(Object.entries(keyspaces)),

@@ -42,7 +42,10 @@ import { isTemporary } from "./participants/temporary.ts";
 import { perform, systemTimers } from "./tasks.ts";
 
 export interface TransactionServerOptions {
-  readonly node: Pick<Node, "logger"> & { readonly metrics: Pick<Node["metrics"], "registry"> };
+  readonly node: Pick<Node, "logger"> & {
+    readonly clock: Pick<Node["clock"], "wallMs">;
+    readonly metrics: Pick<Node["metrics"], "registry">;
+  };
   readonly group: Group<LedgerResult>;
   readonly ledger: Ledger;
   /** Key spaces by the name that clients use. */
@@ -88,7 +91,7 @@ export class TransactionServer {
     this.coordinator = new Coordinator({
       name: randomBytes(6).toString("hex"),
       replica: this.replica,
-      timers: systemTimers,
+      timers: { ...systemTimers, wallMs: node.clock.wallMs },
       keyspaces: own,
       onError,
     });

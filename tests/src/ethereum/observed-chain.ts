@@ -47,6 +47,11 @@ export class ObservedChain {
     await this.reaches(name, height);
   }
 
+  /** Waits until a node has so many more blocks. */
+  async grows(name: NodeName, blocks: bigint): Promise<void> {
+    await this.reaches(name, (await this.heightOf(name)) + blocks);
+  }
+
   /** Waits until each node has a block that must stay, and compares the nodes. */
   async agrees(): Promise<void> {
     const { names } = this.cluster;

@@ -10,6 +10,7 @@ import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { type Cell, type Column, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { counted, duration, timeOfDay } from "../terminal/units.ts";
+import { wrongClocks } from "./clocks.ts";
 import { type GroupSurvey, type Survey, survey } from "./survey.ts";
 
 export interface StatusFlags extends ClusterFlags {
@@ -159,7 +160,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   const chain = chainOf(seen);
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
-  verdicts.push(...differences.map((difference) => paint("yellow", difference)));
+  verdicts.push(...[...differences, ...wrongClocks(seen)].map((line) => paint("yellow", line)));
   verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
 }

@@ -76,6 +76,10 @@ const reportSchema = v.object({
   settings: v.optional(v.record(v.string(), text), {}),
   /** One sentence for each of them in which a peer differs. */
   differences: v.optional(v.array(text), []),
+  /** Median of the last round trips to each connected member. */
+  roundTripsMs: v.optional(v.record(v.string(), count), {}),
+  /** The members with a wrong clock, and the time by which it is ahead of the others; negative if behind. */
+  wrongClocksMs: v.optional(v.record(v.string(), count), {}),
   groups: v.array(groupSchema),
   /** The members' states by gossip: name → state. */
   gossip: v.optional(v.record(v.string(), text), {}),
@@ -129,6 +133,8 @@ export interface NodeReport {
   readonly met: readonly string[];
   readonly settings: Readonly<Record<string, string>>;
   readonly differences: readonly string[];
+  readonly roundTripsMs?: Readonly<Record<string, number>>;
+  readonly wrongClocksMs?: Readonly<Record<string, number>>;
   readonly groups: readonly GroupReport[];
   readonly gossip: Readonly<Record<string, string>>;
   readonly stats: Readonly<Record<string, Readonly<Record<string, number>>>>;

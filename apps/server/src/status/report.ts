@@ -122,6 +122,8 @@ export class Reporter {
       met: node.met,
       settings: Object.fromEntries(node.settings.map(({ name, value }) => [name, value])),
       differences: this.differences,
+      roundTripsMs: Object.fromEntries(node.probes.roundTripsMs),
+      wrongClocksMs: Object.fromEntries(node.probes.wrongClocksMs),
       groups: this.groups(),
       gossip: this.gossip(),
       stats: this.stats(),

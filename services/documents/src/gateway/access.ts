@@ -16,8 +16,11 @@ export type Permission =
 
 export type Granted = Extract<Permission, { type: "granted" }>;
 
-/** @param token - Empty if the client sent none. */
-export type Access = (document: string, token: string) => Promise<Permission>;
+/**
+ * @param token - Empty if the client sent none.
+ * @param nowMs - Milliseconds since 1970.
+ */
+export type Access = (document: string, token: string, nowMs: number) => Promise<Permission>;
 
 /** Everyone may read and write everything. */
 export const openAccess: Access = () => {
@@ -40,10 +43,13 @@ export function tokenAccess(key: Uint8Array): Access {
       `a key for tokens has at least ${KEY_BYTES} bytes, this one ${key.length}`,
     );
   }
-  return async (document, token) => {
+  return async (document, token, nowMs) => {
     if (token === "") return denied("a token is needed");
     try {
-      const { payload } = await jwtVerify(token, key, { algorithms: ["HS256"] });
+      const { payload } = await jwtVerify(token, key, {
+        algorithms: ["HS256"],
+        currentDate: new Date(nowMs),
+      });
       const { documents, access = "write", exp } = payload;
       const names: readonly unknown[] = Array.isArray(documents) ? documents : [documents];
       if (!names.some((name) => covers(name, document))) {

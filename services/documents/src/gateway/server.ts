@@ -85,9 +85,10 @@ export class DocumentServer {
       documents,
       quotaBytes: settings.documentsBytes,
       rate: settings.documentsRate,
-      clock: systemClock,
+      clock: { ...systemClock, wallMs: node.clock.wallMs },
       randomId: () => randomInt(1, 2 ** 32),
-      authorize: (name, token, reply, fail) => void access(name, token).then(reply, fail),
+      authorize: (name, token, reply, fail) =>
+        void access(name, token, node.clock.wallMs()).then(reply, fail),
       onOutcome: (outcome) => this.metrics.count(outcome),
       onError,
       atEnd: (write) => node.turn.atEnd(write),

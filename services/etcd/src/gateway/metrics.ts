@@ -13,7 +13,7 @@ import { type CallCounts, CODE_NAMES, type MethodCounts } from "./call-counts.ts
 import { observeNode } from "./node-metrics.ts";
 
 export interface MetricSources {
-  readonly node: Pick<Node["metrics"], "syncListeners" | "traffic" | "roundTrips">;
+  readonly node: Pick<Node["metrics"], "syncListeners" | "traffic" | "roundTripListeners">;
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
   readonly counts: CallCounts;

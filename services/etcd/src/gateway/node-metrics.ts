@@ -21,7 +21,7 @@ const ROUND_TRIP_BUCKETS = Array.from({ length: 16 }, (_, exponent) => 2 ** expo
 /** Returns a function that ends the measurements. */
 export function observeNode(
   sampled: SampledMetrics,
-  node: Pick<Measured, "syncListeners" | "traffic" | "roundTrips">,
+  node: Pick<Measured, "syncListeners" | "traffic" | "roundTripListeners">,
 ): () => void {
   const syncs = new Buckets(BUCKETS);
   for (const [name, help] of DURATIONS) {
@@ -34,12 +34,13 @@ export function observeNode(
   sampled.histogram(ROUND_TRIP, "Round-trip time of a probe to a peer.", () => {
     return Array.from(roundTrips, ([To, buckets]) => ({ labels: { To }, buckets }));
   });
-  const stopProbes = node.roundTrips.listen((peer, seconds) => {
+  const observeRoundTrip = (peer: string, seconds: number): void => {
     if (!roundTrips.has(peer)) roundTrips.set(peer, new Buckets(ROUND_TRIP_BUCKETS));
     roundTrips.get(peer)!.observe(seconds);
-  });
+  };
+  node.roundTripListeners.add(observeRoundTrip);
   return () => {
-    stopProbes();
+    node.roundTripListeners.delete(observeRoundTrip);
     node.syncListeners.delete(observe);
   };
 }

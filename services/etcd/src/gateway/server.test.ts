@@ -234,7 +234,7 @@ test("metrics have etcd's names", async () => {
   watch.create("counted");
   await watch.response();
   await new Promise<void>((resolve) => {
-    const stop = member.node.metrics.roundTrips.listen(() => resolve(stop()));
+    member.node.metrics.roundTripListeners.add(() => resolve(undefined));
   });
   const text = await member.node.metrics.registry.metrics();
   const value = (name: string): number => {

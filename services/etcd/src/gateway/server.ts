@@ -112,7 +112,7 @@ export class EtcdServer {
     const token = options.clusterToken ?? "quorate";
     const memberList = memberListOf(options, token);
     const headers = new Headers(memberList, () => group.log.term);
-    this.tokens = tokensFor(store, options.tokens);
+    this.tokens = tokensFor(store, node.clock.wallMs, options.tokens);
     const callers = new Callers(store, this.tokens);
     const clocks = { clock: systemClock, requestClock: options.requestClock };
     const parts = { router: this.server, group, store, headers, callers, onError, ...clocks };

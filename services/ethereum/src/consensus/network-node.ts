@@ -106,6 +106,7 @@ export class NetworkNode {
   private stake: OwnStake | undefined;
   private readonly incoming = new IncomingTransactions();
   private repeating: NodeJS.Timeout | undefined;
+  private awaitingClock: NodeJS.Timeout | undefined;
 
   constructor(options: NetworkOptions) {
     const { node, ids, kind, validators, key, downtimeBlocks } = options;
@@ -238,7 +239,8 @@ export class NetworkNode {
     const height = numberOf(chain.head);
     const ageSeconds = Math.max(
       0,
-      Math.floor(Date.now() / 1000) - Number(chain.head.block.header.timestamp),
+      Math.floor(this.options.node.clock.wallMs() / 1000) -
+        Number(chain.head.block.header.timestamp),
     );
     return {
       height,
@@ -255,6 +257,7 @@ export class NetworkNode {
   async close(): Promise<void> {
     this.isClosed = true;
     clearInterval(this.repeating);
+    clearTimeout(this.awaitingClock);
     await this.miner.close();
     await this.endpoint?.close();
     // Outputs of the engine wait for the data, which was never opened otherwise.
@@ -283,13 +286,17 @@ export class NetworkNode {
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
-    while (performance.now() < deadline && !isRecent(chain.head)) await pause(POLL_MS);
+    while (performance.now() < deadline && !this.isRecent(chain.head)) await pause(POLL_MS);
+  }
+
+  private isRecent({ block }: ExecutedBlock): boolean {
+    return this.options.node.clock.wallMs() - Number(block.header.timestamp) * 1000 < RECENT_MS;
   }
 
   /** Tells both processes what they cannot know. */
   private inform(): void {
     const peers = [...this.options.node.peers.keys()];
-    this.consensus.request({ type: "clock", unixMs: Date.now() }, () => {});
+    this.sendTime();
     this.consensus.request({ type: "peers", peers }, () => {});
     this.gossip.request({ type: "peers", peers }, () => {});
     this.own?.sendAgain();
@@ -302,9 +309,21 @@ export class NetworkNode {
     });
   }
 
+  /**
+   * A validator with a wrong clock would sign a block that the others reject, and keep it. So it waits until it has
+   * compared its clock with that of a peer, without which the chain could not go on anyway.
+   */
+  private sendTime(): void {
+    const { clock } = this.options.node;
+    clearTimeout(this.awaitingClock);
+    if (clock.isUnchecked && this.engine.validators.length > 1) {
+      this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);
+    } else this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
+  }
+
   private async rejoin(): Promise<void> {
     // An old state may still list this node as a validator.
-    if (this.stake === undefined || !isRecent(this.open!.client.chain.head)) return;
+    if (this.stake === undefined || !this.isRecent(this.open!.client.chain.head)) return;
     await this.stake.rejoin(this.engine.validators);
   }
 
@@ -320,10 +339,6 @@ export class NetworkNode {
 function chainOf({ kind, chain, validators }: NetworkOptions): ChainSettings {
   if (kind !== "proof-of-stake") return chain;
   return { ...chain, genesis: withStakes(chain.genesis, validators) };
-}
-
-function isRecent({ block }: ExecutedBlock): boolean {
-  return Date.now() - Number(block.header.timestamp) * 1000 < RECENT_MS;
 }
 
 /** @throws HostError if the disk cannot be used, or ForeignChain. */

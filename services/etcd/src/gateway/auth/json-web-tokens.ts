@@ -66,18 +66,20 @@ const VERIFY_ONLY: Failure = {
 
 export class JsonWebTokens implements Tokens {
   private readonly accounts: () => Accounts;
+  private readonly wallMs: () => number;
   private readonly options: JwtOptions;
   private readonly checked = new BoundedMap<string, Claims>(REMEMBERED);
 
-  constructor(accounts: () => Accounts, options: JwtOptions) {
+  constructor(accounts: () => Accounts, wallMs: () => number, options: JwtOptions) {
     this.accounts = accounts;
+    this.wallMs = wallMs;
     this.options = options;
   }
 
   issue({ name }: User): string | Failure {
     const { method, key, ttlMs } = this.options;
     if (key.type === "public") return VERIFY_ONLY;
-    const exp = Math.floor((Date.now() + ttlMs) / 1000);
+    const exp = Math.floor((this.wallMs() + ttlMs) / 1000);
     const claims: Claims = { exp, revision: this.accounts().revision, username: name };
     const text = [{ alg: method, typ: "JWT" }, claims]
       .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
@@ -89,7 +91,7 @@ export class JsonWebTokens implements Tokens {
     const claims = this.checked.get(token) ?? this.read(token);
     if (claims === undefined) return undefined;
     if (mayBeOld) return { user: claims.username, authRevision: this.accounts().revision };
-    if (claims.exp * 1000 <= Date.now()) return undefined;
+    if (claims.exp * 1000 <= this.wallMs()) return undefined;
     return { user: claims.username, authRevision: claims.revision };
   }
 

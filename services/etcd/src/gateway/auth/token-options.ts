@@ -24,11 +24,16 @@ const MINUTES = 60_000;
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: MINUTES, h: 60 * MINUTES };
 const SIMPLE: TokenOptions = { type: "simple", ttlMs: 5 * MINUTES };
 
-export function tokensFor(store: EtcdStore, options: TokenOptions = SIMPLE): Tokens {
+/** @param wallMs - The time of day, on which all members must agree. */
+export function tokensFor(
+  store: EtcdStore,
+  wallMs: () => number,
+  options: TokenOptions = SIMPLE,
+): Tokens {
   const accounts = () => store.accounts;
   return options.type === "jwt"
-    ? new JsonWebTokens(accounts, options)
-    : new SimpleTokens(accounts, options.ttlMs);
+    ? new JsonWebTokens(accounts, wallMs, options)
+    : new SimpleTokens(accounts, wallMs, options.ttlMs);
 }
 
 /**

@@ -32,7 +32,7 @@ function pem(key: KeyObject): string {
 test("a simple token expires when it is not used, and only then", (t) => {
   t.mock.timers.enable({ apis: ["Date", "setInterval"], now: 1_000_000 });
   const store = storeWithRoot();
-  const tokens = tokensFor(store, { type: "simple", ttlMs: 1000 });
+  const tokens = tokensFor(store, () => Date.now(), { type: "simple", ttlMs: 1000 });
   const token = tokens.issue(store.accounts.user("root")!);
   assert.ok(typeof token === "string");
   for (let i = 0; i < 5; i++) {
@@ -48,7 +48,7 @@ test("a simple token expires when it is not used, and only then", (t) => {
 test("a simple token from a clock that was ahead is refused after the correction", (t) => {
   t.mock.timers.enable({ apis: ["Date", "setInterval"], now: 5_000_000 });
   const store = storeWithRoot();
-  const tokens = tokensFor(store, { type: "simple", ttlMs: 1000 });
+  const tokens = tokensFor(store, () => Date.now(), { type: "simple", ttlMs: 1000 });
   const token = tokens.issue(store.accounts.user("root")!);
   assert.ok(typeof token === "string");
   t.mock.timers.setTime(4_999_500);
@@ -78,9 +78,17 @@ test("JSON web tokens are valid until they expire, for the key and the method th
   for (const [method, { privateKey, publicKey }] of pairs) {
     const begin = `jwt,sign-method=${method},ttl=1m30s`;
     const key = file(`${method}.pem`, pem(privateKey));
-    const signing = tokensFor(store, readTokenOptions(`${begin},priv-key=${key}`));
+    const signing = tokensFor(
+      store,
+      () => Date.now(),
+      readTokenOptions(`${begin},priv-key=${key}`),
+    );
     const shown = file(`${method}-public.pem`, pem(publicKey));
-    const checking = tokensFor(store, readTokenOptions(`${begin},pub-key=${shown}`));
+    const checking = tokensFor(
+      store,
+      () => Date.now(),
+      readTokenOptions(`${begin},pub-key=${shown}`),
+    );
     const token = signing.issue(user);
     assert.ok(typeof token === "string");
     assert.ok(typeof checking.issue(user) !== "string", "a public key signs nothing");
@@ -88,7 +96,11 @@ test("JSON web tokens are valid until they expire, for the key and the method th
     for (const tokens of [signing, checking]) assert.deepEqual(tokens.callerOf(token), expected);
     const [header, payload, signature] = token.split(".");
     const none = Buffer.from('{"alg":"none"}').toString("base64url");
-    const secret = tokensFor(store, readTokenOptions(`jwt,sign-method=HS256,priv-key=${shown}`));
+    const secret = tokensFor(
+      store,
+      () => Date.now(),
+      readTokenOptions(`jwt,sign-method=HS256,priv-key=${shown}`),
+    );
     const forged = secret.issue(user);
     assert.ok(typeof forged === "string");
     for (const other of [

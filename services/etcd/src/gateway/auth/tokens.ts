@@ -28,13 +28,15 @@ interface Login {
 
 export class SimpleTokens implements Tokens {
   private readonly accounts: () => Accounts;
+  private readonly wallMs: () => number;
   private readonly ttlMs: number;
   private readonly logins = new Map<string, Login>();
   private readonly timer: NodeJS.Timeout;
 
   /** @param ttlMs - Time without a use after which a token expires. */
-  constructor(accounts: () => Accounts, ttlMs: number) {
+  constructor(accounts: () => Accounts, wallMs: () => number, ttlMs: number) {
     this.accounts = accounts;
+    this.wallMs = wallMs;
     this.ttlMs = ttlMs;
     this.timer = setInterval(() => this.forget(), ttlMs);
     this.timer.unref();
@@ -42,7 +44,7 @@ export class SimpleTokens implements Tokens {
 
   issue({ name, since }: User): string {
     const user = Buffer.from(name).toString("base64url");
-    const claims = `${user}.${since}.${Date.now()}`;
+    const claims = `${user}.${since}.${this.wallMs()}`;
     return `${claims}.${signatureOf(claims, this.accounts().secret)}`;
   }
 
@@ -50,7 +52,7 @@ export class SimpleTokens implements Tokens {
     const accounts = this.accounts();
     const login = this.logins.get(token) ?? read(token, accounts.secret);
     if (login === undefined) return undefined;
-    const now = Date.now();
+    const now = this.wallMs();
     const { name, since, secret, usedMs } = login;
     const isCurrent = secret === accounts.secret && accounts.user(name)?.since === since;
     // A token from a clock that was ahead would otherwise be valid until that time.
@@ -68,7 +70,7 @@ export class SimpleTokens implements Tokens {
   }
 
   private forget(): void {
-    const least = Date.now() - this.ttlMs;
+    const least = this.wallMs() - this.ttlMs;
     for (const [token, { usedMs }] of this.logins) if (usedMs < least) this.logins.delete(token);
   }
 }
