@@ -108,7 +108,8 @@ const LAYERS = {
   ],
   package: [
     "kernel",
-    "protocols/consensus",
+    "protocols/*",
+    "lab",
     "runtime/storage",
     "runtime/net",
     "runtime/host",

@@ -117,7 +117,12 @@ let scratch: Writer | undefined = new Writer();
 /** Maximum size of a buffer that is kept for reuse. */
 const SCRATCH_BYTES = 4 << 20;
 
-/** Encodes one value into bytes of its own. */
+/**
+ * Encodes one value into bytes of its own.
+ *
+ * @example
+ * encode(text, "a").length; // 2
+ */
 export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
   // A codec may itself encode a part of its value.
   const writer = scratch ?? new Writer();
@@ -129,7 +134,12 @@ export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
   return encoded;
 }
 
-/** Decodes one value, which must use all of `bytes`. */
+/**
+ * Decodes one value, which must use all of `bytes`.
+ *
+ * @example
+ * decode(uint, encode(uint, 300)); // 300
+ */
 export function decode<T>(codec: Codec<T>, bytes: Uint8Array): T {
   const reader = new Reader(bytes);
   const value = codec.read(reader);
@@ -236,7 +246,12 @@ export const text: Codec<string> = {
   read: (reader) => readUtf8(reader, uint.read(reader)),
 };
 
-/** A list of values with their number as a prefix. Each item must have at least one byte. */
+/**
+ * A list of values with their number as a prefix. Each item must have at least one byte.
+ *
+ * @example
+ * const names = list(text);
+ */
 export function list<T>(item: Codec<T>): Codec<readonly T[]> {
   return {
     write(writer, values) {
@@ -253,7 +268,12 @@ export function list<T>(item: Codec<T>): Codec<readonly T[]> {
   };
 }
 
-/** A value that may be `undefined`. */
+/**
+ * A value that may be `undefined`.
+ *
+ * @example
+ * const leader = option(text);
+ */
 export function option<T>(item: Codec<T>): Codec<T | undefined> {
   return {
     write(writer, value) {
@@ -283,7 +303,12 @@ export function oneOf<const T extends string>(words: readonly T[]): Codec<T> {
 /** One codec for each field of `T`; an optional field is encoded as `T | undefined`. */
 export type Fields<T> = { readonly [K in keyof T]-?: Codec<T[K]> };
 
-/** An object with these fields, encoded in order. */
+/**
+ * An object with these fields, encoded in order.
+ *
+ * @example
+ * const point = struct({ x: int, y: int });
+ */
 export function struct<T extends object>(fields: Fields<T>): Codec<T> {
   const keys = Object.keys(fields);
   const codecs = Object.values(fields) as Codec<unknown>[];
@@ -304,6 +329,9 @@ export function struct<T extends object>(fields: Fields<T>): Codec<T> {
 /**
  * A union with the discriminator `type`. Each member has a tag. Tags are part of the protocol:
  * append, never renumber.
+ *
+ * @example
+ * const message = union({ ping: [1, { round: uint }], bye: [2, {}] });
  */
 export function union<T extends { readonly type: string }>(members: {
   readonly [K in T["type"]]: readonly [

@@ -113,7 +113,7 @@ export interface Symmetry {
 export interface Model<V extends Vocabulary, P extends Process<V>, H = undefined> {
   readonly nodes: readonly NodeId[];
   /** Creates the process of a node with an empty disk. */
-  create(node: NodeId): P;
+  create(node: NodeId): P & Process<V>;
   readonly network: Network;
   /** Formats messages and requests in counterexamples; default: as plain data. */
   readonly format?: ActionFormat<V>;

@@ -82,7 +82,13 @@ interface Breach {
 const MAX_STATES = 200_000_000;
 const REPORT_EVERY = 1 << 13;
 
-/** Searches a model. The result is deterministic. */
+/**
+ * Searches a model. The result is deterministic.
+ *
+ * @example
+ * const create = () => ({ onStart() {}, onMessage() {} });
+ * check({ nodes: ["a", "b"], create, network: "merging", budgets: { crashes: 1 } }).coverage; // "exhaustive"
+ */
 export function check<V extends Vocabulary, P extends Process<V>, H = undefined>(
   model: Model<V, P, H>,
   options: CheckOptions<V> = {},

@@ -56,6 +56,10 @@ const TURN = 20_000;
  * Checks a history of a key-value store, given as text or as parsed values.
  *
  * @throws HistoryError if it cannot be read.
+ * @example
+ * const put = { client: "a", type: "put", key: "k", value: "1", call: 0, ret: 1, status: "ok" };
+ * const get = { client: "a", type: "get", key: "k", value: null, call: 2, ret: 3, status: "ok" };
+ * judge([put, get]).verdict; // "illegal"
  */
 export function judge(
   history: string | readonly Operation[],
@@ -78,6 +82,16 @@ export function judge(
  * Checks calls to one object with any {@link Model}. The key of the verdict is "".
  *
  * @param calls - Without those that definitely had no effect.
+ * @example
+ * const tickets = {
+ *   name: "tickets",
+ *   initial: 0,
+ *   apply: (last, ticket) => (ticket === last + 1 ? ticket : undefined),
+ *   hash: (last) => last,
+ *   equal: (a, b) => a === b,
+ *   traits: (ticket) => ({ effect: String(ticket), readOnly: false }),
+ * };
+ * judgeCalls(tickets, [{ op: 2, call: 0, ret: 1 }, { op: 1, call: 2, ret: 3 }]).verdict; // "illegal"
  */
 export function judgeCalls<State, Op>(
   model: Model<State, Op>,

@@ -20,6 +20,12 @@ export interface Token {
  * Records operations. The caller gives the times, all from one clock (virtual time, or a counter):
  * `call` before the request is sent, `ret` after the response is received. Operations that are
  * never ended have an unknown outcome.
+ *
+ * @example
+ * const recorder = new Recorder();
+ * const token = recorder.invoke("ada", { type: "put", key: "k", value: "1" }, 0);
+ * recorder.complete(token, 5);
+ * judge(recorder.history()).verdict; // "linearizable"
  */
 export class Recorder {
   private readonly operations: Operation[] = [];

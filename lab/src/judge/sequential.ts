@@ -53,6 +53,10 @@ interface Chain {
  * Checks a history of a key-value store, given as text or as parsed values.
  *
  * @throws HistoryError if it cannot be read.
+ * @example
+ * const put = { client: "a", type: "put", key: "k", value: "1", call: 0, ret: 1, status: "ok" };
+ * const get = { client: "a", type: "get", key: "k", value: null, call: 2, ret: 3, status: "ok" };
+ * judgeSequential([put, get]).verdict; // "illegal"
  */
 export function judgeSequential(
   history: string | readonly Operation[],

@@ -14,7 +14,7 @@ export interface SimulationOptions<
   readonly seed: number;
   readonly nodes: readonly NodeId[];
   /** Creates a node's process at each start. `release` is the number of upgrades of that node. */
-  readonly create: (id: NodeId, release: number) => P;
+  readonly create: (id: NodeId, release: number) => P & Process<V>;
   /** Whether to freeze messages and records, which detects protocols that change them. */
   readonly freeze?: boolean;
   readonly onNote?: (node: NodeId, note: V["Note"]) => void;

@@ -31,6 +31,7 @@ import { NO_FAULTS } from "./conditions.ts";
 
 const NO_DELAYS: readonly number[] = [];
 
+/** @example new Simulation({ seed: 1, nodes: ["a"], create: () => ({ onStart() {}, onMessage() {} }) }).runFor(1000); */
 export class Simulation<V extends Vocabulary, P extends Process<V>> {
   now = 0;
   steps = 0;
@@ -348,10 +349,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return true;
   }
 
-  /**
-   * Decides whether to call `onIdle`. If more events are due at the same time, it is sometimes postponed, so that
-   * different batches are tested.
-   */
+  /** Calls `onIdle`. If more events are due at the same time, it is sometimes postponed, to test different batches. */
   private idle(host: Host<V, P>, process: P): boolean {
     const busy = this.queue.peek()?.time === this.now && this.choices.busy(host.index);
     if (busy) this.schedule(0, "idle", host, host.self, undefined, 0);

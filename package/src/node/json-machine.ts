@@ -7,8 +7,9 @@
  */
 
 import type { Applied, SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
-import { bool, type Codec, crc32c, invariant, MalformedInput } from "@quorate/kernel";
+import { bool, type Codec, crc32c, invariant } from "@quorate/kernel";
 
+import { JsonSink, JsonSource } from "./json-snapshot.ts";
 import { applyChanges, type Change } from "./json.ts";
 
 /** The value that changes apply to. */
@@ -37,8 +38,6 @@ interface Stored {
 
 /** Time after which a node loses its turn: it may have failed. */
 export const TURN_MS = 1000;
-/** Length of a piece of a snapshot. */
-const PIECE_BYTES = 1 << 20;
 
 export class JsonMachine implements StateMachine<boolean> {
   /** Whether a proposal was accepted. */
@@ -62,16 +61,7 @@ export class JsonMachine implements StateMachine<boolean> {
   }
 
   snapshot(): SnapshotSource {
-    let rest: Uint8Array | undefined = this.bytes();
-    return {
-      next: () => {
-        if (rest === undefined || rest.length === 0) return undefined;
-        const piece = rest.subarray(0, PIECE_BYTES);
-        rest = rest.subarray(PIECE_BYTES);
-        return piece;
-      },
-      close: () => (rest = undefined),
-    };
+    return new JsonSource(this.stored);
   }
 
   receive(): SnapshotSink {
@@ -94,23 +84,5 @@ export class JsonMachine implements StateMachine<boolean> {
 
   private bytes(): Uint8Array {
     return Buffer.from(JSON.stringify(this.stored));
-  }
-}
-
-class JsonSink implements SnapshotSink {
-  state: unknown;
-  private readonly pieces: Uint8Array[] = [];
-
-  write(piece: Uint8Array): void {
-    // The bytes belong to the caller.
-    this.pieces.push(piece.slice());
-  }
-
-  finish(): void {
-    try {
-      this.state = JSON.parse(Buffer.concat(this.pieces).toString());
-    } catch {
-      throw new MalformedInput("a snapshot that is not JSON");
-    }
   }
 }

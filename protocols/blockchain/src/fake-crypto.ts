@@ -9,6 +9,12 @@ export const fakeCrypto: Crypto = Object.freeze({
   verify: (signer: Address, hash: string, signature: string) => signature === `${signer}:${hash}`,
 });
 
+/**
+ * A signer for {@link fakeCrypto}. Any node can forge its signatures, so it is only for simulations.
+ *
+ * @example
+ * fakeCrypto.verify("a", "hash", fakeSigner("a").sign("hash")); // true
+ */
 export function fakeSigner(address: Address): Signer {
   return Object.freeze({ address, sign: (hash: string) => `${address}:${hash}` });
 }

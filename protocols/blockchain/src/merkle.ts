@@ -7,13 +7,29 @@
 
 export type BytesHash = (bytes: Uint8Array) => Uint8Array;
 
-/** The hash of a leaf, as all other functions take it. */
+/**
+ * The hash of a leaf, as all other functions take it.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
+ * const leaf = leafHash(sha256, Uint8Array.of(1));
+ */
 export function leafHash(hash: BytesHash, leaf: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(leaf.length + 1);
   bytes.set(leaf, 1);
   return hash(bytes);
 }
 
+/**
+ * The root of the tree with these hashes of leaves.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
+ * const leaves = [1, 2, 3].map((n) => leafHash(sha256, Uint8Array.of(n)));
+ * const root = merkleRoot(sha256, leaves);
+ */
 export function merkleRoot(hash: BytesHash, leaves: readonly Uint8Array[]): Uint8Array {
   if (leaves.length === 0) return hash(new Uint8Array());
   if (leaves.length === 1) return leaves[0]!;
@@ -21,7 +37,15 @@ export function merkleRoot(hash: BytesHash, leaves: readonly Uint8Array[]): Uint
   return inner(hash, merkleRoot(hash, leaves.slice(0, left)), merkleRoot(hash, leaves.slice(left)));
 }
 
-/** Proves that the leaf with this index, from 0, is in the tree. */
+/**
+ * Proves that the leaf with this index, from 0, is in the tree.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
+ * const leaves = [1, 2, 3].map((n) => leafHash(sha256, Uint8Array.of(n)));
+ * inclusionProof(sha256, leaves, 2).length; // 1
+ */
 export function inclusionProof(
   hash: BytesHash,
   leaves: readonly Uint8Array[],
@@ -40,6 +64,16 @@ export interface Tree {
   readonly root: Uint8Array;
 }
 
+/**
+ * Whether a proof shows that the tree has this leaf at this index.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
+ * const leaves = [1, 2, 3].map((n) => leafHash(sha256, Uint8Array.of(n)));
+ * const tree = { size: 3, root: merkleRoot(sha256, leaves) };
+ * isIncluded(sha256, tree, 1, leaves[1], inclusionProof(sha256, leaves, 1)); // true
+ */
 export function isIncluded(
   hash: BytesHash,
   { size, root }: Tree,
@@ -73,7 +107,15 @@ function rootWith(
   return found && inner(hash, other, found);
 }
 
-/** Proves that a tree begins with the first `size` of its leaves, which were a tree before. */
+/**
+ * Proves that a tree begins with the first `size` of its leaves, which were a tree before.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
+ * const leaves = [1, 2, 3].map((n) => leafHash(sha256, Uint8Array.of(n)));
+ * const proof = consistencyProof(sha256, leaves, 2);
+ */
 export function consistencyProof(
   hash: BytesHash,
   leaves: readonly Uint8Array[],
@@ -88,7 +130,16 @@ export function consistencyProof(
     : [...consistencyProof(hash, right, size - split, false), merkleRoot(hash, left)];
 }
 
-/** Whether `after` has grown from `before`, and nothing was changed or removed. */
+/**
+ * Whether `after` has grown from `before`, and nothing was changed or removed.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
+ * const leaves = [1, 2, 3].map((n) => leafHash(sha256, Uint8Array.of(n)));
+ * const [before, after] = [2, 3].map((size) => ({ size, root: merkleRoot(sha256, leaves.slice(0, size)) }));
+ * isConsistent(sha256, before, after, consistencyProof(sha256, leaves, 2)); // true
+ */
 export function isConsistent(
   hash: BytesHash,
   before: Tree,

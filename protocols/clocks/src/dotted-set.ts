@@ -24,6 +24,15 @@ export interface DottedEntry<T> {
   readonly changed: number;
 }
 
+/**
+ * The concurrent versions of one value, as servers store them. Immutable.
+ *
+ * @example
+ * const empty = new DottedSet();
+ * const cart = empty.write(empty.context, "s1", "milk").write(empty.context, "s1", "bread");
+ * cart.values; // ["bread", "milk"]
+ * cart.write(cart.context, "s1", "both").values; // ["both"]
+ */
 export class DottedSet<T> {
   /** Ascending by actor. */
   readonly entries: readonly DottedEntry<T>[];

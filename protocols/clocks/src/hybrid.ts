@@ -61,7 +61,14 @@ export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({
   reserveMs: 1_000,
 });
 
-/** The clock of one actor. Mutable, plain data. */
+/**
+ * The clock of one actor. Mutable, plain data.
+ *
+ * @example
+ * const clock = new HybridClock("n1");
+ * clock.tick(5000, noDisk);
+ * clock.tick(4000, noDisk).ms; // 5000
+ */
 export class HybridClock {
   readonly actor: Actor;
   readonly options: HybridOptions;
@@ -143,7 +150,13 @@ function wall(ms: number): number {
   return Math.floor(ms);
 }
 
-/** A total order that is consistent with causality: by time, by count, then by actor. */
+/**
+ * A total order that is consistent with causality: by time, by count, then by actor.
+ *
+ * @example
+ * const clock = new HybridClock("n1");
+ * compareHybrid(clock.tick(5000, noDisk), clock.tick(4000, noDisk)) < 0; // true
+ */
 export function compareHybrid(a: HybridStamp, b: HybridStamp): number {
   return a.ms - b.ms || a.count - b.count || compareActors(a.actor, b.actor);
 }

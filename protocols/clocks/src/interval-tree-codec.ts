@@ -74,7 +74,13 @@ export const intervalCodec: Codec<IntervalStamp> = {
   read: (reader) => new IntervalStamp(identityCodec.read(reader), eventsCodec.read(reader)),
 };
 
-/** Parses the result of `IntervalStamp.toJSON`. @throws ClockError `malformed` */
+/**
+ * Parses the result of `IntervalStamp.toJSON`. @throws ClockError `malformed`
+ *
+ * @example
+ * const json = JSON.stringify(IntervalStamp.seed.event());
+ * intervalFromJSON(JSON.parse(json)).compare(IntervalStamp.seed); // "after"
+ */
 export function intervalFromJSON(json: unknown): IntervalStamp {
   if (!Array.isArray(json) || json.length !== 2) throw malformed();
   const [identity, events] = json as readonly unknown[];

@@ -20,6 +20,13 @@ export type Identity = 0 | 1 | readonly [left: Identity, right: Identity];
 /** A function on [0, 1): constant, or `base` plus one function on each half. */
 export type Events = number | readonly [base: number, left: Events, right: Events];
 
+/**
+ * A stamp of an interval tree clock, for participants without names. Immutable.
+ *
+ * @example
+ * const [here, there] = IntervalStamp.seed.fork();
+ * here.event().compare(there.event()); // "concurrent"
+ */
 export class IntervalStamp {
   readonly identity: Identity;
   readonly events: Events;

@@ -13,13 +13,21 @@ import { VersionVector } from "./version-vector.ts";
 
 type Fields = { readonly [name: string]: unknown };
 
-/** @throws ClockError `malformed` */
+/**
+ * @throws ClockError `malformed`
+ * @example
+ * lamportFromJSON({ time: 2, actor: "ada" }).time; // 2
+ */
 export function lamportFromJSON(json: unknown): LamportStamp {
   const { time, actor } = fields(json);
   return { time: integer(time, 0), actor: name(actor) };
 }
 
-/** @throws ClockError `malformed` */
+/**
+ * @throws ClockError `malformed`
+ * @example
+ * hybridFromJSON({ ms: 5000, count: 0, actor: "n1" }).ms; // 5000
+ */
 export function hybridFromJSON(json: unknown): HybridStamp {
   const { ms, count, actor } = fields(json);
   return { ms: integer(ms, 0), count: integer(count, 0, COUNTS - 1), actor: name(actor) };
@@ -34,6 +42,9 @@ export function dottedFromJSON(json: unknown): DottedVersion {
 /**
  * @param value - Parses a value; throws if it is invalid.
  * @throws ClockError `malformed`
+ * @example
+ * const json = JSON.stringify(new DottedSet().write(VersionVector.empty, "s1", "milk"));
+ * dottedSetFromJSON(JSON.parse(json), String).values; // ["milk"]
  */
 export function dottedSetFromJSON<T>(json: unknown, value: (json: unknown) => T): DottedSet<T> {
   const { entries } = fields(json);

@@ -16,7 +16,13 @@ export interface LamportStamp {
   readonly actor: Actor;
 }
 
-/** The clock of one actor. Mutable, plain data. */
+/**
+ * The clock of one actor. Mutable, plain data.
+ *
+ * @example
+ * const sent = new LamportClock("ada").tick();
+ * new LamportClock("bob").receive(sent).time; // 2
+ */
 export class LamportClock {
   readonly actor: Actor;
   /** The time of the last event, 0 before the first. */
@@ -48,7 +54,13 @@ export class LamportClock {
   }
 }
 
-/** A total order that is consistent with causality: by time, then by actor. */
+/**
+ * A total order that is consistent with causality: by time, then by actor.
+ *
+ * @example
+ * const stamps = [new LamportClock("bob").tick(), new LamportClock("ada").tick()];
+ * stamps.sort(compareLamport)[0].actor; // "ada"
+ */
 export function compareLamport(a: LamportStamp, b: LamportStamp): number {
   return a.time - b.time || compareActors(a.actor, b.actor);
 }

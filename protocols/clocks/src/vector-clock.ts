@@ -9,7 +9,15 @@
 import { type Actor } from "./actor.ts";
 import { VersionVector } from "./version-vector.ts";
 
-/** The clock of one process. Mutable, plain data; its stamps are immutable. */
+/**
+ * The clock of one process. Mutable, plain data; its stamps are immutable.
+ *
+ * @example
+ * const [ada, bob] = [new VectorClock("ada"), new VectorClock("bob")];
+ * const sent = ada.tick();
+ * sent.compare(bob.tick()); // "concurrent"
+ * sent.compare(bob.receive(sent)); // "before"
+ */
 export class VectorClock {
   readonly actor: Actor;
   /** The stamp of the last event. */

@@ -12,6 +12,15 @@ import { type Codec, invariant, MalformedInput, uint } from "@quorate/kernel";
 import { type Actor, actorCodec, counterCodec, type Order, orderOf } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
 
+/**
+ * The number of known events of each actor. Immutable.
+ *
+ * @example
+ * const here = VersionVector.empty.increment("phone");
+ * const there = VersionVector.fromJSON({ laptop: 2 });
+ * here.compare(there); // "concurrent"
+ * JSON.stringify(here.merge(there)); // '{"laptop":2,"phone":1}'
+ */
 export class VersionVector {
   static readonly empty: VersionVector = new VersionVector([], []);
 

@@ -53,6 +53,12 @@ interface Lead {
   readonly accepted: Set<NodeId>;
 }
 
+/**
+ * Paxos Commit. It decides while a majority of the acceptors can be reached.
+ *
+ * @example
+ * const node = new PaxosCommit({ acceptors: ["a", "b", "c"] });
+ */
 export class PaxosCommit extends CommitNode {
   private readonly acceptors: readonly NodeId[];
   private readonly fast: boolean;

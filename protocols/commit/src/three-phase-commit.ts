@@ -35,6 +35,12 @@ interface Lead {
   readonly ended: Set<NodeId>;
 }
 
+/**
+ * Three-phase commit. A quorum of the participants decides without the coordinator.
+ *
+ * @example
+ * const node = new ThreePhaseCommit();
+ */
 export class ThreePhaseCommit extends CommitNode {
   private readonly quorum: boolean;
   /** Transactions in phase 2 that this node coordinates, with their participants. */

@@ -37,6 +37,12 @@ export const TWO_PHASE_DEFAULTS: TwoPhaseConfig = {
   cooperative: false,
 };
 
+/**
+ * Two-phase commit. Prepared participants wait while the coordinator is down.
+ *
+ * @example
+ * const node = new TwoPhaseCommit({ presumption: "abort" });
+ */
 export class TwoPhaseCommit extends CommitNode {
   private readonly presumption: Presumption;
   private readonly cooperative: boolean;

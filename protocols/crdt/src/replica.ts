@@ -38,6 +38,15 @@ export const LIMITS: Limits = Object.freeze({
   aheadMs: 60_000,
 });
 
+/**
+ * One copy of a value. `delta` returns its changes as bytes, which other copies `merge` in any order, any number of times.
+ *
+ * @example
+ * const [phone, laptop] = [new Replica(counter, "phone"), new Replica(counter, "laptop")];
+ * phone.mutate((likes) => likes.increment(2));
+ * laptop.merge(phone.delta());
+ * laptop.value; // 2
+ */
 export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   private readonly type: Type<Value, Handle>;
   private readonly schema: number;

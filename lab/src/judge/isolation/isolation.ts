@@ -56,6 +56,9 @@ const LEVELS: readonly Level[] = [
  * Checks a history of transactions.
  *
  * @throws HistoryError if it cannot be read.
+ * @example
+ * const txn = { client: "a", type: "txn", value: [["append", "k", 1]], call: 0, ret: 1, status: "ok" };
+ * const verdict = judgeIsolation(JSON.stringify(txn));
  */
 export function judgeIsolation(
   history: string | readonly Transaction[],

@@ -36,6 +36,13 @@ export const AUTHORITY_DEFAULTS: typeof CHAIN_DEFAULTS &
 
 type Given = Pick<AuthorityConfig, "crypto" | "genesis" | "peers"> & Partial<AuthorityConfig>;
 
+/**
+ * Signers take turns, and the heaviest chain wins (Clique).
+ *
+ * @example
+ * const genesis = authorityGenesis(fakeCrypto, ["a", "b"], { timestamp: 0, payload: new Uint8Array() });
+ * new ProofOfAuthority({ crypto: fakeCrypto, signer: fakeSigner("a"), genesis, peers: ["b"] });
+ */
 export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig> {
   /** Votes of this node. Each is cast again until the signers have changed. */
   private votes: readonly SignerVote[] = [];
@@ -147,7 +154,12 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   }
 }
 
-/** The first block of a chain under proof of authority. */
+/**
+ * The first block of a chain under proof of authority.
+ *
+ * @example
+ * const genesis = authorityGenesis(fakeCrypto, ["a", "b"], { timestamp: 0, payload: new Uint8Array() });
+ */
 export function authorityGenesis(crypto: Crypto, signers: readonly Address[], first: First): Block {
   const seal = { type: "authority", vote: undefined, signers: signers.toSorted() } as const;
   return genesisBlock(crypto, seal, first);

@@ -5,6 +5,13 @@ import type { Validator } from "../seals.ts";
 import type { Crypto } from "../crypto.ts";
 import { type First, genesisBlock } from "../hashing.ts";
 
+/**
+ * The first block of a chain under proof of stake.
+ *
+ * @example
+ * const validators = [{ address: "a", power: 10 }];
+ * const genesis = stakeGenesis(fakeCrypto, validators, { timestamp: 0, payload: new Uint8Array() });
+ */
 export function stakeGenesis(
   crypto: Crypto,
   validators: readonly Validator[],

@@ -50,6 +50,14 @@ const PROPOSALS_AHEAD = 3;
 /** Of one validator in a message. More than correct nodes keep. */
 const VOTES_EACH = 200;
 
+/**
+ * Validators decide on each block by two rounds of votes, weighted by stake (Tendermint).
+ *
+ * @example
+ * const validators = [{ address: "a", power: 10 }];
+ * const genesis = stakeGenesis(fakeCrypto, validators, { timestamp: 0, payload: new Uint8Array() });
+ * new ProofOfStake({ crypto: fakeCrypto, signer: fakeSigner("a"), genesis, peers: [] });
+ */
 export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   /** Names the chain in votes. */
   private readonly chain: Hash;

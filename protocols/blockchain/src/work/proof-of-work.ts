@@ -42,6 +42,16 @@ interface Draft {
   readonly header: Hash;
 }
 
+/**
+ * The chain with the most work wins (Nakamoto). The application answers `mine` outputs with nonces.
+ *
+ * @example
+ * const { createHash } = await import("node:crypto");
+ * const work = (header, nonce) => BigInt(`0x${createHash("sha256").update(header + nonce).digest("hex")}`);
+ * const difficulty = { blockS: 10, periodBlocks: 100, limitBits: 0x2000ffff };
+ * const genesis = workGenesis(fakeCrypto, 0x2000ffff, { timestamp: 0, payload: new Uint8Array() });
+ * new ProofOfWork({ crypto: fakeCrypto, signer: fakeSigner("a"), genesis, peers: [], work, difficulty });
+ */
 export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
   private draft: Draft | undefined;
 
@@ -122,7 +132,12 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
   }
 }
 
-/** The first block of a chain under proof of work. `bits`: the first target, in compact form. */
+/**
+ * The first block of a chain under proof of work. `bits`: the first target, in compact form.
+ *
+ * @example
+ * const genesis = workGenesis(fakeCrypto, 0x2000ffff, { timestamp: 0, payload: new Uint8Array() });
+ */
 export function workGenesis(crypto: Crypto, bits: number, first: First): Block {
   return genesisBlock(crypto, { type: "work", bits, nonce: 0 }, first);
 }

@@ -57,7 +57,12 @@ export interface LeaderSettings {
 /** The defaults that operators can change. */
 export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
 
-/** For a local network, one machine or one region. */
+/**
+ * For a local network, one machine or one region.
+ *
+ * @example
+ * const config = { ...raftDefaults({ voters: ["a", "b", "c"] }), electionMs: 1000 };
+ */
 export function leaderDefaults(initial: InitialMembers): LeaderSettings {
   return {
     initial,

@@ -1,7 +1,6 @@
 /**
  * A replicated state machine on any ordered log: batching, forwarding to the leader, exactly-once execution, reads at
  * three levels, checkpoints and snapshots. Rules replica-S1–replica-S13 of PROTOCOL.md.
- *
  * The log is embedded as a process of its own (kernel K8). Each other class in this folder has one task.
  */
 
@@ -56,6 +55,7 @@ type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 /** The id of all `propose` requests to the log, since only a rejection matters. */
 const PROPOSAL: RequestId = 0;
 
+/** @example new Replica(new Raft(raftDefaults({ voters: ["a"] })), new JsonStateMachine({}, () => 1), REPLICA_DEFAULTS); */
 export class Replica<L extends LogVocabulary, R>
   implements Process<ReplicaVocabulary<L, R>>, Embedding<ReplicaVocabulary<L, R>, L>
 {

@@ -5,7 +5,12 @@ import type { InitialMembers } from "../membership/changes.ts";
 
 export type ZabConfig = LeaderSettings;
 
-/** For nodes on one machine, in one network or in one region. */
+/**
+ * For nodes on one machine, in one network or in one region.
+ *
+ * @example
+ * const config = { ...zabDefaults({ voters: ["a", "b", "c"] }), electionMs: 1000 };
+ */
 export function zabDefaults(initial: InitialMembers): ZabConfig {
   return leaderDefaults(initial);
 }

@@ -39,6 +39,7 @@ import { indexIn } from "./zxid.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
+/** @example new Zab(zabDefaults({ voters: ["a", "b", "c"] })); */
 export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<ZabVocabulary> {
   protected readonly config: ZabConfig;
   readonly log: History;

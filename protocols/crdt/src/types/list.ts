@@ -278,7 +278,14 @@ function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** A list of values of one type. Value: an array. */
+/**
+ * A list of values of one type. Value: an array.
+ *
+ * @example
+ * const replica = new Replica(list(lww.string), "phone");
+ * replica.mutate((steps) => steps.push().set("boil"), Date.now());
+ * replica.value; // ["boil"]
+ */
 export function list<T extends AnyType>(elements: T): ListType<T> {
   return frozen(new ListType(elements));
 }

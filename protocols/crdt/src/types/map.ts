@@ -79,7 +79,14 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
   }
 }
 
-/** A map of named fields. Value: an object of the fields' values. */
+/**
+ * A map of named fields. Value: an object of the fields' values.
+ *
+ * @example
+ * const replica = new Replica(map({ likes: counter }), "phone");
+ * replica.mutate((post) => post.likes.increment());
+ * replica.value; // { likes: 1 }
+ */
 export function map<F extends Fields>(fields: F): MapType<F> {
   return frozen(new MapType(fields));
 }
@@ -163,7 +170,14 @@ export class MapOfType<T extends AnyType> extends Type<
   }
 }
 
-/** A map with dynamic keys and values of one type. Value: an object. */
+/**
+ * A map with dynamic keys and values of one type. Value: an object.
+ *
+ * @example
+ * const replica = new Replica(mapOf(counter), "phone");
+ * replica.mutate((cart) => cart.at("milk").increment(2));
+ * replica.value; // { milk: 2 }
+ */
 export function mapOf<T extends AnyType>(entries: T): MapOfType<T> {
   return frozen(new MapOfType(entries));
 }

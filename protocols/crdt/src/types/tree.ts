@@ -348,7 +348,13 @@ function isGone(outline: Outline, node: NodeName, unsettled: ReadonlySet<NodeNam
   return false;
 }
 
-/** A tree of nodes with values of one type. Value: the nodes under the root, with their children. */
+/**
+ * A tree of nodes with values of one type. Value: the nodes under the root, with their children.
+ *
+ * @example
+ * const replica = new Replica(tree(lww.string), "phone");
+ * replica.mutate((folders) => folders.at(folders.create(ROOT)).set("photos"), Date.now());
+ */
 export function tree<T extends AnyType>(values: T): TreeType<T> {
   return frozen(new TreeType(values));
 }

@@ -83,6 +83,12 @@ const IDS_MAX = 512;
 /** The most nodes from which a missing payload may be requested. */
 const HOLDERS_MAX = 16;
 
+/**
+ * Broadcast along a tree that gossip repairs. Requests: `join` with a contact, and `broadcast`.
+ *
+ * @example
+ * const node = new Plumtree();
+ */
 export class Plumtree
   implements Process<BroadcastVocabulary>, Embedding<BroadcastVocabulary, ViewVocabulary>
 {

@@ -62,7 +62,11 @@ export interface SerfConfig extends SwimConfig {
 
 const HOUR_MS = 3_600_000;
 
-/** @param swim - One of SWIM's profiles. */
+/**
+ * @param swim - One of SWIM's profiles.
+ * @example
+ * const config = serfDefaults(lan({ name: "a", wire: plainWire }), { tags: { role: "web" } });
+ */
 export function serfDefaults(swim: SwimConfig, changed: Partial<SerfConfig> = {}): SerfConfig {
   return {
     ...swim,

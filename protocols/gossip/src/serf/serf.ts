@@ -2,9 +2,8 @@
  * Serf (HashiCorp) on SWIM: tags, leave and join intents, user events, queries,
  * network coordinates, and a snapshot for restarts.
  *
- * Serf contains a SWIM node, as HashiCorp's contains a memberlist. Both share
- * packets, push/pulls and broadcast queues: Serf's messages travel as user
- * messages, its state in the push/pulls.
+ * Serf contains a SWIM node, as HashiCorp's contains a memberlist. Both share packets, push/pulls and
+ * broadcast queues: Serf's messages travel as user messages, its state in the push/pulls.
  */
 
 import {
@@ -58,6 +57,7 @@ import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapsh
 
 type Ctx = Context<SerfVocabulary>;
 
+/** @example new Serf(serfDefaults(lan({ name: "a", wire: plainWire }), { tags: { role: "web" } })); */
 export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, SwimVocabulary> {
   readonly swim: Swim;
   private readonly config: SerfConfig;

@@ -146,7 +146,12 @@ export interface SwimConfig {
 /** Settings without a default. */
 export type SwimIdentity = Pick<SwimConfig, "name" | "wire"> & Partial<SwimConfig>;
 
-/** Members on one local network. A crash is detected within 6 to 9 s. */
+/**
+ * Members on one local network. A crash is detected within 6 to 9 s.
+ *
+ * @example
+ * const config = lan({ name: "a", wire: plainWire, probeIntervalMs: 2000 });
+ */
 export function lan(identity: SwimIdentity): SwimConfig {
   return {
     meta: new Uint8Array(0),
@@ -180,7 +185,12 @@ export function lan(identity: SwimIdentity): SwimConfig {
   };
 }
 
-/** Members with round trips of some hundred milliseconds between them. */
+/**
+ * Members with round trips of some hundred milliseconds between them.
+ *
+ * @example
+ * const config = wan({ name: "a", wire: plainWire });
+ */
 export function wan(identity: SwimIdentity): SwimConfig {
   return {
     ...lan(identity),

@@ -1,7 +1,6 @@
 /**
- * SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey
- * 2017), by the rules of HashiCorp's memberlist: cluster membership and failure
- * detection.
+ * SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2017), by the rules of
+ * HashiCorp's memberlist: cluster membership and failure detection.
  *
  * Each node probes one member per interval. Failures and other changes are
  * gossiped, on the probes' packets and beside them; push/pulls of whole states
@@ -46,6 +45,7 @@ import { RelayedPings } from "./relayed-pings.ts";
 
 type Ctx = Context<SwimVocabulary>;
 
+/** @example new Swim(lan({ name: "a", wire: plainWire })); */
 export class Swim implements Process<SwimVocabulary>, FailureDetector {
   readonly states: MemberStates;
   /** This node's network coordinate, sent with acks. */

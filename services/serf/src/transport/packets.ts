@@ -89,7 +89,7 @@ export class PacketPort {
     }
     const datagram = encodePacket(packet, layers);
     socket.send(datagram, address.port, address.host, (error) => {
-      if (error !== null) counters.packetsDropped++;
+      if (error) counters.packetsDropped++;
     });
     counters.packetsSent++;
     counters.packetBytesSent += datagram.length;

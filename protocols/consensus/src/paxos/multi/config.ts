@@ -23,7 +23,12 @@ export interface MultiPaxosConfig extends LeaderSettings {
   readonly quorums: QuorumSizes | undefined;
 }
 
-/** For nodes near each other: a local network, one machine, one region. */
+/**
+ * For nodes near each other: a local network, one machine, one region.
+ *
+ * @example
+ * const config = { ...multiPaxosDefaults({ voters: ["a", "b", "c"] }), window: 64 };
+ */
 export function multiPaxosDefaults(initial: InitialMembers): MultiPaxosConfig {
   return { ...leaderDefaults(initial), window: 4096, quorums: undefined };
 }

@@ -41,6 +41,7 @@ import type { Run, Slots } from "./slots.ts";
 type Ctx = Context<MultiPaxosVocabulary>;
 type Received<T extends Message["type"]> = Extract<Message, { readonly type: T }>;
 
+/** @example new MultiPaxos(multiPaxosDefaults({ voters: ["a", "b", "c"] })); */
 export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosVocabulary> {
   protected readonly config: MultiPaxosConfig;
   declare leadership: PaxosLeadership | undefined;

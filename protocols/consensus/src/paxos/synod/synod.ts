@@ -43,6 +43,12 @@ interface Attempt {
 
 const MAX_DOUBLINGS = 6;
 
+/**
+ * Single-decree Paxos. A request proposes a value, and its response is the chosen one.
+ *
+ * @example
+ * const node = new Synod({ acceptors: ["a", "b", "c"], retryMs: 100 });
+ */
 export class Synod implements Process<SynodVocabulary> {
   private readonly config: SynodConfig;
 

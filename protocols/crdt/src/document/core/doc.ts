@@ -72,6 +72,17 @@ export const CLEAN_UP = "clean-up";
 
 const DEFAULT_PENDING_BYTES = 64 * 1024 * 1024;
 
+/**
+ * One copy of a document: named texts, arrays, maps and XML. Its updates are those of Yjs.
+ *
+ * @example
+ * const doc = new Doc({ client: 1 });
+ * const text = doc.root("body", SharedText);
+ * const copy = new Doc({ client: 2 });
+ * doc.onUpdate((update) => copy.apply(update));
+ * text.insert(0, "Hello");
+ * copy.root("body", SharedText).toString(); // "Hello"
+ */
 export class Doc {
   private readonly columns = new Store();
   private stored: StoredDoc | null;

@@ -34,7 +34,16 @@ import {
   shapeHash,
 } from "./runs.ts";
 
-/** Edits `doc`, in one transaction, so that all roots have the content that they have in `past`, an earlier copy of it. */
+/**
+ * Edits `doc`, in one transaction, so that all roots have the content that they have in `past`, an earlier copy of it.
+ *
+ * @example
+ * const doc = new Doc({ client: 1, collects: false });
+ * const version = snapshotOf(doc);
+ * doc.root("body", SharedText).insert(0, "draft");
+ * revert(doc, docAt(doc, version, 2));
+ * doc.root("body", SharedText).toString(); // ""
+ */
 export function revert(doc: Doc, past: Doc): void {
   doc.transact(() => {
     const types: Pair[] = [...new Set([...doc.rootNames(), ...past.rootNames()])].map((name) => {

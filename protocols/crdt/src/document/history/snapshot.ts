@@ -31,7 +31,12 @@ export interface Snapshot {
   readonly deletes: DeleteSet;
 }
 
-/** The current version. */
+/**
+ * The current version.
+ *
+ * @example
+ * const version = snapshotOf(new Doc({ client: 1, collects: false }));
+ */
 export function snapshotOf(doc: Doc): Snapshot {
   return { clocks: clocksOf(doc.store), deletes: deletedRanges(doc.store) };
 }
@@ -68,6 +73,11 @@ export function decodeSnapshot(bytes: Bytes): Snapshot {
  *
  * @throws DocumentError `collected` if `doc` collects garbage or has received content of the version only after another
  * replica had freed it; `out-of-range` if `doc` has not merged all changes of the version.
+ * @example
+ * const doc = new Doc({ client: 1, collects: false });
+ * const version = snapshotOf(doc);
+ * doc.root("body", SharedText).insert(0, "draft");
+ * docAt(doc, version, 2).root("body", SharedText).toString(); // ""
  */
 export function docAt(doc: Doc, version: Snapshot, client: number): Doc {
   if (doc.collects) {

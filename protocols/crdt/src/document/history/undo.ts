@@ -36,6 +36,17 @@ const FORWARDED = "undo";
 /** The undo managers of each document: they may need the same content. */
 const managers = new WeakMap<Doc, Set<UndoManager>>();
 
+/**
+ * Undoes and redoes the edits of one user, and keeps those of others.
+ *
+ * @example
+ * const doc = new Doc({ client: 1 });
+ * const text = doc.root("body", SharedText);
+ * const history = new UndoManager(doc);
+ * text.insert(0, "typo");
+ * history.undo();
+ * text.toString(); // ""
+ */
 export class UndoManager implements Tracker {
   private readonly doc: Doc;
   private readonly scope: ReadonlySet<Branch> | null;

@@ -39,7 +39,14 @@ export type Cursor =
 /** The neighbour to which a cursor is attached. Text inserted at the cursor goes to the other side. */
 export type Side = "left" | "right";
 
-/** A cursor at a position of a text or a list. */
+/**
+ * A cursor at a position of a text or a list.
+ *
+ * @example
+ * const doc = new Doc({ client: 1 });
+ * const text = doc.root("body", SharedText);
+ * const cursor = cursorAt(text, 0); // JSON, for other replicas
+ */
 export function cursorAt(view: SharedType, index: number, side: Side = "right"): Cursor {
   const { doc, branch } = view;
   const { store } = doc;
@@ -59,6 +66,14 @@ export function cursorAt(view: SharedType, index: number, side: Side = "right"):
 /**
  * The current position of a cursor, with its shared type. Undefined if its unit is unknown here or was
  * garbage-collected.
+ *
+ * @example
+ * const doc = new Doc({ client: 1 });
+ * const text = doc.root("body", SharedText);
+ * text.insert(0, "world");
+ * const cursor = cursorAt(text, 0);
+ * text.insert(0, "Hello ");
+ * resolveCursor(doc, cursor).index; // 6
  */
 export function resolveCursor(
   doc: Doc,

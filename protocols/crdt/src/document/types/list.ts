@@ -113,7 +113,14 @@ export abstract class SharedList<Item extends Input> extends SharedType {
   }
 }
 
-/** An ordered list of values and shared types. */
+/**
+ * An ordered list of values and shared types.
+ *
+ * @example
+ * const todo = new Doc({ client: 1 }).root("todo", SharedArray);
+ * todo.push("milk");
+ * todo.toJSON(); // ["milk"]
+ */
 export class SharedArray extends SharedList<Input> {
   static readonly kind: number = ARRAY;
 

@@ -59,7 +59,14 @@ export abstract class SharedKeys extends SharedType {
   }
 }
 
-/** A map from strings to values and shared types. The last writer of a key wins. */
+/**
+ * A map from strings to values and shared types. The last writer of a key wins.
+ *
+ * @example
+ * const card = new Doc({ client: 1 }).root("card", SharedMap);
+ * card.set("notes", SharedText.draft("milk"));
+ * card.toJSON(); // { notes: "milk" }
+ */
 export class SharedMap extends SharedKeys {
   static readonly kind: number = MAP;
 

@@ -26,6 +26,12 @@ import { wellFormed } from "../wire/wire.ts";
 /**
  * A text. Positions and lengths count UTF-16 units, as JavaScript strings do; an embed counts one. No edit splits a
  * surrogate pair: a position inside one moves behind it, a range is extended to both halves.
+ *
+ * @example
+ * const doc = new Doc({ client: 1 });
+ * const text = doc.root("body", SharedText);
+ * text.insert(0, "Hello");
+ * text.format(0, 5, { bold: true });
  */
 export class SharedText extends SharedType {
   static readonly kind: number = TEXT;

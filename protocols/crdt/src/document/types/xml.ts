@@ -10,7 +10,14 @@ import { SharedKeys } from "./map.ts";
 import { fillText, SharedText } from "./text.ts";
 import { type Output } from "./view.ts";
 
-/** A list of XML nodes without a name: the root of a document, or a part of one. */
+/**
+ * A list of XML nodes without a name: the root of a document, or a part of one.
+ *
+ * @example
+ * const page = new Doc({ client: 1 }).root("page", XmlFragment);
+ * page.push(XmlElement.draft("p"));
+ * page.toString(); // "<p></p>"
+ */
 export class XmlFragment extends SharedList<Draft> {
   static readonly kind: number = XML_FRAGMENT;
 
@@ -30,6 +37,14 @@ export class XmlFragment extends SharedList<Draft> {
   }
 }
 
+/**
+ * An element with a name, attributes and children.
+ *
+ * @example
+ * const page = new Doc({ client: 1 }).root("page", XmlFragment);
+ * page.push(XmlElement.draft("a"));
+ * page.open(0, XmlElement).setAttribute("href", "/");
+ */
 export class XmlElement extends SharedList<Draft> {
   static readonly kind: number = XML_ELEMENT;
 
@@ -82,7 +97,13 @@ export class XmlElement extends SharedList<Draft> {
   }
 }
 
-/** Text among XML nodes. Its source has formatting as elements around the text. */
+/**
+ * Text among XML nodes. Its source has formatting as elements around the text.
+ *
+ * @example
+ * const page = new Doc({ client: 1 }).root("page", XmlFragment);
+ * page.push(XmlText.draft("Hello"));
+ */
 export class XmlText extends SharedText {
   static override readonly kind: number = XML_TEXT;
 

@@ -47,6 +47,8 @@ import { MAX_CLOCK, takeBytes, takeCount, takeSmall, takeText, takeUint } from "
  * first change, merge or encoding. The bytes are copied: the caller may reuse their buffer.
  *
  * @throws DocumentError `malformed` if the bytes are damaged or have another format.
+ * @example
+ * const doc = load(save(new Doc({ client: 1 })), { client: 2 });
  */
 export function load(stored: Bytes, options: DocOptions): Doc {
   const bytes = bytesOf(stored);

@@ -29,6 +29,9 @@ import { writeBytes, writeText, writeUint } from "./wire.ts";
 /**
  * The stored form of the document, for {@link load}: smaller than an update, and its text can be read without
  * decoding the rest. It is complete, including parts that wait for missing updates.
+ *
+ * @example
+ * const bytes = save(new Doc({ client: 1 }));
  */
 export function save(doc: Doc): Uint8Array {
   const { store } = doc;

@@ -122,6 +122,8 @@ interface Piece {
  * Merges updates into one with the same effect. They may be incomplete: gaps remain gaps.
  *
  * @throws DocumentError `malformed` or `too-large`.
+ * @example
+ * const update = mergeUpdates([1, 2].map((client) => new Doc({ client }).encode()));
  */
 export function mergeUpdates(updates: readonly Bytes[]): Uint8Array {
   return new Loose(updates).encode(new Map());

@@ -1,0 +1,18 @@
+/** Atomic commitment: a transaction commits on all of its participants or on none. */
+
+export {
+  type AtomicCommit,
+  type CommitOutput,
+  type CommitRequest,
+  type CommitResponse,
+  type CommitVocabulary,
+  type Outcome,
+  PaxosCommit,
+  type PaxosCommitConfig,
+  ThreePhaseCommit,
+  type ThreePhaseConfig,
+  TwoPhaseCommit,
+  type TwoPhaseConfig,
+  type TxId,
+  type Vote,
+} from "@quorate/commit";

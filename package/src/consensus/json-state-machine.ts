@@ -1,0 +1,109 @@
+/**
+ * A state machine made of a JSON value and a function. The log has the commands and every replica runs the function (active
+ * replication, Schneider 1990), so it must be deterministic.
+ */
+
+import type {
+  ReplicaRequest,
+  SnapshotSink,
+  SnapshotSource,
+  StateMachine,
+} from "@quorate/consensus";
+import { type Codec, crc32c, text, utf8 } from "@quorate/kernel";
+
+import { Draft } from "../node/draft.ts";
+import { JsonSink, JsonSource } from "../node/json-snapshot.ts";
+import { applyChanges, jsonCopy } from "../node/json.ts";
+
+/** What `apply` has returned, or the message of what it has thrown. */
+export type JsonResult<Result> = { readonly value: Result } | { readonly error: string };
+
+interface Stored<State> {
+  readonly state: State;
+  /** Checksum of all changes so far. */
+  digest: number;
+}
+
+/**
+ * State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. A command that
+ * throws, or that stores or returns anything else, has an `error` as its result and changes nothing.
+ *
+ * @example
+ * const seats = new JsonStateMachine({}, (taken, { seat, name }) => (taken[seat] ??= name));
+ */
+export class JsonStateMachine<State extends object, Command, Result> implements StateMachine<
+  JsonResult<Result>
+> {
+  readonly results: Codec<JsonResult<Result>> = Object.freeze<Codec<JsonResult<Result>>>({
+    write: (writer, result) => text.write(writer, JSON.stringify(result)),
+    read: (reader) => JSON.parse(text.read(reader)),
+  });
+  private stored: Stored<State>;
+  private readonly change: (state: State, command: Command) => Result;
+
+  /**
+   * @param initial - An object or an array, the same on every replica. It is copied.
+   * @param apply - Changes the state and returns the result, synchronously and without clocks or random numbers.
+   * @throws TypeError if `initial` is not JSON.
+   */
+  constructor(initial: State, apply: (state: State, command: Command) => Result) {
+    if (typeof initial !== "object" || initial === null) {
+      throw new TypeError("initial must be an object or an array");
+    }
+    this.stored = { state: jsonCopy(initial, ["initial"]), digest: 0 };
+    this.change = apply;
+  }
+
+  /** A copy of this replica's state. It has all acknowledged commands only after a linearizable `read` request. */
+  get state(): State {
+    return jsonCopy(this.stored.state, ["state"]);
+  }
+
+  apply(command: Uint8Array): JsonResult<Result> {
+    const { stored } = this;
+    try {
+      const draft = new Draft(stored.state);
+      const result = this.change(draft.view, JSON.parse(new TextDecoder().decode(command)));
+      // A promise is refused below; its rejection must not end the process.
+      if (result instanceof Promise) result.catch(() => {});
+      const value = jsonCopy(result, ["result"]);
+      const changes = draft.changes(["state"]);
+      stored.digest = crc32c(utf8(JSON.stringify([stored.digest, changes])));
+      applyChanges(stored, changes);
+      return { value };
+    } catch (error) {
+      return { error: error instanceof Error ? error.message : String(error) };
+    }
+  }
+
+  snapshot(): SnapshotSource {
+    return new JsonSource(this.stored);
+  }
+
+  receive(): SnapshotSink {
+    return new JsonSink();
+  }
+
+  install(sink: SnapshotSink): void {
+    // The sink was created by `receive`, and has finished.
+    this.stored = (sink as JsonSink).state as Stored<State>;
+  }
+
+  digest(): number {
+    return this.stored.digest;
+  }
+}
+
+/**
+ * The request that submits a command to a replica of a {@link JsonStateMachine}. Any replica accepts it.
+ *
+ * @throws TypeError if the command is not JSON.
+ * @example
+ * const request = execute({ seat: "1A", name: "Ada" });
+ */
+export function execute(command: unknown): ReplicaRequest {
+  if (command === undefined)
+    throw new TypeError("command is undefined, which JSON does not preserve");
+  const bytes = utf8(JSON.stringify(jsonCopy(command, ["command"])));
+  return { type: "execute", command: bytes, timeMs: 0, once: undefined };
+}

@@ -1,0 +1,20 @@
+/** Membership, failure detection and broadcast by gossip: SWIM, Serf on top of it, and Plumtree over HyParView. */
+
+export {
+  type BroadcastVocabulary,
+  lan,
+  type Member,
+  type MemberRecord,
+  plainWire,
+  Plumtree,
+  PLUMTREE_DEFAULTS,
+  type PlumtreeConfig,
+  Serf,
+  type SerfConfig,
+  serfDefaults,
+  type SerfVocabulary,
+  Swim,
+  type SwimConfig,
+  type SwimVocabulary,
+  wan,
+} from "@quorate/gossip";

@@ -1,0 +1,47 @@
+/** Write a protocol, simulate it under faults, check all runs of a small cluster, and judge the histories of clients. */
+
+export {
+  bool,
+  bytes,
+  type Codec,
+  type Context,
+  decode,
+  Embedded,
+  type Embedding,
+  encode,
+  int,
+  type Invariant,
+  invariant,
+  list,
+  MalformedInput,
+  type NodeId,
+  option,
+  type Process,
+  type RequestId,
+  struct,
+  text,
+  uint,
+  union,
+  type Vocabulary,
+  type VocabularyOf,
+} from "@quorate/kernel";
+export { type Conditions, Simulation, type SimulationOptions } from "@quorate/lab";
+export {
+  check,
+  type CheckOptions,
+  type Verdict as CheckVerdict,
+  type Model,
+} from "@quorate/lab/checker";
+export {
+  type Call,
+  HistoryError,
+  judge,
+  judgeCalls,
+  judgeIsolation,
+  judgeSequential,
+  judgeSessions,
+  type Model as ObjectModel,
+  type Operation,
+  Recorder,
+  type Verdict,
+} from "@quorate/lab/judge";

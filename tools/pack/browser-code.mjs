@@ -1,0 +1,73 @@
+/**
+ * The code for browsers: the page of apps/web and the portable entry points, as ES modules with common chunks. A user's
+ * bundler keeps only the declarations that a program uses.
+ */
+import { cpSync, writeFileSync } from "node:fs";
+import path from "node:path";
+
+import { build } from "esbuild";
+
+import { PUBLIC, SITE_BUILD } from "../site.mjs";
+import { replaced, statementsOf } from "./syntax.mjs";
+
+/** Returns the source files. */
+export async function writeBrowserCode(directory, entries) {
+  const portable = entries.filter(({ isPortable }) => isPortable);
+  const libraries = Object.fromEntries(
+    portable.map((each) => [`quorate-${each.name}`, each.source]),
+  );
+  const { metafile, outputFiles } = await build({
+    ...SITE_BUILD,
+    absWorkingDir: process.cwd(),
+    entryPoints: { ...SITE_BUILD.entryPoints, ...libraries },
+    outdir: directory,
+    plugins: [{ name: "quorate", setup: withoutWs }],
+    metafile: true,
+    write: false,
+  });
+  const isOfLibrary = importedBy(metafile.outputs, Object.values(libraries));
+  cpSync(PUBLIC, directory, { recursive: true });
+  for (const { path: file, text } of outputFiles) {
+    writeFileSync(file, isOfLibrary(file) ? markedPure(file, text) : text);
+  }
+  writeFileSync(`${directory}/package.json`, '{ "type": "module", "sideEffects": false }\n');
+  return Object.keys(metafile.inputs);
+}
+
+/** Only Node 20 lacks a WebSocket of its own. */
+function withoutWs({ onResolve, onLoad }) {
+  onResolve({ filter: /^ws$/ }, () => ({ path: "ws", namespace: "absent" }));
+  onLoad({ filter: /^ws$/, namespace: "absent" }, () => ({
+    contents: 'throw new Error("this runtime has no WebSocket");',
+  }));
+}
+
+/** Returns a test for the files that the entry points with these sources import. */
+function importedBy(outputs, sources) {
+  const isEntry = (file) => sources.includes(path.normalize(outputs[file].entryPoint ?? ""));
+  const files = new Set(Object.keys(outputs).filter(isEntry));
+  for (const file of files) for (const imported of outputs[file].imports) files.add(imported.path);
+  const names = new Set(Array.from(files, (file) => path.basename(file)));
+  return (file) => names.has(path.basename(file));
+}
+
+/**
+ * The workspaces declare that their modules have no side effects. A chunk has many modules, so here each variable says so:
+ * otherwise bundlers keep every codec and every frozen table, with all that they refer to.
+ */
+function markedPure(file, text) {
+  const values = statementsOf(file, text).flatMap(({ declarations = [] }) => {
+    return declarations.flatMap(({ init }) => (init === null || isInert(init) ? [] : [init]));
+  });
+  const mark = ({ start, end }) => `/*@__PURE__*/(()=>(${text.slice(start, end)}))()`;
+  return replaced(
+    text,
+    values.map((value) => [value, mark(value)]),
+  );
+}
+
+/** Whether bundlers see without help that an expression has no effects. */
+function isInert({ type, body }) {
+  if (type !== "ClassExpression") return /^(Literal|.*FunctionExpression)$/.test(type);
+  return body.body.every((member) => !member.static || member.type === "MethodDefinition");
+}

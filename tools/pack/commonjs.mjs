@@ -1,0 +1,79 @@
+/**
+ * Turns a chunk of esbuild into CommonJS. esbuild splits code only into ES modules, and its own conversion puts a getter
+ * behind each use of an imported name. Here imported names are constants, which is smaller and as fast as before. This is
+ * correct since chunks have no cycles and do not assign to exported variables later.
+ */
+import { isBuiltin } from "node:module";
+
+import realTime from "./real-time.cjs";
+import { replaced, statementsOf } from "./syntax.mjs";
+
+/** @param isProgram - No other file imports the chunk, so it may use `await` at its top level. */
+export function toCommonJs(file, text, isProgram) {
+  if (text.includes("__esm(")) throw new Error(`${file}: CommonJS requires a bundled ES module`);
+  const statements = statementsOf(file, text);
+  const imports = realTimeImports(text, statements);
+  const exported = [];
+  const changes = statements.flatMap((statement) => {
+    switch (statement.type) {
+      case "ImportDeclaration":
+        imports.push(importText(statement));
+        return [[statement, ""]];
+      case "ExportNamedDeclaration":
+        exported.push(...statement.specifiers.map((each) => pair(each.exported, each.local)));
+        return [[statement, ""]];
+      case "ExportDefaultDeclaration":
+      case "ExportAllDeclaration":
+        throw new Error(`${file}: ${statement.type} is not supported`);
+      default:
+        return [];
+    }
+  });
+  const [, shebang = "", body] = /^(#![^\n]*\n)?(.*)$/s.exec(replaced(text, changes));
+  const code = body
+    .replaceAll(/\bimport\("([^"]+)"\)/g, (_, name) => `Promise.resolve().then(()=>${load(name)})`)
+    // Bundled CommonJS packages load Node's modules like this.
+    .replaceAll(/\b__require\("([^"]+)"\)/g, (call, name) => (isBuiltin(name) ? load(name) : call))
+    .replaceAll("Date.now()", "realDateNow()")
+    .replaceAll("import.meta.url", `${load("node:url")}.pathToFileURL(__filename).href`);
+  const start = `${shebang}"use strict";${imports.join("")}`;
+  if (isProgram) return `${start}(async()=>{${code}})();`;
+  // Node finds the names for `import` only in this form.
+  return `${start}${code};module.exports={${exported.join(",")}};`;
+}
+
+/** Shadows the global names of real-time.cjs that a chunk uses. */
+function realTimeImports(text, statements) {
+  const declared = statements.flatMap((each) => each.declarations ?? each.specifiers ?? each);
+  const own = new Set(declared.map(({ id, local }) => (id ?? local)?.name));
+  const isUsed = (name) => text.includes(name === "realDateNow" ? "Date.now()" : name);
+  const names = Object.keys(realTime).filter((name) => isUsed(name) && !own.has(name));
+  return names.length === 0 ? [] : [`const{${names.join()}}=require("./real-time.cjs");`];
+}
+
+function importText({ source, specifiers }) {
+  const loaded = load(source.value);
+  const named = specifiers.filter(({ imported }) => imported !== undefined);
+  const patterns = [
+    // The default export of a CommonJS module is the whole module.
+    ...specifiers.filter((each) => !named.includes(each)).map(({ local }) => local.name),
+    ...(named.length > 0
+      ? [`{${named.map((each) => pair(each.imported, each.local)).join()}}`]
+      : []),
+  ];
+  return patterns.map((pattern) => `const ${pattern}=${loaded};`).join("") || `${loaded};`;
+}
+
+function pair(key, value) {
+  return `${key.name}:${value.name}`;
+}
+
+/** An expression for a module that also works in a user's bundle. */
+function load(name) {
+  // A bundle that is an ES module has no `require` for them.
+  if (isBuiltin(name)) return `process.getBuiltinModule("${name}")`;
+  if (name.startsWith(".")) return `require("${name}")`;
+  // An optional peer. Bundlers accept its absence within `try`. The code of the error is that of `import`.
+  const rethrow = 'if(e.code==="MODULE_NOT_FOUND")e.code="ERR_MODULE_NOT_FOUND";throw e';
+  return `(()=>{try{return require("${name}")}catch(e){${rethrow}}})()`;
+}

@@ -1,0 +1,93 @@
+/**
+ * The code for Node, Bun and Deno: entry points, command and threads with common chunks, so that each class exists once. It
+ * is CommonJS, which `import`, `require` and Jest all load.
+ */
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
+
+import { build } from "esbuild";
+import { minifySync } from "oxc-minify";
+
+import { walk, workspaces } from "../workspaces.mjs";
+import { toCommonJs } from "./commonjs.mjs";
+import { inShortLines } from "./syntax.mjs";
+
+/** The names of classes appear in users' output, and esbuild changes those that occur twice. */
+const RESTORE_NAMES =
+  'for(const[value,each]of Object.entries(module.exports))if(typeof each==="function")Object.defineProperty(each,"name",{value});';
+
+/** Returns the source files. @param external - Names of the packages that are not bundled. */
+export async function writeServerCode(directory, entries, external, version) {
+  const libraries = Object.fromEntries(entries.map(({ name, code }) => [name, code]));
+  const programs = {
+    ...threads(),
+    quorate: "apps/cli/bin/quorate.mjs",
+    "node-worker": "package/bin/node-worker.mjs",
+  };
+  const { metafile, outputFiles } = await build({
+    // esbuild starts in the folder of the caller.
+    absWorkingDir: process.cwd(),
+    entryPoints: { ...libraries, ...programs },
+    outdir: directory,
+    bundle: true,
+    splitting: true,
+    chunkNames: "[hash]",
+    format: "esm",
+    platform: "node",
+    target: "node20.19",
+    minifySyntax: true,
+    // See THIRD-PARTY-LICENSES.
+    legalComments: "none",
+    external: external.flatMap((name) => [name, `${name}/*`]),
+    plugins: [{ name: "quorate", setup: (hooks) => flatten(hooks, programs, version) }],
+    logLevel: "warning",
+    metafile: true,
+    write: false,
+  });
+  mkdirSync(directory, { recursive: true });
+  copyFileSync("tools/pack/real-time.cjs", `${directory}/real-time.cjs`);
+  for (const { path: file, text } of outputFiles) {
+    const name = path.basename(file, ".js");
+    const code = toCommonJs(file, text, name in programs);
+    writeFileSync(file, minified(file, name in libraries ? code + RESTORE_NAMES : code));
+  }
+  return Object.keys(metafile.inputs);
+}
+
+/** The files `*-worker.ts` of the product, by name. */
+function threads() {
+  const product = workspaces().filter((directory) => /^(apps|runtime|services)/.test(directory));
+  const sources = product.flatMap((directory) => walk(path.join(directory, "src")));
+  const compiled = (file) => file.replace(/\bsrc\b(.*)ts$/, "dist$1js");
+  const workers = sources.filter((file) => file.endsWith("-worker.ts"));
+  return Object.fromEntries(workers.map((file) => [path.basename(file, ".ts"), compiled(file)]));
+}
+
+/** All files that modules locate by their own URL are in one folder. */
+function flatten({ onLoad }, programs, version) {
+  onLoad({ filter: /\.m?js$/ }, ({ path: file }) => {
+    if (file.includes("node_modules")) return undefined;
+    if (file.endsWith(path.normalize("server/dist/version.js"))) {
+      return { contents: `export const version = () => ${JSON.stringify(version)};` };
+    }
+    // Only a clone has these bundles.
+    if (file.endsWith(path.normalize("cli/bin/bundle.mjs"))) {
+      return { contents: "export const loadBundle = () => undefined;" };
+    }
+    const url = /new URL\("(?:\.{1,2}\/)*(?:[^"]*\/)?([^"/]+)\.m?js", import/g;
+    const contents = readFileSync(file, "utf8").replaceAll(url, (_, name) => {
+      if (!(name in programs)) throw new Error(`${file} needs the program ${name}`);
+      return `new URL("./${name}.js", import`;
+    });
+    return { contents };
+  });
+}
+
+/** Variables get short names. Functions and classes keep theirs, for stack traces. */
+function minified(file, text) {
+  const mangle = { toplevel: true, keepNames: true };
+  const { code, errors } = minifySync(file, text, { compress: false, mangle });
+  if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
+  // Node prints the whole line of an uncaught error.
+  return inShortLines(file, code);
+}

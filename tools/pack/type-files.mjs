@@ -1,0 +1,165 @@
+/**
+ * Copies the declarations that the entry points refer to, directly or not, into files with the paths that they have in the
+ * workspaces. Imports become relative.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
+
+import { workspaces } from "../workspaces.mjs";
+import { statementsOf } from "./syntax.mjs";
+
+const COMMENT = /\/\*\*(?:[^*]|\*(?!\/))*\*\//.source;
+
+/** @param peers - Names of packages that users install if they need the types. */
+export function writeTypeFiles(directory, entries, peers) {
+  const files = new TypeFiles(entries, peers);
+  for (const { types } of entries) files.keepAll(types);
+  for (const [file, text] of files.texts()) {
+    mkdirSync(path.dirname(path.join(directory, file)), { recursive: true });
+    writeFileSync(path.join(directory, file), text);
+  }
+  // An ES module needs types that are one, too. Those behind it can be of either kind.
+  for (const { name } of entries.filter(({ isPortable }) => isPortable)) {
+    writeFileSync(path.join(directory, `${name}.d.mts`), `export * from "./${name}.js";\n`);
+  }
+}
+
+class TypeFiles {
+  constructor(entries, peers) {
+    this.entries = entries;
+    this.peers = peers;
+    /** The parts of each file that was read. */
+    this.parts = new Map();
+    this.packages = new Map(
+      workspaces().map((workspace) => {
+        const file = path.join(workspace, "package.json");
+        const { name, exports } = JSON.parse(readFileSync(file, "utf8"));
+        return [name, { workspace, exports }];
+      }),
+    );
+  }
+
+  keepAll(file) {
+    for (const { name, isExported } of this.read(file)) if (isExported) this.keep(file, name);
+  }
+
+  /** Keeps the parts that declare a name, and all that they refer to. Other words have no effect. */
+  keep(file, name) {
+    for (const part of this.read(file)) {
+      if (part.name !== name || part.isKept) continue;
+      part.isKept = true;
+      const target = part.from && this.resolve(file, part.from);
+      if (target !== undefined) this.keep(target, part.original);
+      if (part.from !== undefined) continue;
+      const code = part.text.replaceAll(new RegExp(COMMENT, "g"), "");
+      for (const [word] of code.matchAll(/[\w$]+/g)) this.keep(file, word);
+      for (const [, from, original] of code.matchAll(/\bimport\("([^"]+)"\)\.(\w+)/g)) {
+        const imported = this.resolve(file, from);
+        if (imported !== undefined) this.keep(imported, original);
+      }
+    }
+  }
+
+  /** Pairs of a path below the folder of types, and its content. */
+  texts() {
+    return Array.from(this.parts, ([file, parts]) => {
+      const kept = parts.filter(({ isKept }) => isKept).map((part) => this.textOf(file, part));
+      // Without it, a file of declarations exports all of them.
+      return [this.placeOf(file), withJoinedImports([...kept, "export {};\n"].join("\n"))];
+    });
+  }
+
+  textOf(file, { text, from }) {
+    const relative = text.replaceAll(
+      /(\bfrom |\bimport\()"([^"]+)"(?=;$|\)\.)/g,
+      (all, before, name) => {
+        const target = this.resolve(file, name);
+        if (target === undefined) return all;
+        const place = path.posix.relative(
+          path.posix.dirname(this.placeOf(file)),
+          this.placeOf(target),
+        );
+        return `${before}"${place.startsWith(".") ? "" : "./"}${place.replace(/\.d\.ts$/, ".js")}"`;
+      },
+    );
+    // Without the package its types are `any`.
+    return this.isPeer(from) ? `// @ts-ignore: optional\n${relative}` : relative;
+  }
+
+  placeOf(file) {
+    const entry = this.entries.find(({ types }) => types === file);
+    if (entry !== undefined) return `${entry.name}.d.ts`;
+    return file.replaceAll(path.sep, "/").replace("/dist/", "/");
+  }
+
+  read(file) {
+    if (!this.parts.has(file)) this.parts.set(file, partsOf(file));
+    return this.parts.get(file);
+  }
+
+  isPeer(specifier) {
+    return this.peers.some((peer) => `${specifier}/`.startsWith(`${peer}/`));
+  }
+
+  /** The declaration file of an import; undefined for one of Node's modules or of a peer. */
+  resolve(file, specifier) {
+    if (specifier.startsWith("node:") || this.isPeer(specifier)) return undefined;
+    if (specifier.startsWith(".")) {
+      return path.join(path.dirname(file), specifier).replace(/\.(ts|js)$/, ".d.ts");
+    }
+    const [scope, name, ...rest] = specifier.split("/");
+    const known = this.packages.get(`${scope}/${name}`);
+    const types = known?.exports[rest.length === 0 ? "." : `./${rest.join("/")}`]?.types;
+    const target = types && path.join(known.workspace, types);
+    if (target !== undefined && existsSync(target)) return target;
+    throw new Error(`${file} needs the types of ${specifier}, which users may not have`);
+  }
+}
+
+/** Divides a file into parts that declare, import or export one name each. */
+function partsOf(file) {
+  const text = readFileSync(file, "utf8");
+  const statements = statementsOf(file, text);
+  return statements.flatMap((statement, i) => {
+    if (statement.specifiers !== undefined && !statement.declaration) {
+      return statement.specifiers.map((specifier) => specifierPart(statement, specifier));
+    }
+    const declaration = statement.declaration ?? statement;
+    const name = (declaration.declarations?.[0] ?? declaration).id?.name;
+    if (name === undefined) throw new Error(`${file}: ${statement.type} is not supported`);
+    const before = text.slice(statements[i - 1]?.end ?? 0, statement.start);
+    const comment = new RegExp(`${COMMENT}\\s*$`).exec(before)?.[0] ?? "";
+    const own = publicText(text, statement, declaration);
+    return { name, isExported: declaration !== statement, text: comment + own };
+  });
+}
+
+/** A class loses its private and protected members with their comments, and so the types that only these refer to. */
+function publicText(text, { start, end }, { type, body }) {
+  if (type !== "ClassDeclaration") return text.slice(start, end);
+  const members = body.body.flatMap((member, i, all) => {
+    const isPublic = member.accessibility === null || member.kind === "constructor";
+    return isPublic ? text.slice(all[i - 1]?.end ?? body.start + 1, member.end) : [];
+  });
+  return `${text.slice(start, body.start)}{${members.join("")}\n}`;
+}
+
+function specifierPart(statement, { type, local, imported, exported, exportKind }) {
+  const from = statement.source?.value;
+  const end = from === undefined ? ";" : ` from "${from}";`;
+  const list = (original, name) => `{ ${original === name ? name : `${original} as ${name}`} }`;
+  if (exported !== undefined) {
+    const kind = [statement.exportKind, exportKind].includes("type") ? "export type" : "export";
+    const text = `${kind} ${list(local.name, exported.name)}${end}`;
+    return { name: exported.name, original: local.name, from, isExported: true, text };
+  }
+  const whole = type === "ImportDefaultSpecifier" ? local.name : `* as ${local.name}`;
+  const text = `import ${imported === undefined ? whole : list(imported.name, local.name)}${end}`;
+  return { name: local.name, original: imported?.name, from, isExported: false, text };
+}
+
+/** Joins neighbouring lines that import from the same file. */
+function withJoinedImports(text) {
+  const lines = /^(import|export|export type) \{ .* \}( from ".*";\n)(?:\1 \{ .* \}\2)+/gm;
+  return text.replaceAll(lines, (all, kind, from) => all.replaceAll(` }${from}${kind} {`, ","));
+}
