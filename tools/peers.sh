@@ -13,6 +13,8 @@ cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit
 # The command that installs each peer into the working directory.
 declare -A recipes=(
   [anvil]="from_npm @foundry-rs/anvil@1.7.1"
+  [bun]="from_npm bun@1.5.0"
+  [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(cat tests/data/earlier-commit)"
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
   [grpcurl]="from_conda grpcurl"

@@ -35,21 +35,21 @@ function diskWith(isSynced: boolean): Disk {
   return {
     open(path: string, mode: OpenMode, done: Got<DiskFile>): void {
       fs.open(path, flagsOf(mode, isSynced), 0o600, (error, descriptor) => {
-        if (error === null) done(null, new NodeFile(descriptor, isSynced));
+        if (!error) done(null, new NodeFile(descriptor, isSynced));
         else done(error, undefined);
       });
     },
     rename(from: string, to: string, done: Done): void {
-      fs.rename(from, to, done);
+      fs.rename(from, to, orNull(done));
     },
     unlink(path: string, done: Done): void {
-      fs.unlink(path, done);
+      fs.unlink(path, orNull(done));
     },
     makeDirectory(path: string, done: Done): void {
-      fs.mkdir(path, 0o700, done);
+      fs.mkdir(path, 0o700, orNull(done));
     },
     list(path: string, done: Got<readonly string[]>): void {
-      fs.readdir(path, done);
+      fs.readdir(path, orNull(done));
     },
     syncDirectory(path: string, done: Done): void {
       // Windows cannot open a directory, and makes entries durable without a sync.
@@ -59,9 +59,16 @@ function diskWith(isSynced: boolean): Disk {
   };
 }
 
+/** Deno reports some successes with `undefined`. */
+function orNull<Result extends unknown[]>(
+  done: (error: Error | null, ...result: Result) => void,
+): typeof done {
+  return (error, ...result) => done(error ?? null, ...result);
+}
+
 function syncDirectory(path: string, done: Done): void {
   fs.open(path, fs.constants.O_RDONLY, (error, descriptor) => {
-    if (error !== null) return done(error);
+    if (error) return done(error);
     fs.fsync(descriptor, (failure) => {
       fs.close(descriptor, (closing) => done(failure ?? closing ?? null));
     });
@@ -93,7 +100,7 @@ class NodeFile implements DiskFile {
   }
 
   read(into: Uint8Array, length: number, position: number, done: Got<number>): void {
-    fs.read(this.descriptor, into, 0, length, position, done);
+    fs.read(this.descriptor, into, 0, length, position, orNull(done));
   }
 
   write(from: Uint8Array, length: number, position: number, done: Done): void {
@@ -105,19 +112,19 @@ class NodeFile implements DiskFile {
   }
 
   sync(done: Done): void {
-    if (this.isSynced) fs.fsync(this.descriptor, done);
+    if (this.isSynced) fs.fsync(this.descriptor, orNull(done));
     else setImmediate(done, null);
   }
 
   size(done: Got<number>): void {
     fs.fstat(this.descriptor, (error, stats) => {
-      if (error === null) done(null, stats.size);
+      if (!error) done(null, stats.size);
       else done(error, undefined);
     });
   }
 
   close(done: Done): void {
-    fs.close(this.descriptor, (error) => done(error ?? null));
+    fs.close(this.descriptor, orNull(done));
   }
 
   private begin(
@@ -143,7 +150,7 @@ class NodeFile implements DiskFile {
 
   /** The system may write fewer bytes than requested, so the rest is written until all is done or an error occurs. */
   private readonly onWritten = (error: Error | null, count: number): void => {
-    if (error !== null) return this.finish(error);
+    if (error) return this.finish(error);
     this.written += count;
     if (this.written < this.length) {
       if (count === 0) return this.finish(new Error("the disk accepted no more bytes"));
@@ -153,7 +160,7 @@ class NodeFile implements DiskFile {
     else this.finish(null);
   };
 
-  private readonly onSynced = (error: Error | null): void => this.finish(error);
+  private readonly onSynced = (error: Error | null): void => this.finish(error ?? null);
 
   private finish(error: Error | null): void {
     const { done } = this;

@@ -228,7 +228,7 @@ export class GrpcConnection {
     this.pinging = setInterval(() => {
       if (this.isSilent || this.session.destroyed) return this.close();
       this.isSilent = true;
-      this.session.ping((error) => (this.isSilent = error !== null));
+      this.session.ping((error) => (this.isSilent = Boolean(error)));
     }, PING_MS).unref();
   }
 }
