@@ -9,11 +9,12 @@ import { zab } from "./subject.ts";
 const subject: Subject = zab;
 
 const examSeeds = {
-  "epoch-before-history": 96,
+  "epoch-before-history": 219,
+  "counts-itself-before-durable": 39,
   "counts-acks-of-any-epoch": 5,
   "votes-under-lease-after-restart": 9,
   "votes-under-lease": 92,
-  "stops-at-zab-h5": 203,
+  "stops-at-zab-h5": 2289,
 };
 
 const longSeeds = { "never-leaves-leader": 3 };

@@ -359,7 +359,7 @@ suite("broadcast", () => {
   });
 });
 
-test("zab-B13: after a session that ended during synchronisation, proposals are small", () => {
+test("zab-B13: after a session that ended during synchronisation, proposals wait for an answer and are small", () => {
   const word = "x".repeat(40_000);
   const harness = new Harness(disk(1, `${word} ${word} ${word}`));
   const sizes = () => harness.allTo("c", "propose").map(({ entries }) => entries.length);
@@ -368,6 +368,9 @@ test("zab-B13: after a session that ended during synchronisation, proposals are 
     harness.receive("c", { type: "followerInfo", attempt, acceptedEpoch: 0, acceptedFrom: "" });
     harness.promise("c", 0, 0, NO_ZXID);
   }
+  assert.deepEqual(sizes(), [3]);
+  harness.ack("c", 0, false);
+  assert.deepEqual(sizes(), [3, 1]);
   harness.ack("c", 1, false);
   assert.deepEqual(sizes(), [3, 1, 1, 1]);
 });

@@ -47,8 +47,11 @@ export class LeaderSession extends Progress {
    * so few proposals are sent at once (zab-B13).
    */
   private isSlowStart = false;
-  /** Maximum number of proposals in flight in a careful session; doubles with each acknowledgement. */
-  private window = 1;
+  /**
+   * Maximum number of proposals in flight in a slow start; doubles with each acknowledgement. It is 0 until the first
+   * pong: a message directly behind a ping and SYNC would be lost in every session.
+   */
+  private window = 0;
 
   open(id: number, attempt: number): void {
     this.close();
@@ -58,7 +61,7 @@ export class LeaderSession extends Progress {
 
   close(): void {
     if (this.id > 0) this.isSlowStart = !this.isSynced;
-    this.window = 1;
+    this.window = 0;
     this.id = 0;
     this.sentNumber = 0;
     this.sentAtPing = 0;
@@ -110,6 +113,7 @@ export class LeaderSession extends Progress {
     // Even with a full window, since the entry will still be missing when there is space.
     // A member that does not answer gets no snapshot, so its state stays, and each turn would repeat the message.
     if (this.next < log.firstIndex) return this.isRecent ? [this.snapshot(log)] : NO_MESSAGES;
+    if (this.isSlowStart && this.window === 0) return NO_MESSAGES;
     const horizon = this.horizon(log, commitIndex);
     const isCurrent =
       this.isNewLeaderSent && this.sentCommit >= Math.min(commitIndex, this.next - 1);
@@ -181,7 +185,8 @@ export class LeaderSession extends Progress {
   acknowledged(zxid: Zxid, log: Log, commitIndex: Index, now: number): boolean {
     const index = indexIn(log, zxid);
     if (index === undefined) return false;
-    this.matched(index, log.base.index);
+    const isNews = this.matched(index, log.base.index);
+    if (this.isSlowStart) this.window = Math.max(1, isNews ? 2 * this.window : this.window);
     this.measureRound(this.horizon(log, commitIndex), now);
     return true;
   }
@@ -209,12 +214,6 @@ export class LeaderSession extends Progress {
 
   override hasRoom(messages: number, bytes: number): boolean {
     return super.hasRoom(this.isSlowStart ? Math.min(messages, this.window) : messages, bytes);
-  }
-
-  override matched(index: Index, base: Index): boolean {
-    const isNews = super.matched(index, base);
-    if (isNews && this.isSlowStart) this.window *= 2;
-    return isNews;
   }
 }
 
