@@ -130,4 +130,10 @@ export interface Process<V extends Vocabulary> {
 
   /** A hint that a peer is unreachable. It may be wrong, late, or never come (K3). */
   onUnreachable?(ctx: Context<V>, peer: NodeId): void;
+
+  /**
+   * Returns the form in which a message may overtake data that waits for a slow link (K22): the message itself, or a
+   * copy without its claims about earlier messages, which is sent in addition. Undefined if it keeps its place.
+   */
+  urgent?(message: V["Message"]): V["Message"] | undefined;
 }

@@ -10,7 +10,7 @@ export interface Speed {
 /** A connection sends so much in one turn. */
 const SEGMENT_BYTES = 8 << 10;
 /** A connection may reserve the link so far ahead, since timers are late. */
-const AHEAD_MS = 20;
+const AHEAD_MS = 50;
 
 export class Wire {
   /** All bytes so far. */

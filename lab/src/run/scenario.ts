@@ -105,6 +105,7 @@ function swarmConditions(random: Random, { tolerates }: Cluster): Conditions {
     clogPermille: on() ? random.below(20) : 0,
     clogMs: random.below(3_000),
     capacity: on() ? 2 + random.below(18) : 0,
+    bytesPerMs: 0,
     syncMs: on() ? [1, 1 + random.below(100)] : [0, random.below(5)],
     stallPermille: on() ? random.below(50) : 0,
     stallMs: random.below(1_500),
@@ -201,6 +202,17 @@ export const SCENARIOS: readonly Scenario[] = [
       new Crashes(3_000),
     ]),
     isForLogs: true,
+  },
+  {
+    name: "slow-links",
+    summary: "messages wait for links of little bandwidth, while nodes crash and are cut off",
+    isForLogs: true,
+    plan: (random) => ({
+      conditions: { ...ordinary(random), bytesPerMs: 10 + random.below(40) },
+      nemeses: [new Crashes(2_000), new Partitions(2_000)],
+      safetyMs: 15_000,
+      thinkMs: 1 + random.below(10),
+    }),
   },
   aimed("partitions", "the network is partitioned in various shapes", () => [new Partitions(600)]),
   {

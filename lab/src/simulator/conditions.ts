@@ -22,6 +22,11 @@ export interface Conditions {
   readonly clogMs: number;
   /** Maximum number of messages in flight on one directed link; further ones are lost. 0: no limit. */
   readonly capacity: number;
+  /**
+   * Bytes that a directed link carries in a millisecond. Messages then wait for the link and arrive in order, except
+   * urgent ones (K22). 0: no limit, and no order.
+   */
+  readonly bytesPerMs: number;
   /** Duration of a write, `[min, max]`. */
   readonly syncMs: readonly [min: number, max: number];
   /** Writes per thousand that take up to {@link stallMs} longer. */
@@ -49,6 +54,7 @@ export const NO_FAULTS: Conditions = {
   clogPermille: 0,
   clogMs: 0,
   capacity: 0,
+  bytesPerMs: 0,
   syncMs: [0, 0],
   stallPermille: 0,
   stallMs: 0,

@@ -74,6 +74,8 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
   /** The software release of the next start. */
   release = 0;
   paused = false;
+  /** The end of the last step that took processor time. */
+  busyUntil = 0;
   readonly disk: Disk<V["Record"]>;
   readonly recovery: Recovery<V, P>;
   readonly clock: Clock;
@@ -81,6 +83,7 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
   /** Events that were due while the node was paused. */
   backlog: HostEvent<V, P>[] = [];
 
+  private workMs = 0;
   private readonly held: HeldEffects<Effect<V>> = new HeldEffects();
   private readonly simulation: Simulation<V, P>;
 
@@ -165,10 +168,34 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
 
   // Events for the node.
 
-  /** Records up to `position` are durable. */
-  onDurable(position: Position): void {
-    this.disk.durable = position;
-    for (const effect of this.held.release(position)) this.perform(effect);
+  /** Calls the handler for an event. */
+  handle(process: P, { kind, from, payload, number }: HostEvent<V, P>): void {
+    switch (kind) {
+      case "message":
+        return process.onMessage(this, from, payload);
+      case "timer":
+        this.timers.delete(payload as V["Timer"]);
+        return process.onTimer?.(this, payload as V["Timer"]);
+      case "sync":
+        this.disk.writing = false;
+        this.simulation.observer?.durable?.(this.self, number);
+        this.disk.durable = number;
+        for (const effect of this.held.release(number)) this.perform(effect);
+        return process.onDurable?.(this, number);
+      case "idle":
+        return process.onIdle?.(this);
+      case "request":
+        return process.onRequest?.(this, number, payload);
+      case "unreachable":
+        return process.onUnreachable?.(this, from);
+    }
+  }
+
+  /** A step has ended. Charges its processor time. */
+  charge(process: P): void {
+    const workMs = this.simulation.options.workMs?.(process) ?? 0;
+    if (workMs > this.workMs) this.busyUntil = this.simulation.now + workMs - this.workMs;
+    this.workMs = workMs;
   }
 
   /** Ends an incarnation: drops the process and all held effects. */
@@ -179,6 +206,8 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
     this.timers.clear();
     this.backlog = [];
     this.paused = false;
+    this.busyUntil = 0;
+    this.workMs = 0;
   }
 
   private hold(effect: Effect<V>): void {

@@ -3,6 +3,9 @@
  * separate, which allows one-way faults.
  */
 
+import { Bandwidth } from "./bandwidth.ts";
+import { LOST } from "./choices.ts";
+
 /** The direction in which a partition blocks messages, from the view of its side: into it, out of it, or both. */
 export type Way = "both" | "in" | "out";
 
@@ -20,9 +23,33 @@ export class Network {
   private readonly clogs: Map<number, number> = new Map();
   /** Number of messages in flight on each link. Only maintained if links have a capacity. */
   private readonly inFlight: Map<number, number> = new Map();
+  private readonly bandwidth: Bandwidth | undefined;
 
-  constructor(size: number) {
+  /** @param bytesPerMs - Of each directed link; 0: no limit. */
+  constructor(size: number, bytesPerMs: number) {
     this.size = size;
+    this.bandwidth = bytesPerMs > 0 ? new Bandwidth(bytesPerMs) : undefined;
+  }
+
+  get isLimited(): boolean {
+    return this.bandwidth !== undefined;
+  }
+
+  /** Adds the time that a message needs because of the bandwidth to its latency, unless that is {@link LOST}. */
+  delay(
+    from: number,
+    to: number,
+    message: unknown,
+    isUrgent: boolean,
+    now: number,
+    latencyMs: number,
+  ): number {
+    if (this.bandwidth === undefined || latencyMs === LOST) return latencyMs;
+    return this.bandwidth.delay(from * this.size + to, message, isUrgent, now, latencyMs);
+  }
+
+  bytesOn(from: number, to: number): number {
+    return this.bandwidth?.bytesOn(from * this.size + to) ?? 0;
   }
 
   sever(from: number, to: number): void {

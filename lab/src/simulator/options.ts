@@ -27,6 +27,11 @@ export interface SimulationOptions<
    * Returns records for a checkpoint if one is due.
    */
   readonly checkpoint?: (id: NodeId, process: P) => Iterable<V["Record"]> | undefined;
+  /**
+   * The processor time that a process has used since its start, in whole milliseconds. After a step its node handles
+   * nothing for as long as that has grown. Default: steps take no time.
+   */
+  readonly workMs?: (process: P) => number;
   /** Whether the nodes are initially stopped. */
   readonly down?: boolean;
   /** The encoding on the wire, which the messages of hostile members go through. */

@@ -1,6 +1,6 @@
 /**
- * Runs a cluster of processes in virtual time, from one seed: latency, loss, duplication, clogs, partitions; disks
- * that stall, fill up and lose unsynced records; clocks that drift; crashes, pauses and restarts.
+ * Runs a cluster of processes in virtual time, from one seed: latency, bandwidth, loss, duplication, clogs, partitions; disks
+ * that stall, fill up and lose unsynced records; clocks that drift; processor time, crashes, pauses and restarts.
  *
  * One of the lab's drivers of the kernel's contract. The same seed gives the same run on every JavaScript engine:
  * times and random numbers are integers, and simultaneous events happen in the order of scheduling.
@@ -61,7 +61,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.random = new Random(options.seed).fork(0);
     this.choices = options.choices ?? new SeededChoices(options.seed, { ...NO_FAULTS, ...options });
     this.capacity = options.capacity ?? 0;
-    this.network = new Network(options.nodes.length);
+    this.network = new Network(options.nodes.length, options.bytesPerMs ?? 0);
     this.hostile = new HostileMembers(new Random(options.seed).fork(1), options.messages);
     this.observer = observerOf(options);
     this.copies = new OldCopies(this.hosts, options.acceptsOldCopies !== true);
@@ -104,6 +104,11 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   disk(id: NodeId): Disk<V["Record"]> {
     return this.host(id).disk;
+  }
+
+  /** The bytes that were sent on a directed link, if links have a bandwidth. */
+  bytesSent(from: NodeId, to: NodeId): number {
+    return this.network.bytesOn(this.host(from).index, this.host(to).index);
   }
 
   // Requests.
@@ -160,6 +165,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   }
 
   private conclude(host: Host<V, P>, process: P, drained: boolean): void {
+    host.charge(process);
     this.observer?.stepped?.(host.self, process);
     const records = drained ? this.options.checkpoint?.(host.self, process) : undefined;
     if (records !== undefined) host.checkpoint(records);
@@ -326,6 +332,11 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
       host.backlog.push(event);
       return true;
     }
+    if (host.busyUntil > this.now) {
+      event.time = host.busyUntil;
+      this.queue.push(event);
+      return true;
+    }
     if (kind === "sync" && host.disk.stalled) {
       host.disk.overdue = event.number;
       return true;
@@ -335,7 +346,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.observer?.steps?.(host.self, kind, event.from, event.payload, event.cause);
     let drained = true;
     try {
-      this.happen(host, process, event);
+      host.handle(process, event);
       if (kind !== "idle") drained = this.idle(host, process);
     } catch (error) {
       if (!this.hostile.excuses(host.self, error)) {
@@ -355,28 +366,6 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     if (busy) this.schedule(0, "idle", host, host.self, undefined, 0);
     else process.onIdle?.(host);
     return !busy;
-  }
-
-  private happen(host: Host<V, P>, process: P, event: HostEvent<V, P>): void {
-    const { kind, from, payload, number } = event;
-    switch (kind) {
-      case "message":
-        return process.onMessage(host, from, payload);
-      case "timer":
-        host.timers.delete(payload as V["Timer"]);
-        return process.onTimer?.(host, payload as V["Timer"]);
-      case "sync":
-        host.disk.writing = false;
-        this.observer?.durable?.(host.self, number);
-        host.onDurable(number);
-        return process.onDurable?.(host, number);
-      case "idle":
-        return process.onIdle?.(host);
-      case "request":
-        return process.onRequest?.(host, number, payload);
-      case "unreachable":
-        return process.onUnreachable?.(host, from);
-    }
   }
 
   /** Ends an incarnation of a node. */
@@ -404,8 +393,12 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
       return;
     }
     const { capacity, now, choices } = this;
+    const urgent = network.isLimited ? from.process?.urgent?.(message) : undefined;
+    if (urgent !== undefined && urgent !== message) this.transmit(from, to, urgent, eager);
     const crowded = capacity > 0 && network.isFull(from.index, host.index, capacity);
-    const first = choices.message(from.index, host.index, crowded, now);
+    const latency = choices.message(from.index, host.index, crowded, now);
+    const isUrgent = urgent === message;
+    const first = network.delay(from.index, host.index, message, isUrgent, now, latency);
     const second = first === LOST ? LOST : choices.copy(from.index, host.index);
     const payload = this.frozen(message);
     if (first !== LOST) this.post(from, host, payload, first);

@@ -18,4 +18,6 @@ export interface Engine<L extends LogVocabulary = LogVocabulary>
    * Returns undefined if there is none, so that the node does not start.
    */
   placeholderOf(this: void, record: L["Record"]): L["Record"] | undefined;
+  /** See `Process.urgent`. */
+  urgent(this: void, message: L["Message"]): L["Message"] | undefined;
 }

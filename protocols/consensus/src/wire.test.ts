@@ -111,6 +111,8 @@ const answer: fc.Arbitrary<LeaderResponse> = fc.oneof(
 const replicaMessage: fc.Arbitrary<ReplicaMessage<RaftVocabulary>> = fc.oneof(
   tagged("log", { message }),
   tagged("forward", { batch: data }),
+  tagged("forwarded", { epoch: number, round: number, sequence: number }),
+  tagged("batchLost", { epoch: number, round: number }),
   tagged("readIndex", { epoch: number, round: number }),
   tagged("readAt", { epoch: number, round: number, index: number }),
   tagged("piece", { ...transfer, index: number, requestSentAt: number, offset: number, data, end }),

@@ -39,7 +39,8 @@ export interface SharedLog {
 
 /** The methods of a transport that a driver needs. */
 export interface SharedTransport {
-  send<M>(to: NodeId, group: number, codec: Codec<M>, message: M): void;
+  /** @param isUrgent - The message may overtake others (K22). */
+  send<M>(to: NodeId, group: number, codec: Codec<M>, message: M, isUrgent?: boolean): void;
 }
 
 export interface DriverOptions<V extends Vocabulary> {
@@ -325,8 +326,14 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   private transmit(to: NodeId, message: V["Message"]): void {
     if (this.stopped) return;
-    if (to === this.self) setImmediate(() => this.step((p) => p.onMessage(this, to, message)));
-    else this.options.transport.send(to, this.options.group, this.options.messages, message);
+    if (to === this.self) {
+      setImmediate(() => this.step((process) => process.onMessage(this, to, message)));
+      return;
+    }
+    const { process, transport, group, messages } = this.options;
+    const urgent = process.urgent?.(message);
+    if (urgent !== undefined) transport.send(to, group, messages, urgent, true);
+    if (urgent !== message) transport.send(to, group, messages, message, false);
   }
 
   private answer(request: RequestId, response: V["Response"]): void {

@@ -90,7 +90,7 @@ export class Node {
     },
   };
   private readonly sender: SharedTransport = {
-    send: (to, group, codec, message) => this.transport?.send(to, group, codec, message),
+    send: (to, id, codec, message, urgent) => this.transport?.send(to, id, codec, message, urgent),
   };
 
   /** @throws HostError if the options contradict each other. */

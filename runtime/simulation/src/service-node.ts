@@ -99,6 +99,10 @@ export class ServiceNode implements Process<NodeVocabulary> {
     this.driver.step(() => this.replica.onUnreachable(this.driver, peer));
   }
 
+  urgent(message: NodeVocabulary["Message"]): NodeVocabulary["Message"] | undefined {
+    return this.replica.urgent(message);
+  }
+
   /** Outputs are eager, since a socket does not wait for the disk. */
   private open(ctx: Ctx, connection: number): void {
     const link = { isClosed: false };

@@ -25,6 +25,8 @@ export class Progress {
   next: Index;
   /** Whether a probe is in flight. The next heartbeat allows another one. */
   probing = false;
+  /** The leader's last round of heartbeats when it rewound. Answers up to that round report the same loss. */
+  rewoundAt = 0;
   /** Whether the member has answered since the last quorum check. */
   active = true;
   /** `active` before the last quorum check. */

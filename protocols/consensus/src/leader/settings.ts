@@ -58,6 +58,12 @@ export interface LeaderSettings {
 export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
 
 /**
+ * After its start, a node repeats so many campaigns after one or two heartbeats each. Then it waits for the election
+ * timeout, since the answers may take longer than that.
+ */
+export const QUICK_ROUNDS = 20;
+
+/**
  * For a local network, one machine or one region.
  *
  * @example

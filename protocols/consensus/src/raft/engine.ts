@@ -2,9 +2,11 @@ import { unreachable } from "@quorate/kernel";
 
 import type { Engine } from "../engine.ts";
 import { leaderDefaults } from "../leader/settings.ts";
-import type { RaftVocabulary, Record } from "./messages.ts";
+import type { Message, RaftVocabulary, Record } from "./messages.ts";
 import { Raft } from "./raft.ts";
 import { messageCodec, recordCodec } from "./wire.ts";
+
+const URGENT = new Set<Message["type"]>(["requestVote", "vote", "heartbeat", "heartbeatAck"]);
 
 export const raftEngine: Engine<RaftVocabulary> = {
   create: (initial, settings) => new Raft({ ...leaderDefaults(initial), ...settings }),
@@ -13,6 +15,7 @@ export const raftEngine: Engine<RaftVocabulary> = {
   records: recordCodec,
   recordTags: [1, 10],
   placeholderOf,
+  urgent: (message) => (URGENT.has(message.type) ? message : undefined),
 };
 
 /** A lost entry is replaced by its term (raft-R36). A lost vote has no replacement: the node could vote twice. */

@@ -11,8 +11,8 @@ import type { RaftVocabulary } from "./messages.ts";
 
 type Ctx = Context<RaftVocabulary>;
 
-/** Maximum entry bytes in a probe, which may conflict with the member's log. */
-const PROBE_BYTES = 64 << 10;
+/** Maximum entry bytes in a probe, which may conflict with the member's log, and is repeated until it is answered. */
+const PROBE_BYTES = 256;
 
 export class RaftLeadership extends Leadership {
   readonly term: Term;

@@ -5,13 +5,14 @@ import { bytesText, type Format, plainText, unreachable } from "@quorate/kernel"
 import type { DataText } from "../log/format.ts";
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { OPEN_SESSION, readBatch } from "./batch.ts";
-import type {
-  ReplicaMessage,
-  ReplicaNote,
-  ReplicaOutput,
-  ReplicaRecord,
-  ReplicaResponse,
-  ReplicaVocabulary,
+import {
+  isMark,
+  type ReplicaMessage,
+  type ReplicaNote,
+  type ReplicaOutput,
+  type ReplicaRecord,
+  type ReplicaResponse,
+  type ReplicaVocabulary,
 } from "./messages.ts";
 import type { Replica } from "./replica.ts";
 import type { StateMachine } from "./state-machine.ts";
@@ -59,17 +60,22 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return log.message(m.message);
     case "forward":
       return `forward ${batchText(m.batch)}`;
+    case "forwarded":
+      return `forwarded up to ${m.sequence}, round ${m.round}`;
+    case "batchLost":
+      return `batchLost in round ${m.round}`;
     case "readIndex":
       return `readIndex epoch ${m.epoch} round ${m.round}`;
     case "readAt":
       return `readAt epoch ${m.epoch} round ${m.round} index ${m.index}`;
     case "piece": {
+      if (isMark(m)) return `mark in the pieces of ${m.index}`;
       const { meta } = m.end ?? {};
       const what = meta ? `end of ${meta.index}@${meta.term}` : `${m.data.length} bytes`;
       return `piece of ${m.index} at ${m.offset}: ${what}`;
     }
     case "pieceRequest":
-      if (m.from === m.to) return "pieceRequest for nothing yet";
+      if (m.from === m.to) return `pieceRequest for nothing, ${m.stored} stored`;
       return `pieceRequest from ${m.from} to ${m.to}, ${m.stored} stored`;
     case "transferEnded":
       return `transferEnded at ${m.index}`;

@@ -106,6 +106,17 @@ export interface Piece {
   readonly end: SnapshotEnd | undefined;
 }
 
+/** Follows pieces, to show that they should have arrived. */
+export const MARK: Piece = {
+  offset: Number.MAX_SAFE_INTEGER,
+  data: new Uint8Array(0),
+  end: undefined,
+};
+
+export function isMark({ data, end }: Piece): boolean {
+  return data.length === 0 && end === undefined;
+}
+
 type Transfer = Omit<TransferId, "node">;
 
 export type PieceMessage = {
@@ -121,6 +132,14 @@ export type PieceMessage = {
 export type ReplicaPeerMessage =
   /** A batch for the leader to propose. */
   | { readonly type: "forward"; readonly batch: Uint8Array }
+  /** Follows the batches up to `sequence`. If the leader lacks one, it answers with `batchLost`. */
+  | {
+      readonly type: "forwarded";
+      readonly epoch: number;
+      readonly round: number;
+      readonly sequence: number;
+    }
+  | { readonly type: "batchLost"; readonly epoch: number; readonly round: number }
   /** Asks the leader for the index that a linearizable read must see. */
   | { readonly type: "readIndex"; readonly epoch: number; readonly round: number }
   | {
@@ -144,15 +163,15 @@ export type ReplicaPeerMessage =
     }
   | PieceMessage
   /**
-   * Requests the pieces that start at `from` or later and before `to`; an empty range means that the
-   * receiver is busy with another snapshot. All bytes before `stored` are on the receiver's disk.
+   * Requests the pieces that start at `from` or later and before `to`; an empty range requests a {@link MARK},
+   * or means with `sentAt` 0 that the receiver is busy with another snapshot. All bytes before `stored` are on the receiver's disk.
    */
   | ({
       readonly type: "pieceRequest";
       readonly stored: number;
       readonly from: number;
       readonly to: number;
-      /** Time in milliseconds by the receiver's clock, from which it measures the round trip. */
+      /** Time in milliseconds by the receiver's clock, which identifies the request. */
       readonly sentAt: number;
     } & Transfer)
   /** The receiver needs no more pieces, or cannot use them. Its log is committed up to `index`. */

@@ -105,16 +105,23 @@ test("a gap is handled once, even if several later batches report it", () => {
   assert.deepEqual(drain(outbox), [2, 3, 4], "a new gap is handled");
 });
 
-test("batches are resent if none was applied since the last check", () => {
+test("stuck batches are sent again once, when the leader reports a loss", () => {
   const outbox = filled(2);
+  const checks: unknown[] = [];
+  const ctx = { self: "a", sendEagerly: (_: string, message: unknown) => checks.push(message) };
   drain(outbox);
-  outbox.repeatIfStuck();
-  assert.deepEqual(drain(outbox), [1, 2]);
   outbox.settle(1);
-  outbox.repeatIfStuck();
+  outbox.checkIfStuck(ctx, "b");
+  assert.equal(checks.length, 0);
+  outbox.checkIfStuck(ctx, "b");
+  outbox.checkIfStuck(ctx, "b");
+  const { epoch } = outbox;
+  assert.deepEqual(checks[1], { type: "forwarded", epoch, round: 2, sequence: 2 });
   assert.deepEqual(drain(outbox), []);
-  outbox.repeatIfStuck();
+  outbox.reportLoss(1);
   assert.deepEqual(drain(outbox), [2]);
+  outbox.reportLoss(2);
+  assert.deepEqual(drain(outbox), []);
 });
 
 test("a batch is settled once, and its requests are returned", () => {

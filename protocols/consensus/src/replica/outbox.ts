@@ -4,10 +4,11 @@
  * Sessions}).
  */
 
-import { decode, encode, type RequestId } from "@quorate/kernel";
+import { decode, encode, type NodeId, type RequestId } from "@quorate/kernel";
 
 import { type Batch, batchCodec, type Item, WITHDRAWN } from "./batch.ts";
 import type { ReplicaConfig } from "./config.ts";
+import type { PartContext } from "./messages.ts";
 
 /** An encoded batch, and the request behind each of its commands. */
 export interface OwnBatch {
@@ -25,10 +26,14 @@ export class Outbox {
   private sequence = 0;
   /** The batches up to this one are executed, and their outcomes are known here. */
   private applied = 0;
-  /** The value of `applied` at the last call of `repeatIfStuck`. */
+  /** The value of `applied` at the last call of `checkIfStuck`. */
   private appliedBefore = 0;
   /** The value of `applied` when the last gap was reported. */
   private gapAt = -1;
+  /** Number of the last check for lost batches. */
+  private round = 0;
+  /** The value of `round` when sending last restarted. Answers up to that round concern batches that were sent again. */
+  private rewoundAt = 0;
   /** The last batch sent to the current leader. */
   private sent = 0;
   /** The last batch sent to any leader. */
@@ -95,6 +100,12 @@ export class Outbox {
   rewind(): void {
     this.sent = this.applied;
     this.inflightBytes = 0;
+    this.rewoundAt = this.round;
+  }
+
+  /** The leader has found in this round of checks that a batch is lost. */
+  reportLoss(round: number): void {
+    if (round > this.rewoundAt) this.rewind();
   }
 
   /** A batch was committed before its predecessor, which is lost. Every later batch reports the same gap. */
@@ -104,11 +115,19 @@ export class Outbox {
     this.rewind();
   }
 
-  /** Called periodically: sends again if no batch was executed since the last call. */
-  repeatIfStuck(): void {
-    if (this.appliedBefore === this.applied) this.rewind();
+  /**
+   * Called periodically. If no batch was executed since the last call, asks the leader whether one is lost: they may
+   * also wait for a slow link, or in the leader's log (replica-S3).
+   */
+  checkIfStuck(ctx: Pick<PartContext, "self" | "sendEagerly">, leader: NodeId | undefined): void {
+    const { epoch, sent: sequence } = this;
+    const isStuck = this.appliedBefore === this.applied && sequence > this.applied;
     this.appliedBefore = this.applied;
     this.gapAt = -1;
+    if (!isStuck || leader === undefined) return;
+    if (leader === ctx.self) return this.rewind();
+    // Eagerly, like the batches that it follows.
+    ctx.sendEagerly(leader, { type: "forwarded", epoch, round: ++this.round, sequence });
   }
 
   /** The request behind the command at `offset` of a batch, if that is an unsettled one of this node. */

@@ -46,6 +46,12 @@ export class ProposedBatches {
     return true;
   }
 
+  /** Whether all batches up to `sequence` are proposed or executed. */
+  hasAll(client: NodeId, epoch: number, sequence: number, executed: number): boolean {
+    const proposed = this.proposed.get(client);
+    return sequence <= Math.max(executed, proposed?.epoch === epoch ? proposed.last : 0);
+  }
+
   /** The leader has changed, or the log has rejected a batch, so any proposed batch may be missing in the log. */
   clear(): void {
     this.proposed.clear();

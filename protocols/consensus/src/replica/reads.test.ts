@@ -115,6 +115,8 @@ test("unanswered read requests are repeated, except recent ones", () => {
   reads.repeatIfStuck();
   assert.equal(reads.wantsRound(false), true);
   assert.equal(reads.beginRound(), 3);
+  reads.onReadAt(1, 1);
+  assert.deepEqual(reads.takeReadable(1), [1], "a late answer counts");
   reads.onReadAt(3, 1);
-  assert.deepEqual(reads.takeReadable(1), [1]);
+  assert.deepEqual(reads.takeReadable(1), [2], "an answer serves earlier rounds");
 });

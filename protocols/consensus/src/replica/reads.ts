@@ -37,6 +37,8 @@ export class Reads {
   private rounds = 0;
   /** The value of `rounds` at the last call of `repeatIfStuck`. */
   private roundsBefore = 0;
+  /** A forwarded round has had no answer for long, so another one is due. */
+  private isOverdue = false;
   /** Reads that are served once the state machine has applied their index. */
   private confirmed: { readonly index: Index; readonly ids: readonly RequestId[] }[] = [];
   /** The number of local reads in any state. */
@@ -55,7 +57,7 @@ export class Reads {
   /** Whether any reads wait for a round. */
   wantsRound(isLeader: boolean): boolean {
     const hasOwn = this.waiting.linearizable.length > 0 || this.waiting.lease.length > 0;
-    return hasOwn || (isLeader && this.peers.length > 0);
+    return hasOwn || (isLeader ? this.peers.length > 0 : this.isOverdue);
   }
 
   isWaiting(level: Level): boolean {
@@ -71,7 +73,9 @@ export class Reads {
   /** All waiting reads join a request to the leader. Returns the number of its round. */
   beginRound(): number {
     const ids = [...this.waiting.lease.splice(0), ...this.waiting.linearizable.splice(0)];
-    this.forwarded.set(++this.rounds, ids);
+    this.isOverdue = false;
+    this.rounds++;
+    if (ids.length > 0) this.forwarded.set(this.rounds, ids);
     return this.rounds;
   }
 
@@ -86,12 +90,13 @@ export class Reads {
     }
   }
 
-  /** The leader has determined the index for a round. */
-  onReadAt(round: number, index: Index): void {
-    const ids = this.forwarded.get(round);
-    if (ids === undefined) return;
-    this.forwarded.delete(round);
-    this.confirmed.push({ index, ids });
+  /** The leader has determined the index for a round. It also serves earlier rounds, since it was requested after them. */
+  onReadAt(last: number, index: Index): void {
+    for (const [round, ids] of this.forwarded) {
+      if (round > last) return;
+      this.forwarded.delete(round);
+      this.confirmed.push({ index, ids });
+    }
   }
 
   /** The log rejected a request: local reads join the next one, other replicas repeat theirs. */
@@ -104,21 +109,15 @@ export class Reads {
 
   /** The leader has changed: all forwarded reads join new rounds. */
   repeat(): void {
-    this.repeatThrough(this.rounds);
+    for (const ids of this.forwarded.values()) this.waiting.linearizable.push(...ids);
+    this.forwarded.clear();
   }
 
-  /** Called periodically: repeats the rounds that began before the last call. */
+  /** Called periodically: asks again if a round began before the last call. Its answer may still arrive, and counts then. */
   repeatIfStuck(): void {
-    this.repeatThrough(this.roundsBefore);
+    const [oldest = Infinity] = this.forwarded.keys();
+    this.isOverdue = oldest <= this.roundsBefore;
     this.roundsBefore = this.rounds;
-  }
-
-  private repeatThrough(last: number): void {
-    for (const [round, ids] of this.forwarded) {
-      if (round > last) return;
-      this.waiting.linearizable.push(...ids);
-      this.forwarded.delete(round);
-    }
   }
 
   /** Takes the reads that can be served once the state machine has applied `applied`. */

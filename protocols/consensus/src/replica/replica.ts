@@ -29,12 +29,11 @@ import {
 import { type Batch, type Item, OPEN_SESSION, readBatch } from "./batch.ts";
 import { CheckpointRecords, Checkpoints } from "./checkpoints.ts";
 import { checkReplicaConfig, type ReplicaConfig } from "./config.ts";
-import { type Executed, Execution } from "./execution.ts";
+import { Execution } from "./execution.ts";
 import { ProposedBatches } from "./proposed-batches.ts";
 import { LeaderRequests, type Requester } from "./leader-requests.ts";
 import type {
   LeaderRequest,
-  Outcome,
   PieceMessage,
   ReplicaMessage,
   ReplicaRecord,
@@ -46,9 +45,11 @@ import type {
 import { Outbox } from "./outbox.ts";
 import { Reads } from "./reads.ts";
 import type { StateSink, StateSource } from "./replicated-state.ts";
+import { settleExecuted, settleRestored } from "./settlement.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { type OpenedSnapshot, SnapshotSender } from "./snapshot-sender.ts";
 import type { StateMachine } from "./state-machine.ts";
+import { urgentForm } from "./urgent.ts";
 
 type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 
@@ -156,6 +157,14 @@ export class Replica<L extends LogVocabulary, R>
         if (batch === undefined) return ctx.note({ type: "batchRejected", from });
         return this.propose(ctx, batch, message.batch);
       }
+      case "forwarded": {
+        const { epoch, round, sequence } = message;
+        if (this.proposed.hasAll(from, epoch, sequence, this.execution.lastOf(from, epoch))) return;
+        // Eagerly: the answer only causes batches to be sent again.
+        return ctx.sendEagerly(from, { type: "batchLost", epoch, round });
+      }
+      case "batchLost":
+        return message.epoch === this.epoch ? this.outbox.reportLoss(message.round) : undefined;
       case "readIndex": {
         const { epoch, round } = message;
         // Only a leader answers. The sender repeats the request when it has found the leader.
@@ -187,7 +196,7 @@ export class Replica<L extends LogVocabulary, R>
     if (timer === "pieces") return this.receiver.onTimeout(ctx);
     if (timer !== "retry")
       return this.log.onTimer?.(this.logContext(ctx), timer.slice("log:".length));
-    this.outbox.repeatIfStuck();
+    this.outbox.checkIfStuck(ctx, this.leader);
     this.reads.repeatIfStuck();
     this.receiver.repeat(ctx);
     for (const request of this.sender.repeat(ctx)) this.report(ctx, request);
@@ -266,6 +275,10 @@ export class Replica<L extends LogVocabulary, R>
     const kept = checkpoints.shortenTo(this.log.configuration, config);
     if (kept === undefined) return;
     this.log.compact(this.log.snapshotMeta(index), kept, this.sender.oldestIndex);
+  }
+
+  urgent(message: ReplicaMessage<L>): ReplicaMessage<L> | undefined {
+    return urgentForm(message, this.log);
   }
 
   // Requests of this node's users.
@@ -407,28 +420,12 @@ export class Replica<L extends LogVocabulary, R>
         // Before the next command (replica-S13). Eagerly, because the entry is durable on a quorum.
         if (id !== undefined) ctx.replyEagerly(id, outcome);
       });
-      if (executed !== undefined) this.onExecuted(ctx, executed);
+      if (executed !== undefined) settleExecuted(ctx, this.outbox, executed);
       if (wasOpen) this.endIfSealed(ctx);
     }
     if (this.applied === before) return;
     if (this.execution.next !== undefined) ctx.setTimer("apply", 0);
     ctx.outputEagerly({ type: "applied", index: this.applied });
-  }
-
-  private onExecuted(ctx: Ctx<L, R>, { batch, admission }: Executed<R>): void {
-    const { client, epoch, sequence } = batch;
-    if (client !== ctx.self || epoch !== this.epoch) return;
-    if (admission === "next") this.outbox.settle(sequence);
-    else if (admission === "outlived") this.settle(ctx, sequence, []);
-    // An earlier batch was lost: all are sent again from there, in order (replica-S3).
-    else if (admission === "early") this.outbox.reportGap();
-  }
-
-  /** Answers the requests behind a batch of this node that it has not applied itself. */
-  private settle(ctx: Ctx<L, R>, sequence: number, outcomes: readonly Outcome<R>[]): void {
-    const ids = this.outbox.settle(sequence)?.ids ?? [];
-    // Eagerly, because the entry is durable on a quorum.
-    ids.forEach((id, i) => ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" }));
   }
 
   /** Rejects all waiting commands once the log has ended (replica-S8). */
@@ -481,11 +478,7 @@ export class Replica<L extends LogVocabulary, R>
     this.install(meta);
     // Its pieces are on disk twice until the next checkpoint.
     this.checkpoints.hasten();
-    // The snapshot covers entries with batches of this node, so it contains their outcomes.
-    for (const { sequence } of this.outbox.unsettled()) {
-      const outcomes = this.execution.outcomesOf(ctx.self, this.epoch, sequence);
-      if (outcomes !== undefined) this.settle(ctx, sequence, outcomes);
-    }
+    settleRestored(ctx, this.outbox, this.execution);
     this.endIfSealed(ctx);
     ctx.note({ type: "restored", index: this.applied });
     ctx.outputEagerly({ type: "restored", index: this.applied });

@@ -1,30 +1,30 @@
 /**
  * The receiver of a snapshot transfer (rules replica-S6 and replica-S9): requests the pieces within a window of bytes,
- * stores them in order, and requests missing ones again after a timeout. Pieces are on disk before more are requested,
+ * stores them in order, and requests missing ones again. Pieces are on disk before more are requested,
  * so a restarted receiver continues where it stopped.
  *
  * A timeout does not show whether pieces are lost or wait on a slow link, where copies of them would cause the next
- * timeout. So only one is requested again, and the others if that copy arrives before the original (as in RFC 3522).
+ * timeout. So the receiver requests a mark at intervals, and only the pieces that a mark has overtaken count as lost.
  */
 
 import { MalformedInput, type NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
-import type { PartContext, Piece, PieceMessage, SnapshotEnd, TransferId } from "./messages.ts";
+import {
+  isMark,
+  type PartContext,
+  type Piece,
+  type PieceMessage,
+  type SnapshotEnd,
+  type TransferId,
+} from "./messages.ts";
 
 /** After this many turns of the retry timer without a piece, another sender may replace the current one. */
 const STALLED_TURNS = 4;
 /** After this many turns, the transfer is dropped. */
 const MAX_QUIET_TURNS = 20;
-
-const FIRST_TIMEOUT_MS = 250;
-const SHORTEST_TIMEOUT_MS = 50;
-/** Timeouts double up to this time, and a request is repeated at least this often. */
-const BACKOFF_MS = 2_000;
-/** For the first timeout after a piece. It leaves time for several requests before either side gives up. */
-const LONGEST_TIMEOUT_MS = 4_000;
-/** While pieces arrive, the sender gets a request, if necessary an empty one, after this time. Otherwise it gives up. */
-const REPORT_MS = 2_000;
+/** Interval between requests for a mark. They also show the sender that the transfer continues. */
+const MARK_MS = 100;
 
 /** Builds a state from the pieces of a snapshot. */
 export interface StateBuilder {
@@ -44,13 +44,9 @@ interface Incoming<State> {
   readonly early: Map<number, Piece>;
   /** Pieces before this offset were requested. */
   requested: number;
-  /** The time of the last request. */
-  requestedAt: number;
-  /** Missing pieces are requested again after this time without a new one: twice the last round trip. */
-  timeoutMs: number;
-  /** The first timeout since the last new piece, and the offset of the single piece that was requested again. */
-  probe: { readonly sentAt: number; readonly offset: number } | undefined;
-  /** Turns of the retry timer since the last requested piece. */
+  /** The oldest unanswered request for a mark, and the value of `requested` then. */
+  mark: { readonly sentAt: number; readonly requested: number } | undefined;
+  /** Turns of the retry timer since the last piece or mark. */
   quietTurns: number;
 }
 
@@ -80,11 +76,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
       state,
       early: new Map(),
       requested: state.length,
-      requestedAt: ctx.now,
-      timeoutMs: FIRST_TIMEOUT_MS,
-      probe: undefined,
+      mark: undefined,
       quietTurns: 0,
     };
+    ctx.setTimer("pieces", MARK_MS);
     if (state.length > 0) this.requestNext(ctx, this.incoming);
   }
 
@@ -133,19 +128,19 @@ export class SnapshotReceiver<State extends StateBuilder> {
     piece: PieceMessage,
   ): ReceivedSnapshot<State> | undefined {
     const { state, early } = incoming;
-    const { offset, requestSentAt } = piece;
-    const isInWindow = offset >= state.length && offset < state.length + this.windowBytes;
-    if (!isInWindow || early.has(offset)) {
-      // The pieces that were requested after this copy may still be on their way.
-      if (requestSentAt > 0) this.awaitNext(ctx, incoming);
+    const { offset } = piece;
+    incoming.quietTurns = 0;
+    if (isMark(piece)) {
+      this.onMark(ctx, incoming, piece.requestSentAt);
+      this.requestNext(ctx, incoming);
       return undefined;
     }
+    const isInWindow = offset >= state.length && offset < state.length + this.windowBytes;
+    if (!isInWindow || early.has(offset)) return undefined;
     early.set(offset, piece);
-    if (requestSentAt > 0) incoming.timeoutMs = within(2 * (ctx.now - requestSentAt));
     try {
       const end = this.store(ctx, incoming);
       if (end === undefined) {
-        this.endProbe(ctx, incoming, requestSentAt);
         this.requestNext(ctx, incoming);
         return undefined;
       }
@@ -161,13 +156,20 @@ export class SnapshotReceiver<State extends StateBuilder> {
     }
   }
 
-  /** A new piece has arrived. If it was requested after a timeout, the rest of the earlier requests is lost, too. */
-  private endProbe(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
-    const { probe, requested } = incoming;
-    incoming.probe = undefined;
-    if (probe === undefined || requestSentAt < probe.sentAt) return;
-    const from = Math.max(probe.offset + 1, incoming.state.length);
-    if (from < requested) this.request(ctx, incoming, from, requested);
+  /** Requests the missing pieces again that were requested before the mark. */
+  private onMark(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
+    const { mark, state, early } = incoming;
+    if (mark === undefined || requestSentAt < mark.sentAt) return;
+    incoming.mark = undefined;
+    let from = state.length;
+    for (const { offset, data, end } of [...early.values()].toSorted(
+      (a, b) => a.offset - b.offset,
+    )) {
+      if (offset >= mark.requested) break;
+      if (offset > from) this.request(ctx, incoming, from, offset);
+      from = end === undefined ? offset + data.length : Infinity;
+    }
+    if (from < mark.requested) this.request(ctx, incoming, from, mark.requested);
   }
 
   /** Writes the pieces that follow the stored ones. Returns the end of the snapshot, if it was reached. */
@@ -191,41 +193,23 @@ export class SnapshotReceiver<State extends StateBuilder> {
       this.request(ctx, incoming, from, to);
       incoming.requested = to;
     }
-    this.awaitNext(ctx, incoming);
-  }
-
-  private awaitNext(ctx: PartContext, incoming: Incoming<State>): void {
-    incoming.quietTurns = 0;
-    if (ctx.now - incoming.requestedAt >= REPORT_MS) this.request(ctx, incoming, 0, 0);
-    ctx.setTimer("pieces", incoming.timeoutMs);
   }
 
   /** `send` waits for the disk, since the sender drops the stored pieces. */
   private request(ctx: PartContext, incoming: Incoming<State>, from: number, to: number): void {
     const { node, epoch, stream } = incoming.id;
-    incoming.requestedAt = ctx.now;
     const sentAt = Math.floor(ctx.now);
     const stored = incoming.state.length;
     ctx.send(node, { type: "pieceRequest", epoch, stream, stored, from, to, sentAt });
   }
 
-  /** The timer `pieces` fired: requests the gaps again, and the first piece after those that have arrived. */
+  /** The timer `pieces` fired: requests a mark. */
   onTimeout(ctx: PartContext): void {
     const { incoming } = this;
     if (incoming === undefined) return;
-    let from = incoming.state.length;
-    const early = [...incoming.early.values()].toSorted((a, b) => a.offset - b.offset);
-    for (const { offset, data, end } of early) {
-      if (offset > from) this.request(ctx, incoming, from, offset);
-      from = end === undefined ? offset + data.length : incoming.requested;
-    }
-    if (from < incoming.requested) {
-      this.request(ctx, incoming, from, from + 1);
-      incoming.probe ??= { sentAt: Math.floor(ctx.now), offset: from };
-    }
-    const { timeoutMs } = incoming;
-    incoming.timeoutMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, BACKOFF_MS));
-    ctx.setTimer("pieces", Math.min(incoming.timeoutMs, BACKOFF_MS));
+    incoming.mark ??= { sentAt: Math.floor(ctx.now), requested: incoming.requested };
+    this.request(ctx, incoming, 0, 0);
+    ctx.setTimer("pieces", MARK_MS);
   }
 
   /** The retry timer fired. */
@@ -243,8 +227,4 @@ export class SnapshotReceiver<State extends StateBuilder> {
 
 function isSame(a: TransferId, b: TransferId): boolean {
   return a.node === b.node && a.epoch === b.epoch && a.stream === b.stream;
-}
-
-function within(timeoutMs: number): number {
-  return Math.min(Math.max(Math.ceil(timeoutMs), SHORTEST_TIMEOUT_MS), LONGEST_TIMEOUT_MS);
 }

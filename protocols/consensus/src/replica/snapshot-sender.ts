@@ -8,7 +8,7 @@ import { crc32c, type NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogOutput, LogRequest } from "../log/ordered-log.ts";
-import type { PartContext, Piece, ReplicaPeerMessage } from "./messages.ts";
+import { MARK, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
 import { SnapshotDelegation } from "./snapshot-delegation.ts";
 import type { SnapshotSource } from "./state-machine.ts";
 
@@ -18,12 +18,6 @@ type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage,
 const MAX_QUIET_TURNS = 20;
 /** Maximum number of bytes sent beyond those that the receiver has stored. */
 const MAX_BYTES = 16 << 20;
-/** Beyond every window: a receiver ignores it during the transfer, and otherwise answers that the transfer has ended. */
-const EMPTY_PIECE: Piece = {
-  offset: Number.MAX_SAFE_INTEGER,
-  data: new Uint8Array(0),
-  end: undefined,
-};
 
 /** An open snapshot at its sender. */
 export interface OpenedSnapshot<Source extends SnapshotSource = SnapshotSource> {
@@ -170,9 +164,9 @@ export class SnapshotSender {
     request: Message<"pieceRequest">,
   ): void {
     transfer.quietTurns = 0;
-    for (const piece of transfer.range(request)) {
-      this.send(ctx, from, transfer, piece, request.sentAt);
-    }
+    const { sentAt } = request;
+    for (const piece of transfer.range(request)) this.send(ctx, from, transfer, piece, sentAt);
+    if (request.from === request.to && sentAt > 0) this.send(ctx, from, transfer, MARK, sentAt);
   }
 
   /** The receiver's log is committed up to `index`. */
@@ -200,9 +194,8 @@ export class SnapshotSender {
       }
       this.report(ctx, to, transfer, "sending");
       if (transfer.quietTurns <= 1) continue;
-      // The receiver requests later pieces itself. On a slow link, copies of them would delay those that it lacks.
-      const { first } = transfer;
-      this.send(ctx, to, transfer, first.offset === 0 ? first : EMPTY_PIECE);
+      // A mark at offset 0 lets the receiver begin the transfer. It answers any other with `transferEnded` if it has none.
+      this.send(ctx, to, transfer, transfer.first.offset === 0 ? { ...MARK, offset: 0 } : MARK);
     }
     return [...failed, ...this.delegation.repeat()];
   }

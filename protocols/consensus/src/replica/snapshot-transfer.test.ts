@@ -160,7 +160,7 @@ test("a sender reads a limited part of its snapshot, whatever is requested", () 
   assert.equal(a.take("piece").length, 16);
 });
 
-test("replica-S9: missing pieces are requested again after about two round trips, also the last one", () => {
+test("replica-S9: missing pieces are requested again, also the last one", () => {
   const [a, b] = [new Node("a"), new Node("b")];
   a.begin("b", 50);
   let sent = 0;
@@ -209,10 +209,10 @@ function overSlowLink(pieceMs: number, outageMs: number = 0): number {
   return carried;
 }
 
-test("replica-S9: a slow link does not fill with copies of pieces", () => {
+test("replica-S9: a slow link carries each piece once", () => {
   for (const pieceMs of [100, 300, 1_000, 2_000]) {
     const carried = overSlowLink(pieceMs);
-    assert.ok(carried <= 60, `${carried} pieces for 50, at ${pieceMs} ms each`);
+    assert.equal(carried, 50, `at ${pieceMs} ms for each piece`);
   }
 });
 

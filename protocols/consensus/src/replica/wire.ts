@@ -148,6 +148,8 @@ export function replicaMessageCodec<L extends LogVocabulary>(
     ],
     pieceRequest: [13, { ...transfer, stored: uint, from: uint, to: uint, sentAt: uint }],
     transferEnded: [14, { ...transfer, index: uint }],
+    forwarded: [20, { epoch: uint, round: uint, sequence: uint }],
+    batchLost: [21, { epoch: uint, round: uint }],
   });
 }
 

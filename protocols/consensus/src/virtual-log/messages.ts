@@ -11,6 +11,8 @@ export interface LogletFactory {
   create(initial: InitialMembers): OrderedLog<LogVocabulary>;
   /** Whether nodes repeat their votes during an election, so that a lost one does not make it fail. */
   readonly repeatsVotes?: boolean;
+  /** See `Process.urgent`. */
+  urgent?(message: LogVocabulary["Message"]): LogVocabulary["Message"] | undefined;
 }
 
 export interface VirtualLogConfig {

@@ -2,6 +2,8 @@
 
 import { bytes, decode, encode, MalformedInput, struct, text, uint } from "@quorate/kernel";
 
+import type { Entry } from "../log/entry.ts";
+
 export interface Move {
   /** The generation that the seal ends. It makes a repeated request idempotent. */
   readonly from: number;
@@ -31,4 +33,9 @@ export function readMove(data: Uint8Array): Move | undefined {
     if (error instanceof MalformedInput) return undefined;
     throw error;
   }
+}
+
+/** The seal between two generations, as a no-op for the layer above. */
+export function asNoop({ term }: Entry): Entry {
+  return { term, kind: "noop", data: new Uint8Array(0) };
 }

@@ -24,7 +24,7 @@ import { members } from "../membership/quorum.ts";
 import { type Ctx, FIRST, Loglet, recordOf, timerParts, withoutGeneration } from "./loglet.ts";
 import type { VirtualLogConfig, VirtualLogMessage, VirtualLogRecord } from "./messages.ts";
 import type { VirtualLogVocabulary } from "./messages.ts";
-import { readMove } from "./move.ts";
+import { asNoop, readMove } from "./move.ts";
 
 /** Added to the seal's term for the next generation: the sealed log may still elect leaders, with lower terms. */
 const TERM_GAP = 1000;
@@ -268,6 +268,13 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.passOutputs(ctx);
   }
 
+  urgent(outer: VirtualLogMessage): VirtualLogMessage | undefined {
+    if (outer.type === "at") return outer;
+    const message = this.config.engines[outer.generation.engine]?.urgent?.(outer.message);
+    if (message === undefined) return undefined;
+    return message === outer.message ? outer : { ...outer, message };
+  }
+
   private reject(ctx: Ctx, id: RequestId, reason: "notLeader" | "stale"): void {
     ctx.reply(id, { type: "rejected", reason, leader: this.leader, definite: true });
   }
@@ -485,9 +492,4 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (number === this.generation.number) return this.current;
     return this.loglets.find(({ generation }) => generation.number === number);
   }
-}
-
-/** The seal between two generations, as a no-op for the layer above. */
-function asNoop({ term }: Entry): Entry {
-  return { term, kind: "noop", data: new Uint8Array(0) };
 }

@@ -45,6 +45,7 @@ const message: fc.Arbitrary<VirtualLogMessage> = fc.oneof(
     generation: on("paxos"),
     message: tagged("missing", {
       ballot: plain({ round: number, node: fc.string({ unit: "grapheme" }) }),
+      round: number,
       from: number,
     }),
   }),

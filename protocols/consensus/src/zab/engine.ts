@@ -2,6 +2,7 @@ import type { Engine } from "../engine.ts";
 import { zabDefaults } from "./config.ts";
 import type { ZabVocabulary } from "./messages.ts";
 import { placeholderOf } from "./repair.ts";
+import { urgentForm } from "./urgent.ts";
 import { messageCodec, recordCodec } from "./wire.ts";
 import { Zab } from "./zab.ts";
 
@@ -13,4 +14,5 @@ export const zabEngine: Engine<ZabVocabulary> = {
   records: recordCodec,
   recordTags: [21, 30],
   placeholderOf,
+  urgent: urgentForm,
 };

@@ -229,6 +229,8 @@ export class FollowerSession {
    */
   answer(ctx: Ctx, history: History, m: Received<"ping">, slow: boolean): boolean {
     const { epoch, session, round } = m;
+    // A ping of an earlier session may have waited behind its proposals.
+    if (epoch === history.acceptedEpoch && session > 0 && session < this.id) return true;
     if (!this.includes(this.leader, m, history)) return this.id === 0 || ++this.strayPings <= 1;
     this.strayPings = 0;
     if (this.isMissing(m.sent)) return false;

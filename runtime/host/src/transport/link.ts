@@ -1,6 +1,6 @@
 /**
  * The connection that this node dials to one peer, and sends on. It receives the answer to its hello, and then updates
- * of the peer's durable position (kernel K21). Messages of one turn leave in one write. While there is no connection,
+ * of the peer's durable position (kernel K21) and its urgent messages (K22). Messages of one turn leave in one write. While there is no connection,
  * or the peer reads too slowly, messages are dropped: every protocol expects loss, and an unbounded queue would only
  * hide it.
  */
@@ -16,6 +16,7 @@ import {
   FramedConnection,
   CLOSED_WITHOUT_ANSWER,
   lengthPrefixed,
+  type PeerWarnings,
   tlsFault,
   type Turn,
 } from "@quorate/net";
@@ -42,6 +43,7 @@ export interface LinkOptions {
   readonly settings: () => readonly SharedSetting[];
   readonly known: KnownDisks;
   readonly turn: Turn;
+  readonly warnings: PeerWarnings;
   /** Opens a connection to the peer's current address, if its port is known. Calls `connected` when bytes can be sent. */
   readonly dial: (connected: () => void) => {
     readonly socket: Socket | undefined;
@@ -50,6 +52,8 @@ export interface LinkOptions {
   /** Returns the reason why a connection must not be used, although its TLS handshake succeeded. */
   readonly faultOf: (socket: Socket) => string | undefined;
   readonly onUp: () => void;
+  /** Handles an urgent message of the peer. @throws MalformedInput */
+  readonly onMessage: (body: Uint8Array) => void;
   /** The connection was lost or failed. `refused`: no process listens at the address. */
   readonly onDown: (refused: boolean) => void;
   /** The peer has rejected this node. */
@@ -57,6 +61,10 @@ export interface LinkOptions {
   /** A process listens at the address, but the handshake failed; `fault` explains why. */
   readonly onFault: (fault: string) => void;
 }
+
+/** The first byte of the frames that follow the answer to a hello. */
+export const POSITION = 0;
+export const URGENT = 1;
 
 /** Bytes that are buffered until the connection is established, for about a second; further messages are dropped. */
 const WAITING_BYTES = 256 << 10;
@@ -124,6 +132,14 @@ export class Link {
     this.options.turn.atEnd(this.flush);
   }
 
+  /** Counts a message to the peer that has used another connection. */
+  count(bytes: number, isSent: boolean): void {
+    if (isSent) {
+      this.sentMessages++;
+      this.sentBytes += bytes;
+    } else this.droppedMessages++;
+  }
+
   open(): void {
     if (this.closed || this.socket !== undefined) return;
     this.retry = undefined;
@@ -151,10 +167,14 @@ export class Link {
     const connection = new FramedConnection(incoming, {
       decode: lengthPrefixed,
       frameBytes: HANDSHAKE_BYTES,
+      warnings: this.options.warnings,
       onFrame: (body, done) => {
+        // Frames may follow an answer that this node has rejected.
+        if (socket.destroyed) return;
         unanswered = false;
-        if (this.ready) this.onPosition(decode(uint, body));
-        else this.onAnswer(socket, decode(answerCodec, body));
+        if (!this.ready) this.onAnswer(socket, decode(answerCodec, body));
+        else if (body[0] === URGENT) this.options.onMessage(body.subarray(1));
+        else this.onPosition(decode(uint, body.subarray(1)));
         done();
       },
     });

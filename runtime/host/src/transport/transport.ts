@@ -2,6 +2,9 @@
  * TCP (or mutual TLS) between the nodes of one cluster, shared by all processes of a node. Each
  * node dials every other one to send, and accepts a connection from it to receive. Every frame
  * contains the group of its receiver.
+ *
+ * Urgent messages (kernel K22) use the accepted connection instead, against the direction of its data, where nothing
+ * queues. A heartbeat and its answer still use both connections, so they fail if either one does.
  */
 
 import net from "node:net";
@@ -52,7 +55,7 @@ import {
   NEWEST_VERSION,
   type Refused,
 } from "./handshake.ts";
-import { Link } from "./link.ts";
+import { Link, POSITION, URGENT } from "./link.ts";
 import { differencesOf, type SharedSetting } from "./shared-settings.ts";
 
 /** Handles the messages for one group. */
@@ -112,6 +115,9 @@ export class Transport {
   private readonly port: Port;
   /** Accepted connections of peers. */
   private readonly inbound = new Map<FramedConnection<Uint8Array>, NodeId>();
+  /** The latest of them from each peer. */
+  private readonly latest = new Map<NodeId, FramedConnection<Uint8Array>>();
+  private readonly urgent = new Writer();
   /** All messages to and from these peers are lost. */
   private separated: ReadonlySet<NodeId> = new Set();
   private reporting: NodeJS.Timeout | undefined;
@@ -221,9 +227,20 @@ export class Transport {
     this.separated = peers;
   }
 
-  send<M>(to: NodeId, group: number, codec: Codec<M>, message: M): void {
-    if (this.separated.has(to)) return;
-    this.links.get(to)?.send(group, codec, message);
+  send<M>(to: NodeId, group: number, codec: Codec<M>, message: M, isUrgent = false): void {
+    const link = this.links.get(to);
+    if (link === undefined || this.separated.has(to)) return;
+    const accepted = isUrgent && link.isUp ? this.latest.get(to) : undefined;
+    if (accepted === undefined) return link.send(group, codec, message);
+    const { urgent } = this;
+    urgent.length = 0;
+    const start = beginFrame(urgent);
+    urgent.byte(URGENT);
+    uint.write(urgent, group);
+    codec.write(urgent, message);
+    endFrame(urgent, start);
+    if (urgent.length > HANDSHAKE_BYTES) link.send(group, codec, message);
+    else link.count(urgent.length, accepted.offer(urgent.view()));
   }
 
   async close(): Promise<void> {
@@ -242,7 +259,7 @@ export class Transport {
     if (position === this.reportedPosition && ++this.quietIntervals < QUIET_INTERVALS) return;
     this.quietIntervals = 0;
     this.reportedPosition = position;
-    const frame = framed(uint, position);
+    const frame = framed(uint, position, POSITION);
     for (const connection of this.inbound.keys()) connection.offer(frame);
   }
 
@@ -255,6 +272,7 @@ export class Transport {
       settings,
       known,
       turn,
+      warnings,
       dial: (connected) => {
         const address = addressOf(peer) ?? UNKNOWN;
         if (address.port === 0) return { socket: undefined, address };
@@ -270,6 +288,7 @@ export class Transport {
       },
       faultOf: (socket) => (this.tls?.refuses(socket) === true ? REVOKED : undefined),
       onUp: () => onPeer(peer, "up"),
+      onMessage: (body) => this.receive(peer, body),
       onDown: (refused) => onPeer(peer, refused ? "unreachable" : "down"),
       onFault: (fault) => {
         warnings.warn(
@@ -298,7 +317,10 @@ export class Transport {
       },
       turn: this.options.turn,
       warnings: this.options.warnings,
-      onClose: () => this.inbound.delete(connection),
+      onClose: () => {
+        this.inbound.delete(connection);
+        if (from !== undefined && this.latest.get(from) === connection) this.latest.delete(from);
+      },
     });
   }
 
@@ -347,8 +369,9 @@ export class Transport {
       return undefined;
     }
     this.inbound.set(connection, hello.identity.node);
+    this.latest.set(hello.identity.node, connection);
     // The welcome contains only the position at the start.
-    connection.send(framed(uint, this.options.durablePosition()));
+    connection.send(framed(uint, this.options.durablePosition(), POSITION));
     return hello.identity.node;
   }
 
@@ -363,9 +386,10 @@ export class Transport {
   }
 }
 
-function framed<T>(codec: Codec<T>, value: T): Uint8Array {
+function framed<T>(codec: Codec<T>, value: T, tag?: number): Uint8Array {
   const writer = new Writer();
   const start = beginFrame(writer);
+  if (tag !== undefined) writer.byte(tag);
   codec.write(writer, value);
   endFrame(writer, start);
   return writer.finish();

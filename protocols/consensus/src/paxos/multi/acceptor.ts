@@ -5,13 +5,16 @@
 
 import { unreachable } from "@quorate/kernel";
 
-import type { Configuration, Index, SnapshotMeta } from "../../log/entry.ts";
+import { type Configuration, type Index, type SnapshotMeta, totalBytes } from "../../log/entry.ts";
 import { CHECKPOINT_RECORD_BYTES } from "../../log/log.ts";
 import { type Ballot, isHigher, isSame, makeBallot, NO_BALLOT } from "../ballot.ts";
 import type { Message, Record } from "./messages.ts";
 import { Slots } from "./slots.ts";
 
-type Reply = Extract<Message, { readonly type: "promise" | "behind" }>;
+type Reply = Extract<Message, { readonly type: "promise" | "reporting" | "behind" }>;
+
+/** A report with more bytes of values is sent only once. */
+const REPEATED_BYTES = 4 << 10;
 
 export class Acceptor {
   /** No lower ballot is accepted any more. */
@@ -20,6 +23,8 @@ export class Acceptor {
   readonly slots: Slots;
   /** The last result of {@link acceptedThrough}; 0 after a promise for another ballot. */
   private acceptedIndex: Index = 0;
+  /** The first slot of the last large report for the promised ballot; 0 if there was none. */
+  private reportedFrom: Index = 0;
 
   constructor(initial: Configuration) {
     this.slots = new Slots(initial);
@@ -63,6 +68,7 @@ export class Acceptor {
     if (!isHigher(ballot, this.promised)) return;
     this.promised = makeBallot(ballot.round, ballot.node);
     this.acceptedIndex = 0;
+    this.reportedFrom = 0;
   }
 
   /** The ballot as a frozen object, which many slots can share. */
@@ -84,7 +90,10 @@ export class Acceptor {
     const { promised: ballot, slots } = this;
     const base = slots.base.index;
     if (from <= base) return { type: "behind", ballot, base };
+    if (from === this.reportedFrom) return { type: "reporting", ballot, sent: from };
     const { runs, lost, through } = slots.runs(from, maxBytes);
+    const isLarge = totalBytes(runs.flatMap(({ entries }) => entries)) > REPEATED_BYTES;
+    if (isLarge) this.reportedFrom = from;
     return { type: "promise", ballot, from, through, last: slots.lastIndex, runs, lost, commit };
   }
 

@@ -1,7 +1,7 @@
 import type { Engine } from "../../engine.ts";
 import { multiPaxosDefaults } from "./config.ts";
 import { placeholderOf } from "./damage.ts";
-import type { MultiPaxosVocabulary } from "./messages.ts";
+import { type MultiPaxosVocabulary, urgentForm } from "./messages.ts";
 import { MultiPaxos } from "./multi-paxos.ts";
 import { messageCodec, recordCodec } from "./wire.ts";
 
@@ -12,4 +12,5 @@ export const paxosEngine: Engine<MultiPaxosVocabulary> = {
   records: recordCodec,
   recordTags: [11, 20],
   placeholderOf,
+  urgent: urgentForm,
 };

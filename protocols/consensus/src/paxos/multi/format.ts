@@ -73,6 +73,8 @@ function messageText(m: Message, data: DataText): string {
       return `heartbeatAck ${ballot} round ${m.round} up to ${m.index}${m.slow ? ", slow" : ""}`;
     case "missing":
       return `missing ${ballot} from ${m.from}`;
+    case "reporting":
+      return `reporting ${ballot}${m.sent === 0 ? "" : ` sent ${m.sent}`}`;
     case "takeOver":
       return `takeOver ${ballot}`;
     default:

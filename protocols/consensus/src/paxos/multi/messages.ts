@@ -61,6 +61,14 @@ export interface Promised {
   readonly commit: Index;
 }
 
+/** Answers a repeated `prepare` in place of a large part of a promise, which may still be on its way. */
+interface Reporting {
+  readonly type: "reporting";
+  readonly ballot: Ballot;
+  /** The receiver should have the part from this slot on. 0 if it should not check. */
+  readonly sent: Index;
+}
+
 /** The sender has promised, but compacted the slots up to `base`: a snapshot follows. */
 interface Behind {
   readonly type: "behind";
@@ -121,6 +129,8 @@ interface HeartbeatAck {
 interface Missing {
   readonly type: "missing";
   readonly ballot: Ballot;
+  /** The round of the heartbeat that has shown it. */
+  readonly round: number;
   readonly from: Index;
 }
 
@@ -135,6 +145,7 @@ export type Message =
   | Polled
   | Prepare
   | Promised
+  | Reporting
   | Behind
   | Nack
   | Accept
@@ -144,6 +155,25 @@ export type Message =
   | HeartbeatAck
   | Missing
   | TakeOver;
+
+/** See `Process.urgent`. */
+export function urgentForm(message: Message): Message | undefined {
+  switch (message.type) {
+    case "heartbeat":
+    case "reporting":
+      return message.sent === 0 ? message : { ...message, sent: 0 };
+    case "promise":
+      return message.runs.length === 0 ? message : undefined;
+    case "accept":
+    case "accepted":
+    case "chosen":
+    case "missing":
+    case "takeOver":
+      return undefined;
+    default:
+      return message;
+  }
+}
 
 export type Record =
   /** The acceptor will accept nothing in a lower ballot. */

@@ -28,7 +28,7 @@ import { checkConfig, type MultiPaxosConfig, SNAPSHOT_TIMEOUTS } from "./config.
 import type { Message, MultiPaxosVocabulary, Record, Timer } from "./messages.ts";
 import { PaxosLeadership } from "./paxos-leadership.ts";
 import { Polls } from "./polls.ts";
-import { Promises } from "./promises.ts";
+import { chosenRuns, Promises } from "./promises.ts";
 import {
   isQuorumFor,
   isSameSize,
@@ -136,6 +136,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
         return this.onPrepare(ctx, from, message);
       case "promise":
         return this.onPromise(ctx, from, message);
+      case "reporting":
+        return this.onReporting(ctx, from, message);
       case "behind":
         return this.onBehind(ctx, from, message);
       case "nack":
@@ -267,16 +269,15 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   private poll(ctx: Ctx): void {
-    const isNew = this.role !== "candidate";
+    const { role: before, quorums } = this;
     this.role = "candidate";
     this.phase = "poll";
     this.polls.begin();
-    const { quorums } = this;
-    const { round, isDeferring } = this.polls;
+    const { round, mustWait } = this.polls;
     ctx.cancelTimer("heartbeat");
     ctx.note({ type: "polling", round });
-    if (isNew) this.reportRole(ctx);
-    if (this.hasKnownLeader || isDeferring) this.resetElectionTimer(ctx);
+    if (before !== "candidate") this.reportRole(ctx);
+    if (this.hasKnownLeader || mustWait) this.resetElectionTimer(ctx);
     else this.shortenElectionTimer(ctx);
     // Eager: a poll promises nothing.
     for (const peer of this.others(ctx)) ctx.sendEagerly(peer, { type: "poll", round, quorums });
@@ -359,13 +360,18 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.requestPromise(ctx, from);
   }
 
+  /** Waits for a large part of a promise while it is on its way, and gives up the ballot if it is lost (paxos-M26). */
+  private onReporting(ctx: Ctx, from: NodeId, m: Received<"reporting">): void {
+    if (!this.isAsking(m.ballot) || this.promises.isComplete(from)) return;
+    const isLost = m.sent === this.promises.nextFrom(from, this.commitIndex);
+    if (this.role === "leader") return isLost ? this.stepDown(ctx) : undefined;
+    if (isLost) this.poll(ctx);
+    else this.resetElectionTimer(ctx);
+  }
+
   /** An acceptor knows that the values that it has reported up to slot `last` are chosen. */
   private learnChosen(ctx: Ctx, runs: readonly Run[], last: Index): void {
-    for (const { ballot, index: first, entries: reported } of runs) {
-      const index = Math.max(first, this.commitIndex + 1);
-      const entries = reported.slice(index - first, Math.max(0, last + 1 - first));
-      if (entries.length === 0) continue;
-      demand(index === this.commitIndex + 1, "paxos-J4: chosen slots have no gaps");
+    for (const { ballot, index, entries } of chosenRuns(runs, this.commitIndex, last)) {
       const run = { ballot: this.acceptor.shared(ballot), index, entries };
       const commit = index + entries.length - 1;
       this.accept(ctx, run);
@@ -425,6 +431,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     }
     const report = this.acceptor.report(m.from, this.config.appendBytes, this.commitIndex);
     ctx.send(from, report);
+    if (report.type === "reporting" && this.role !== "leader") this.resetElectionTimer(ctx);
     if (report.type === "behind") offerSnapshot(ctx, from, report.base);
   }
 
@@ -555,10 +562,11 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (!this.acceptLeader(ctx, from, m.ballot)) return;
     this.commitAccepted(ctx, m.commit);
     const { promised: ballot, slow } = this;
+    const { round } = m;
     const index = this.acceptor.acceptedThrough(this.commitIndex);
     // Eager: the leader does not count this as an acknowledgement.
-    if (index < m.sent) ctx.sendEagerly(from, { type: "missing", ballot, from: index + 1 });
-    ctx.send(from, { type: "heartbeatAck", ballot, round: m.round, index, slow });
+    if (index < m.sent) ctx.sendEagerly(from, { type: "missing", ballot, round, from: index + 1 });
+    ctx.send(from, { type: "heartbeatAck", ballot, round, index, slow });
   }
 
   protected onHeartbeatAck(ctx: Ctx, from: NodeId, m: Received<"heartbeatAck">): void {

@@ -264,7 +264,7 @@ test("paxos-M9: a missing slot is reported and sent again", () => {
   leader.propose("x");
   leader.propose("y");
   leader.clear();
-  leader.receive("b", { type: "missing", ballot: leader.paxos.promised, from: 1 });
+  leader.receive("b", { type: "missing", ballot: leader.paxos.promised, round: 2, from: 1 });
   assert.equal(leader.lastTo("b", "accept").index, 1);
 });
 

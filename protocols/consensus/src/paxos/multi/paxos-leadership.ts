@@ -240,7 +240,10 @@ export class PaxosLeadership extends Leadership {
   /** A member has not received a slot: sends it again. */
   missing(from: NodeId, m: Received<"missing">): void {
     const progress = this.progressOf(from, m.ballot);
-    if (progress?.state === "replicate" && m.from < progress.next) progress.rewind(m.from);
+    if (progress?.state !== "replicate" || m.from >= progress.next) return;
+    if (m.round <= progress.rewoundAt) return;
+    progress.rewind(m.from);
+    progress.rewoundAt = this.reads.last;
   }
 
   /** A member answers a round of heartbeats. Returns whether this confirms a later round than before. */

@@ -6,6 +6,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
+import { QUICK_ROUNDS } from "../../leader/settings.ts";
 import type { Configuration } from "../../log/entry.ts";
 import { isQuorumFor, type QuorumSizes } from "./quorums.ts";
 
@@ -30,9 +31,9 @@ export class Polls {
     this.isFarBehind = false;
   }
 
-  /** Whether this node deferred to one that is further ahead in the last poll. */
-  get isDeferring(): boolean {
-    return this.deferrals > 0;
+  /** Whether the next poll must wait: this node has deferred to one that is further ahead, or has polled often. */
+  get mustWait(): boolean {
+    return this.deferrals > 0 || this.round > QUICK_ROUNDS;
   }
 
   /** @param isFarAhead - Whether the supporter could lead and this node is far behind it. */

@@ -82,7 +82,7 @@ export class Promises {
   }
 
   /** The first slot of the acceptor's next report. */
-  private nextFrom(acceptor: NodeId, commitIndex: Index): Index {
+  nextFrom(acceptor: NodeId, commitIndex: Index): Index {
     return Math.max(this.reports.get(acceptor)?.through ?? 0, commitIndex) + 1;
   }
 
@@ -186,5 +186,18 @@ export class Promises {
     for (const slots of [this.values, this.lost]) {
       for (const slot of slots.keys()) if (slot <= commitIndex) slots.delete(slot);
     }
+  }
+}
+
+/** The parts of reported runs after slot `chosen` and up to `last`, which their acceptor knows to be chosen. */
+export function* chosenRuns(runs: readonly Run[], chosen: Index, last: Index): Generator<Run> {
+  let next = chosen + 1;
+  for (const { ballot, index: first, entries: reported } of runs) {
+    const index = Math.max(first, next);
+    const entries = reported.slice(index - first, Math.max(0, last + 1 - first));
+    if (entries.length === 0) continue;
+    demand(index === next, "paxos-J4: chosen slots have no gaps");
+    next += entries.length;
+    yield { ballot, index, entries };
   }
 }

@@ -56,8 +56,9 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   tagged("chosen", { ballot, commit: number }),
   tagged("heartbeat", { ballot, commit: number, round: number, sent: number }),
   tagged("heartbeatAck", { ballot, round: number, index: number, slow: flag }),
-  tagged("missing", { ballot, from: number }),
+  tagged("missing", { ballot, round: number, from: number }),
   tagged("takeOver", { ballot }),
+  tagged("reporting", { ballot, sent: number }),
 );
 
 const record: fc.Arbitrary<Record> = fc.oneof(
@@ -90,8 +91,9 @@ test("tags do not change", () => {
       { ...t, type: "heartbeatAck", slow: false },
       { ...t, type: "missing" },
       { ...t, type: "takeOver" },
+      { ...t, type: "reporting", sent: 0 },
     ]),
-    [21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33],
+    [21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34],
   );
   const configuration = initialConfiguration({ voters: [] });
   const snapshot = { index: 0, term: 0, configuration, configurationIndex: 0, sealed: false };

@@ -51,8 +51,9 @@ export const messageCodec: Codec<Message> = union<Message>({
   chosen: [29, { ballot, commit: ordinal }],
   heartbeat: [30, { ballot, commit: ordinal, round: ordinal, sent: ordinal }],
   heartbeatAck: [31, { ballot, round: ordinal, index: ordinal, slow: bool }],
-  missing: [32, { ballot, from: ordinal }],
+  missing: [32, { ballot, round: ordinal, from: ordinal }],
   takeOver: [33, { ballot }],
+  reporting: [34, { ballot, sent: ordinal }],
 });
 
 export const recordCodec: Codec<Record> = union<Record>({

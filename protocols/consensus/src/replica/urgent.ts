@@ -1,0 +1,31 @@
+/** The messages of a replica that may overtake batches, entries and pieces of snapshots (kernel K22). */
+
+import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
+import { isMark, type ReplicaMessage } from "./messages.ts";
+
+export function urgentForm<L extends LogVocabulary>(
+  outer: ReplicaMessage<L>,
+  log: OrderedLog<L>,
+): ReplicaMessage<L> | undefined {
+  switch (outer.type) {
+    case "log": {
+      const message = log.urgent?.(outer.message);
+      if (message === undefined) return undefined;
+      return message === outer.message ? outer : { type: "log", message };
+    }
+    case "piece": {
+      // The copy shows only that the transfer continues.
+      const isRequestedMark = isMark(outer) && outer.requestSentAt > 0;
+      return isRequestedMark ? { ...outer, requestSentAt: 0 } : undefined;
+    }
+    case "readIndex":
+    case "readAt":
+    case "pieceRequest":
+    case "transferEnded":
+    case "sendSnapshot":
+    case "snapshotStatus":
+      return outer;
+    default:
+      return undefined;
+  }
+}

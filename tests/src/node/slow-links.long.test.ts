@@ -1,0 +1,80 @@
+/** Large writes on links of 10 Mbit/s: no election, and no value on a link twice. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { type Cluster, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
+
+import { installsSnapshot } from "../etcd/checks.ts";
+
+/** A message with one value of 1.5 MB takes 1.2 s, longer than the election timeout, which is that of etcd. */
+const SPEED = { bitsPerSecond: 10e6, delayMs: 20 };
+const FLAGS = ["--election-ms", "1000"];
+const MB = 1_000_000;
+
+async function post(
+  cluster: Cluster,
+  name: NodeName,
+  call: string,
+  request: object,
+): Promise<void> {
+  const options = { method: "POST", body: JSON.stringify(request) };
+  const response = await fetch(`http://${cluster.etcd(name)}/v3/kv/${call}`, options);
+  assert.equal(response.status, 200, await response.text());
+}
+
+function put(cluster: Cluster, name: NodeName, bytes: number): Promise<void> {
+  const value = "AAAA".repeat(Math.floor(bytes / 3));
+  return post(cluster, name, "put", { key: btoa("key"), value });
+}
+
+/** No link has carried much more than these bytes, and the leader is the same. */
+async function assertCalm(cluster: Cluster, term: number, bytes: number): Promise<void> {
+  await cluster.caughtUp(...cluster.names);
+  for (const from of cluster.names) {
+    assert.equal((await cluster.status(from)).group.term, term);
+    for (const to of cluster.others(from)) {
+      const carried = cluster.network.wire(from, to).bytes;
+      assert.ok(carried < bytes + 0.09 * MB, `${carried} bytes from ${from} to ${to}`);
+    }
+  }
+}
+
+testOnEngines("large writes cross a slow link once, and cause no election", (engine) =>
+  withCluster({ engine, proxied: true, flags: FLAGS }, async (cluster) => {
+    const leader = await cluster.leader();
+    const follower = cluster.others(leader)[0]!;
+    const { term } = (await cluster.status(leader)).group;
+    cluster.network.throttle(SPEED);
+    await Promise.all([1, 2].map(() => put(cluster, leader, 1.5 * MB)));
+    await assertCalm(cluster, term, 3 * MB);
+    const sizes = [1.5 * MB, ...Array.from({ length: 5 }, () => MB / 10)];
+    await Promise.all(sizes.map((bytes) => put(cluster, follower, bytes)));
+    await assertCalm(cluster, term, 5 * MB);
+  }),
+);
+
+test("a snapshot crosses a slow link once, and causes no election", () =>
+  withCluster(
+    { proxied: true, flags: [...FLAGS, "--checkpoint-bytes", "100000"] },
+    async (cluster) => {
+      const leader = await cluster.leader();
+      const { term } = (await cluster.status(leader)).group;
+      const late = cluster.others(leader)[0]!;
+      await cluster.process(late).killed();
+      // More than the log that a leader keeps in memory. The last three values stay.
+      for (let i = 0; i < 24; i++) {
+        await put(cluster, leader, MB);
+        if (i >= 2) await post(cluster, leader, "compaction", { revision: i });
+      }
+      cluster.network.throttle(SPEED);
+      const wires = cluster.others(late).map((from) => cluster.network.wire(from, late));
+      for (const wire of wires) wire.bytes = 0;
+      await cluster.start(late);
+      await installsSnapshot(cluster.http(late));
+      await cluster.caughtUp(...cluster.names);
+      assert.equal((await cluster.status(leader)).group.term, term);
+      const carried = wires[0]!.bytes + wires[1]!.bytes;
+      assert.ok(carried < 3.5 * MB, `${carried} bytes`);
+    },
+  ));
