@@ -7,6 +7,7 @@
  * under a strict content security policy.
  */
 
+import { crc32c } from "./crc32c.ts";
 import { InvariantViolation } from "./invariant.ts";
 
 /** Encodes and decodes values of type `T`. */
@@ -145,6 +146,29 @@ export function decode<T>(codec: Codec<T>, bytes: Uint8Array): T {
   const value = codec.read(reader);
   if (reader.offset !== bytes.length) throw new MalformedInput("input has extra bytes");
   return value;
+}
+
+/** Whether `bytes` are exactly one value. */
+export function decodes(codec: Pick<Codec<unknown>, "read">, bytes: Uint8Array): boolean {
+  const reader = new Reader(bytes);
+  try {
+    codec.read(reader);
+  } catch (error) {
+    if (error instanceof MalformedInput) return false;
+    throw error;
+  }
+  return reader.left === 0;
+}
+
+/** The CRC-32C of the encoding of a value; 0 for `undefined`. A sum of these is a digest that can follow each change. */
+export function checksumOf<T>(codec: Codec<T>, value: T | undefined): number {
+  if (value === undefined) return 0;
+  const writer = scratch ?? new Writer();
+  scratch = undefined;
+  writer.length = 0;
+  codec.write(writer, value);
+  if (writer.bytes.length <= SCRATCH_BYTES) scratch = writer;
+  return crc32c(writer.bytes, 0, writer.length);
 }
 
 /** An unsigned integer below 2^53: seven bits per byte, lowest first. */

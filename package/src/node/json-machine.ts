@@ -7,7 +7,7 @@
  */
 
 import type { Applied, SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
-import { bool, type Codec, crc32c, invariant } from "@quorate/kernel";
+import { bool, type Codec, crc32c } from "@quorate/kernel";
 
 import { JsonSink, JsonSource } from "./json-snapshot.ts";
 import { applyChanges, type Change } from "./json.ts";
@@ -39,16 +39,27 @@ interface Stored {
 /** Time after which a node loses its turn: it may have failed. */
 export const TURN_MS = 1000;
 
+const CHANGES: ReadonlySet<string> = new Set<Change[0]>(["set", "delete", "splice"]);
+
 export class JsonMachine implements StateMachine<boolean> {
   /** Whether a proposal was accepted. */
   readonly results: Codec<boolean> = bool;
   stored: Stored = { root: { version: 0 }, revision: 0, waiting: [], turnMs: 0 };
 
+  versionOf(command: Uint8Array): number | undefined {
+    try {
+      const [, , changes] = JSON.parse(Buffer.from(command).toString()) as Proposal;
+      return changes.every((each) => each.every(([kind]) => CHANGES.has(kind))) ? 1 : undefined;
+    } catch {
+      // It is not JSON, or has another shape.
+      return undefined;
+    }
+  }
+
   apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): boolean {
     const { stored } = this;
     // Only `Proposer` submits commands.
     const proposal = JSON.parse(Buffer.from(command).toString()) as Proposal;
-    invariant(Array.isArray(proposal[2]), "the log of a replicated machine has the current format");
     const [node, revision, changes] = proposal;
     const isOverdue = stored.waiting[0] !== node && timeMs - stored.turnMs >= TURN_MS;
     if (stored.waiting.length === 0 || isOverdue) this.nextTurn(timeMs);
@@ -73,8 +84,10 @@ export class JsonMachine implements StateMachine<boolean> {
     this.stored = (state as JsonSink).state as Stored;
   }
 
+  /** The log has the changes themselves, so states can only differ in the proposals that they have accepted. */
   digest(): number {
-    return crc32c(this.bytes());
+    const { revision, turnMs, waiting } = this.stored;
+    return crc32c(Buffer.from(JSON.stringify([revision, turnMs, waiting])));
   }
 
   private nextTurn(timeMs: number): void {

@@ -37,6 +37,7 @@ export {
 } from "./membership/changes.ts";
 export type { Hierarchy } from "./membership/hierarchy.ts";
 export { isQuorum, members, reachedByQuorum } from "./membership/quorum.ts";
+export { ComparingReplica } from "./replica/comparing-replica.ts";
 export { REPLICA_DEFAULTS, type ReplicaConfig } from "./replica/config.ts";
 export {
   RowSnapshotSink,

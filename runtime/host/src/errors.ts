@@ -17,6 +17,8 @@ export type HostErrorData =
   | { readonly code: "removed"; readonly node: string }
   /** The disk has lost entries, and no other member can resend them. */
   | { readonly code: "beyondRepair"; readonly group: string; readonly entries: number }
+  /** The log has an entry that this release cannot apply. */
+  | { readonly code: "halted"; readonly group: string; readonly reason: string }
   | { readonly code: "stopped" }
   | { readonly code: "overloaded" }
   /** Number of requests that already wait for a checkpoint. */
@@ -54,6 +56,11 @@ export class HostError extends Error {
     super(describe(data));
     this.data = data;
   }
+
+  /** Whether a restart of the service would fail in the same way. */
+  get isPermanent(): boolean {
+    return this.data.code === "halted";
+  }
 }
 
 function describe(data: HostErrorData): string {
@@ -66,6 +73,8 @@ function describe(data: HostErrorData): string {
       return `${data.node} was removed from the cluster; to join again it needs a new name and an empty directory`;
     case "beyondRepair":
       return `${data.entries} entries of ${data.group} are damaged, and no other member has them: only a copy of the whole data directory can help, without the commands since it was made`;
+    case "halted":
+      return `${data.group} has stopped: ${data.reason}`;
     case "stopped":
       return "the node has stopped";
     case "overloaded":

@@ -18,6 +18,7 @@ import {
 import { encode, type NodeId } from "@quorate/kernel";
 import { DataDirectory } from "@quorate/storage";
 
+import { HostError } from "./errors.ts";
 import { decodeRecord, groupRecordCodec } from "./records.ts";
 import { type GroupState, groupState } from "./group-state.ts";
 import { RecordedDisks } from "./known-disks.ts";
@@ -188,6 +189,8 @@ class StoredGroup {
   conclude(): SurvivingGroup {
     const { id, kind, log, replica } = this;
     replica.execution.applyUnconfirmed(log.survivingEntries());
+    const { stop } = replica.execution;
+    if (stop) throw new HostError({ code: "halted", group: kind.name, reason: stop.reason });
     const { configuration, lastIndex, knownIndex } = log;
     const lost = lastIndex - knownIndex;
     const state = groupState(id, kind.name, replica, log.generation);

@@ -25,11 +25,13 @@ export function faultOf(node: NodeView, group: ObservedGroup): string {
     const seconds = Math.round(node.stalledMs / 1000);
     return `the disk of ${node.dataDir} has not completed a write for ${seconds} s`;
   }
+  const { fault, leader } = group.status();
+  if (fault !== "") return `${name} serves no client: ${fault}`;
   if (members.every((member) => member.node !== node.name)) {
     return `the node is not a member of ${name} yet`;
   }
   if (hasEnded) return `the log of ${name} has ended without a successor and takes no writes`;
-  return group.status().leader === undefined ? `${name} has no leader` : "";
+  return leader === undefined ? `${name} has no leader` : "";
 }
 
 /** As above, and confirmed by a linearizable read, since a partitioned node does not detect the partition at once. */

@@ -9,6 +9,7 @@
  */
 
 import {
+  type ComparingReplica,
   type Configuration,
   type EngineName,
   type Generation,
@@ -20,7 +21,6 @@ import {
   type Once,
   type OrderedLog,
   type PeerStatus,
-  type Replica,
   type ReplicaOutput,
   type ReplicaResponse,
   type ReplicaVocabulary,
@@ -53,6 +53,11 @@ export interface GroupStatus {
   readonly lastIndex: Index;
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
+  /** The cluster version in the log, and the latest that this release supports. */
+  readonly version: number;
+  readonly supportedVersion: number;
+  /** See {@link Group.fault}. */
+  readonly fault: string;
 }
 
 export interface Member {
@@ -80,7 +85,7 @@ export class Group<Result> {
   /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
   isStopped = false;
   private readonly driver: GroupDriver<Result>;
-  private readonly replica: Replica<VirtualLogVocabulary, Result>;
+  private readonly replica: ComparingReplica<VirtualLogVocabulary, Result>;
   private readonly virtualLog: VirtualLog;
   private readonly clock: LogClock;
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
@@ -90,7 +95,7 @@ export class Group<Result> {
     id: number,
     name: string,
     driver: GroupDriver<Result>,
-    replica: Replica<VirtualLogVocabulary, Result>,
+    replica: ComparingReplica<VirtualLogVocabulary, Result>,
     virtualLog: VirtualLog,
     onError: (error: unknown) => void,
     time: TimeSource,
@@ -127,6 +132,16 @@ export class Group<Result> {
     const logMs = this.replica.execution.timeMs;
     // The command of a node that has just started or is cut off may reach the log later, with the time of a wrong clock.
     return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
+  }
+
+  /** Why the state on this node must not be shown to clients; "" if it may. Commands and reads are rejected meanwhile. */
+  get fault(): string {
+    return this.replica.fault;
+  }
+
+  /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
+  get quotaBytes(): number | undefined {
+    return this.replica.execution.settings.quotaBytes || undefined;
   }
 
   get isLeader(): boolean {
@@ -299,13 +314,32 @@ export class Group<Result> {
     throw failure(response);
   }
 
-  /** Opens the present state on this node, from which the group of another cluster can begin. */
+  /**
+   * Discards the state on this node, which has a {@link fault} until the snapshot of another member has replaced it, also
+   * after a restart. Resolves when that is recorded.
+   *
+   * @throws HostError `configuration` if there is no other member, or `timeout`.
+   */
+  async refresh(reason: string, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<void> {
+    if (this.members.length < 2) {
+      throw new HostError({ code: "configuration", reason: `${this.name} has no other member` });
+    }
+    const response = await this.ask({ type: "refresh", reason }, timeoutMs);
+    if (response.type !== "noted") throw failure(response);
+  }
+
+  /**
+   * Opens the present state on this node, from which the group of another cluster can begin.
+   * @throws HostError `rejected` if it has a {@link fault}.
+   */
   openState(): OpenGroupState {
+    if (this.fault !== "")
+      throw new HostError({ code: "rejected", reason: this.fault, definite: true });
     return groupState(this.id, this.name, this.replica, this.generation);
   }
 
   status(): GroupStatus {
-    const { log, applied } = this.replica;
+    const { log, applied, execution, fault } = this.replica;
     const { role, term, leader, commitIndex, lastIndex, configuration } = log;
     const { voters, learners } = configuration;
     const { name } = this;
@@ -322,6 +356,9 @@ export class Group<Result> {
       lastIndex,
       voters,
       learners,
+      version: execution.settings.version,
+      supportedVersion: execution.supported,
+      fault,
     };
   }
 

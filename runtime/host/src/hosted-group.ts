@@ -1,10 +1,10 @@
 /** A replicated group on this node: its process, its driver, and its interface for services. */
 
 import {
+  ComparingReplica,
   type EngineName,
   engines,
   type LogSettings,
-  Replica,
   REPLICA_DEFAULTS,
   type ReplicaConfig,
   replicaMessageCodec,
@@ -22,6 +22,7 @@ import { PeerWarnings, type Turn } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 
 import type { SharedLog, SharedTransport } from "./driver.ts";
+import { HostError } from "./errors.ts";
 import { Group } from "./group.ts";
 import { HostedProcess } from "./hosted-process.ts";
 import type { TimeSource } from "./log-clock.ts";
@@ -42,6 +43,8 @@ export interface GroupOptions<Result> {
    * Group.move}).
    */
   readonly engine?: EngineName | undefined;
+  /** The quota that this member asks for: see {@link Group.quotaBytes}. */
+  readonly quotaBytes?: number | undefined;
   readonly log?: LogSettings;
   readonly replica?: Partial<ReplicaConfig>;
 }
@@ -88,7 +91,8 @@ export function hostGroup<Result>(
   // The first candidate rotates with the id, which spreads the leaders of new groups over the founders.
   const firstCandidate = founders[(id - 1) % founders.length];
   const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
-  const replica = new Replica(log, machine, { ...REPLICA_DEFAULTS, ...options.replica });
+  const config = { ...REPLICA_DEFAULTS, ...options.replica };
+  const replica = new ComparingReplica(log, machine, config, options.quotaBytes);
   const logger = node.logger.child({ group: name });
   const onError = (error: unknown): void => {
     logger.error({ err: error }, "a call or a listener failed");
@@ -108,6 +112,11 @@ export function hostGroup<Result>(
     onOutput: (output: ReplicaOutput) => {
       if (output.type === "configuration") node.onMembers(output.committed);
       group.emit(output);
+      if (output.type !== "fault") return;
+      if (output.isPermanent)
+        node.onFatal(new HostError({ code: "halted", group: name, reason: output.reason }));
+      else if (output.reason === "") logger.info("serves clients again");
+      else logger.error(`serves no client: ${output.reason}`);
     },
     onNote: (note) => {
       const fact = note.type === "log" ? note.note : note;

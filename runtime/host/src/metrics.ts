@@ -55,6 +55,17 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
     "Number of consensus engines that the group has had, the current one included.",
     ({ generation }) => generation,
   ],
+  ["quorate_group_version", "The cluster version in the group's log.", ({ version }) => version],
+  [
+    "quorate_group_supported_version",
+    "The latest cluster version that this node supports.",
+    ({ supportedVersion }) => supportedVersion,
+  ],
+  [
+    "quorate_group_differs",
+    "Whether this node serves no client, since its state differs or is replaced.",
+    ({ fault }) => (fault === "" ? 0 : 1),
+  ],
 ];
 
 const SYNC_BOUNDS = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5];

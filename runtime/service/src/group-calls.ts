@@ -34,7 +34,9 @@ export type Refusal =
   /** There is no leader, or it just changed; the client may retry at once. */
   | "unavailable"
   /** This node is stopping; the client may retry on another. */
-  | "stopped";
+  | "stopped"
+  /** Not all members have a release with this command. */
+  | "unsupported";
 
 export type Reply<Result> = (outcome: Outcome<Result>) => void;
 
@@ -207,6 +209,7 @@ function refusalOf(reason: Rejected["reason"]): Refusal {
   switch (reason) {
     case "tooLarge":
     case "stopped":
+    case "unsupported":
       return reason;
     case "overloaded":
       return "tooManyPending";

@@ -5,7 +5,10 @@ import { Quota } from "./quota.ts";
 
 test("a full state is detected at once, and so is free room", () => {
   let size = 0;
-  const quota = new Quota(() => size, 1000);
+  const quota = new Quota(
+    () => size,
+    () => 1000,
+  );
   assert.equal(quota.exceeded, false);
   size = 1001;
   assert.equal(quota.exceeded, true);
@@ -14,7 +17,10 @@ test("a full state is detected at once, and so is free room", () => {
 });
 
 test("a pending write counts until it is released", () => {
-  const quota = new Quota(() => 400, 1000);
+  const quota = new Quota(
+    () => 400,
+    () => 1000,
+  );
   quota.reserve(600);
   assert.equal(quota.exceeded, false);
   quota.reserve(1);

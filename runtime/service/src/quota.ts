@@ -9,15 +9,22 @@
  */
 
 export class Quota {
-  /** Maximum size of the state in bytes. */
-  readonly bytes: number;
   private readonly sizeOf: () => number;
+  private readonly limitOf: () => number;
   private reserved = 0;
 
-  /** @param sizeOf - The size of the state in bytes. It is called for each write, so it must only read counters. */
-  constructor(sizeOf: () => number, bytes: number) {
+  /**
+   * @param sizeOf - The size of the state in bytes. It is called for each write, so it must only read counters.
+   * @param limitOf - The quota in the group's log; that of this member until there is one.
+   */
+  constructor(sizeOf: () => number, limitOf: () => number) {
     this.sizeOf = sizeOf;
-    this.bytes = bytes;
+    this.limitOf = limitOf;
+  }
+
+  /** Maximum size of the state in bytes. */
+  get bytes(): number {
+    return this.limitOf();
   }
 
   /** Whether the state and the pending writes together exceed the limit. The last accepted write may cross it. */

@@ -8,13 +8,13 @@ import * as v from "valibot";
 
 import { Identities } from "./gateway/identities.ts";
 import { NameServer } from "./gateway/name-server.ts";
-import { ChubbyServer } from "./gateway/server.ts";
+import { CELL_BYTES, ChubbyServer } from "./gateway/server.ts";
 import type { ChubbySettings } from "./settings.ts";
 
 export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings): PreparedService {
   const { node, logger } = host;
   const cell = new Cell();
-  const group = node.replicate({ ...host.group, machine: cell });
+  const group = node.replicate({ ...host.group, machine: cell, quotaBytes: CELL_BYTES });
   const tokens = chubbyTokensFile === "" ? "" : readFileSync(chubbyTokensFile, "utf8");
   const onError = (error: unknown): void => logger.error({ err: error }, "a call has failed");
   const server = new ChubbyServer({ group, cell, identities: new Identities(tokens), onError });

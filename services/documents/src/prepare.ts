@@ -12,12 +12,13 @@ import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
 export function prepare(host: ServiceHost, settings: DocumentsSettings): PreparedService {
-  const { node, logger, group } = host;
+  const { node, logger } = host;
   const { documentsKeyFile, documentsBytes } = settings;
   const documents = new DocumentStore();
+  const group = node.replicate({ ...host.group, machine: documents, quotaBytes: documentsBytes });
   const server = new DocumentServer({
     node,
-    group: node.replicate({ ...group, machine: documents }),
+    group,
     documents,
     presenceId: group.id + 1,
     ...(documentsKeyFile !== "" && { access: accessWith(documentsKeyFile) }),
@@ -28,7 +29,7 @@ export function prepare(host: ServiceHost, settings: DocumentsSettings): Prepare
     listen: () => Promise.resolve({}),
     close: (graceMs) => server.close(graceMs),
     stats: () => server.stats(),
-    size: () => ({ bytes: server.stats().bytes, maxBytes: documentsBytes }),
+    size: () => ({ bytes: server.stats().bytes, maxBytes: group.quotaBytes ?? documentsBytes }),
     upgrades: server.upgrades,
     operations: documentOperations(server.administration),
   };

@@ -31,7 +31,7 @@ export function prepare(
   const { quotaBytes, etcdClientsAreOperators } = settings;
   const { node, clusterToken, changeMembers, founders, peersUseTls } = host;
   const store = new EtcdStore();
-  const group = node.replicate({ ...host.group, machine: store });
+  const group = node.replicate({ ...host.group, machine: store, quotaBytes });
   const peerScheme = peersUseTls ? "https" : "http";
   const server = new EtcdServer({
     node,
@@ -71,7 +71,7 @@ export function prepare(
     keyspace,
     clientUrls: settings.etcdAdvertiseUrls.map(formatUrl),
     alarms: () => [[group.name, server.alarms]],
-    size: () => ({ bytes: store.sizes().total, maxBytes: quotaBytes }),
+    size: () => ({ bytes: store.sizes().total, maxBytes: group.quotaBytes ?? quotaBytes }),
     locks: () => store.locks(),
     stats: () => {
       const { keys, leases, live } = store.sizes();

@@ -11,7 +11,7 @@ import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
 import { heldLocks } from "./gateway/held-locks.ts";
-import { type ServerSettings, serverSettings } from "./gateway/server-settings.ts";
+import { type ServerSettings, serverSettings, TREE_BYTES } from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
 import { LOG_SETTINGS } from "./log-settings.ts";
 import type { ZooKeeperSettings } from "./settings.ts";
@@ -32,7 +32,7 @@ export function prepare(
   const { zooConfig } = settings;
   const store = new ZooKeeperStore();
   const log = { ...LOG_SETTINGS, ...host.group.log, hierarchy: zooConfig?.groups?.hierarchy };
-  const group = host.node.replicate({ ...host.group, log, machine: store });
+  const group = host.node.replicate({ ...host.group, log, machine: store, quotaBytes: TREE_BYTES });
   const ensemble = new Ensemble(host, group, store, {
     allowsReconfig: settings.zookeeperReconfig,
     servers: zooConfig?.servers,

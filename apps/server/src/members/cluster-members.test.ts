@@ -33,7 +33,15 @@ class FakeGroup {
     const voters = this.members.filter(({ part }) => part === "voter").map(({ node }) => node);
     const { name, leader } = this;
     const indexes = { commitIndex: 1, appliedIndex: 1, lastIndex: 1 };
-    const log = { engine: "raft", generation: 1, role: "leader", term: 1 } as const;
+    const log = {
+      engine: "raft",
+      generation: 1,
+      version: 1,
+      supportedVersion: 1,
+      fault: "",
+      role: "leader",
+      term: 1,
+    } as const;
     return { name, leader, ...log, voters, learners: [], ...indexes };
   }
 

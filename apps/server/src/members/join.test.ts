@@ -19,7 +19,16 @@ function listed(name: string, peer: string): MemberReport {
 }
 
 function group(name: string): NodeReport["groups"][number] {
-  const log = { role: "leader", term: 1, leader: "n1", engine: "paxos", generation: 1 };
+  const log = {
+    role: "leader",
+    term: 1,
+    leader: "n1",
+    engine: "paxos",
+    generation: 1,
+    version: 1,
+    supportedVersion: 1,
+    fault: "",
+  };
   const nothing = { commitIndex: 0, appliedIndex: 0, lastIndex: 0, stats: {} };
   return { name, ...log, ...nothing, voters: [], learners: [], promotable: [] };
 }

@@ -13,7 +13,16 @@ import { latestMember, placeOf, rejoin } from "./rejoin.ts";
 const SELF = { name: "n1", host: "h1", port: 7001 };
 
 function group(lastIndex: number): GroupReport {
-  const log = { role: "leader", term: 1, leader: "n2", engine: "raft", generation: 1 };
+  const log = {
+    role: "leader",
+    term: 1,
+    leader: "n2",
+    engine: "raft",
+    generation: 1,
+    version: 1,
+    supportedVersion: 1,
+    fault: "",
+  };
   const nothing = { commitIndex: 0, appliedIndex: 0, stats: {} };
   const parts = { voters: [], learners: [], promotable: [] };
   return { name: "etcd", lastIndex, ...log, ...nothing, ...parts };

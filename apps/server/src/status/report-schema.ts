@@ -32,6 +32,11 @@ const groupSchema = v.object({
   engine: v.optional(text, ""),
   /** Increases by one with each switch to another protocol. */
   generation: v.optional(count, 1),
+  /** The cluster version in its log, and the latest that the node's release supports. */
+  version: v.optional(count, 1),
+  supportedVersion: v.optional(count, 1),
+  /** Why the node serves no client of it: its state differs from that of other members. */
+  fault: v.optional(text, ""),
   /** Stats of the service. */
   stats: v.record(v.string(), count),
   /** Size of its state on this node, and the limit. */
@@ -101,6 +106,9 @@ export interface GroupReport {
   readonly promotable: readonly string[];
   readonly engine: string;
   readonly generation: number;
+  readonly version: number;
+  readonly supportedVersion: number;
+  readonly fault: string;
   readonly stats: Readonly<Record<string, number>>;
   readonly size?: StateSize | undefined;
   readonly alarms?: readonly string[] | undefined;

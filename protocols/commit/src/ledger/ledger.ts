@@ -19,8 +19,9 @@ import {
 import {
   BoundedMap,
   type Codec,
-  crc32c,
+  checksumOf,
   decode,
+  decodes,
   encode,
   list,
   MalformedInput,
@@ -46,7 +47,7 @@ import {
   type Registration,
   registrationCodec,
 } from "./records.ts";
-import { REMEMBERED_MS, retainedKeyCodec, RetainedKeys } from "./retained-keys.ts";
+import { REMEMBERED_MS, RetainedKeys } from "./retained-keys.ts";
 import { LedgerReader, LedgerRows, type LedgerSnapshot } from "./snapshot.ts";
 
 /** Maximum number of finished decisions and retained keys together. */
@@ -82,8 +83,14 @@ export class Ledger implements StateMachine<LedgerResult> {
   private readonly branchLists = new BoundedMap<string, Decision["branches"]>(SHARED_LISTS);
   /** The latest deadline of a decision that was dropped. */
   private forgottenMs = 0;
+  /** The sum of the checksums of all decisions, modulo 2^32. */
+  private checksum = 0;
   /** The time of the last command. It never decreases, even if a clock was ahead once. */
   timeMs = 0;
+
+  versionOf(command: Uint8Array): number | undefined {
+    return decodes(commandCodec, command) ? 1 : undefined;
+  }
 
   apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): LedgerResult {
     this.retained.advance(this.timeMs, timeMs);
@@ -165,6 +172,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.confirmed.clear();
     this.latest.clear();
     this.oldest = undefined;
+    this.checksum = 0;
     this.name = header.name;
     this.forgottenMs = header.forgottenMs;
     this.timeMs = header.timeMs;
@@ -181,13 +189,14 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   digest(): number {
-    const participants = encode(list(registrationCodec), [...this.participants.values()]);
-    let sum = checksumOf(participants);
-    for (const decisions of [this.unfinished, this.finished]) {
-      for (const decision of decisions.values()) sum += checksumOf(encode(decisionCodec, decision));
-    }
-    for (const key of this.retained.list()) sum += checksumOf(encode(retainedKeyCodec, key));
-    return sum;
+    // Participants are few.
+    const participants = checksumOf(list(registrationCodec), [...this.participants.values()]);
+    return participants + this.checksum + this.retained.checksum;
+  }
+
+  private count(before: Decision | undefined, after: Decision | undefined): void {
+    this.checksum =
+      (this.checksum + checksumOf(decisionCodec, after) - checksumOf(decisionCodec, before)) >>> 0;
   }
 
   private execute(command: LedgerCommand): LedgerResult {
@@ -305,6 +314,7 @@ export class Ledger implements StateMachine<LedgerResult> {
 
   private record({ tx, outcome, attempt, timeMs, key, branches }: Decision): void {
     const decision = { tx, outcome, attempt, timeMs, key, branches: this.shared(branches) };
+    this.count(this.decision(tx), decision);
     if (!this.unfinished.delete(tx)) this.finished.delete(tx);
     (isFinished(decision) ? this.finished : this.unfinished).set(tx, decision);
     if (key !== "" && outcome === "committed") this.keys.set(key, tx);
@@ -338,6 +348,7 @@ export class Ledger implements StateMachine<LedgerResult> {
         this.record(decision);
         continue;
       }
+      this.count(decision, undefined);
       this.finished.delete(tx);
       if (this.keys.get(key) === tx) {
         this.keys.delete(key);
@@ -370,8 +381,4 @@ function aborted(reason: AbortReason, by: string = ""): LedgerResult {
 
 function resultOf({ outcome, attempt }: Decision): LedgerResult {
   return outcome === "committed" ? { type: outcome, attempt } : aborted("aborted");
-}
-
-function checksumOf(bytes: Uint8Array): number {
-  return crc32c(bytes, 0, bytes.length, 0);
 }

@@ -4,7 +4,7 @@
  * commands, so after either it retains the dropped keys here, until a day has passed without another step.
  */
 
-import { type Codec, struct, text } from "@quorate/kernel";
+import { checksumOf, type Codec, struct, text } from "@quorate/kernel";
 
 import type { TxId } from "../outcome.ts";
 
@@ -23,6 +23,8 @@ export const retainedKeyCodec: Codec<RetainedKey> = struct<RetainedKey>({ key: t
 export class RetainedKeys {
   /** A day after the last step, by the time of the log; 0 once that time has passed. */
   untilMs: number;
+  /** The sum of the checksums of all keys, modulo 2^32. */
+  checksum = 0;
   /** In the order in which they were dropped. */
   private readonly keys = new Map<string, RetainedKey>();
   /** An iterator before the first of {@link keys}. A new one would pass all deleted entries each time. */
@@ -43,21 +45,23 @@ export class RetainedKeys {
     if (this.untilMs === 0 || toMs <= this.untilMs) return;
     this.untilMs = 0;
     this.keys.clear();
+    this.checksum = 0;
     this.oldest = undefined;
   }
 
   /** Has no effect unless there was a step within the last day. */
   add({ key, tx }: RetainedKey): void {
     if (this.untilMs === 0) return;
-    this.keys.delete(key);
+    this.delete(key);
     this.keys.set(key, { key, tx });
+    this.checksum = (this.checksum + checksumOf(retainedKeyCodec, { key, tx })) >>> 0;
   }
 
   /** Removes the oldest keys until at most `limit` are left. */
   trim(limit: number): void {
     while (this.keys.size > Math.max(0, limit)) {
       this.oldest ??= this.keys.keys();
-      this.keys.delete(this.oldest.next().value!);
+      this.delete(this.oldest.next().value!);
     }
   }
 
@@ -67,5 +71,10 @@ export class RetainedKeys {
 
   list(): readonly RetainedKey[] {
     return [...this.keys.values()];
+  }
+
+  private delete(key: string): void {
+    this.checksum = (this.checksum - checksumOf(retainedKeyCodec, this.keys.get(key))) >>> 0;
+    this.keys.delete(key);
   }
 }

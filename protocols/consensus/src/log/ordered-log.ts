@@ -61,7 +61,9 @@ export interface Rejected {
     | "timeout"
     | "stale"
     | "sealed"
-    | "stopped";
+    | "stopped"
+    /** The cluster version does not allow the command yet. */
+    | "unsupported";
   readonly leader: NodeId | undefined;
   readonly definite: boolean;
 }

@@ -12,6 +12,8 @@ import {
   uint,
 } from "@quorate/kernel";
 
+import type { ReplicaRequest } from "./messages.ts";
+
 export interface Item {
   /** The client session of the command, `""` for none, or {@link OPEN_SESSION}. */
   readonly session: string;
@@ -23,6 +25,17 @@ export interface Item {
 export const OPEN_SESSION = "*";
 /** Takes the place of a withdrawn command. It has no effect, since no session has this name. */
 export const WITHDRAWN: Item = { session: "-", sequence: 0, command: new Uint8Array(0) };
+
+/** Returns `undefined` if the request names a session that has a special meaning in batches. */
+export function itemOf(
+  request: Extract<ReplicaRequest, { type: "execute" | "open" }>,
+): Item | undefined {
+  if (request.type === "open") return { ...WITHDRAWN, session: OPEN_SESSION };
+  const { once, command } = request;
+  if (once === undefined) return { session: "", sequence: 0, command };
+  const { session, sequence } = once;
+  return session === "" || session === OPEN_SESSION ? undefined : { session, sequence, command };
+}
 
 export interface Batch {
   /** The node that received the commands. */

@@ -7,7 +7,9 @@
 import { type Codec, invariant, type NodeId } from "@quorate/kernel";
 
 import type { Entry, Index } from "../log/entry.ts";
-import { type Batch, type Item, OPEN_SESSION, readBatch } from "./batch.ts";
+import { type Batch, type Item, OPEN_SESSION, readBatch, WITHDRAWN } from "./batch.ts";
+import { type ClusterSettings, laterVersionText, readSettingsEntry } from "./cluster-settings.ts";
+import type { Digests } from "./digests.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { outcomeCodec, ReplicatedState, StateSink, StateSource } from "./replicated-state.ts";
 import { type Admission, Sessions } from "./sessions.ts";
@@ -25,10 +27,19 @@ export interface Executed<R> {
 /** Receives the outcome of the command at `offset` of a batch, before the next command is applied. */
 export type OnOutcome<R> = (batch: Batch, offset: number, outcome: Outcome<R>) => void;
 
+/** Why no entry is applied. `halted`: this release cannot. `discarded`: the state is wrong, until a snapshot replaces it. */
+export interface Stop {
+  readonly type: "halted" | "discarded";
+  readonly reason: string;
+}
+
 export class Execution<R> {
   readonly machine: StateMachine<R>;
   /** Index of the last entry applied. */
   applied: Index = 0;
+  stop: Stop | undefined;
+  /** Set by a replica that compares them. */
+  digests: Digests | undefined;
   private readonly outcome: Codec<Outcome<R>>;
   private readonly sessions: number;
   private state: ReplicatedState<R>;
@@ -41,7 +52,7 @@ export class Execution<R> {
     this.machine = machine;
     this.outcome = Object.freeze(outcomeCodec(machine.results));
     this.sessions = sessions;
-    this.state = new ReplicatedState(sessions);
+    this.state = new ReplicatedState(sessions, machine.version ?? 1);
   }
 
   /** The last entry of the log, once it is applied. Later entries have no effect. */
@@ -49,38 +60,97 @@ export class Execution<R> {
     return this.state.seal;
   }
 
+  get settings(): ClusterSettings {
+    return this.state.settings;
+  }
+
+  /** The latest cluster version that this release supports. */
+  get supported(): number {
+    return this.state.supported;
+  }
+
+  /** Whether this release knows the command, and the cluster version allows it (replica-S14). */
+  allows(item: Item): boolean {
+    return (this.versionOf(item) ?? Infinity) <= this.settings.version;
+  }
+
+  /** Whether this release knows all commands of a batch. */
+  knows({ items }: Batch): boolean {
+    for (const item of items) if (this.versionOf(item) === undefined) return false;
+    return true;
+  }
+
+  private versionOf({ session, command }: Item): number | undefined {
+    if (session === OPEN_SESSION || session === WITHDRAWN.session) return 1;
+    return this.machine.versionOf === undefined ? 1 : this.machine.versionOf(command);
+  }
+
+  /** Index of the last entry that was queued or applied. */
+  get lastCommitted(): Index {
+    return this.applied + this.committed.length - this.done;
+  }
+
+  /** Whether the state is usable, and contains all committed entries. */
+  get isIdle(): boolean {
+    return this.stop === undefined && this.next === undefined;
+  }
+
   /** Queues committed entries, the first of which is at `index`. */
   commit(index: Index, entries: readonly Entry[]): void {
-    const expected = this.applied + this.committed.length - this.done + 1;
+    const expected = this.lastCommitted + 1;
     invariant(index === expected, "replica-S1: the machine sees every entry, once and in order");
     for (const entry of entries) this.committed.push(entry);
   }
 
-  /** The committed entry to apply next. */
+  /** The committed entry to apply next; none while there is a {@link stop}. */
   get next(): Entry | undefined {
-    return this.committed[this.done];
+    return this.stop === undefined ? this.committed[this.done] : undefined;
   }
 
-  /** Applies {@link next}. Returns the batch in the entry, if there is one. */
+  /** Applies {@link next}, or halts before it. Returns the batch in the entry, if there is one. */
   applyNext(onOutcome?: OnOutcome<R>): Executed<R> | undefined {
     const entry = this.committed[this.done]!;
+    const isCommand = entry.kind === "command" && this.seal === undefined;
+    // An entry with neither a batch nor settings has no effect on any replica.
+    const batch = isCommand ? readBatch(entry.data) : undefined;
+    const settings = isCommand ? readSettingsEntry(entry.data) : undefined;
+    this.stop = this.haltAt(batch, settings);
+    if (this.stop !== undefined) return undefined;
     const { length } = this.committed;
     if (++this.done === length || (this.done >= MIN_DONE && 2 * this.done >= length)) {
       this.committed = this.committed.slice(this.done);
       this.done = 0;
     }
     this.applied++;
-    if (this.seal !== undefined) return undefined;
-    if (entry.kind === "seal") this.state.seal = { index: this.applied, data: entry.data };
-    if (entry.kind !== "command") return undefined;
-    // An entry that is not a batch has no effect on any replica.
-    const batch = readBatch(entry.data);
-    return batch && this.execute(batch, onOutcome);
+    const { state, applied: index } = this;
+    const { timeMs } = state;
+    if (entry.kind === "seal") state.seal ??= { index, data: entry.data };
+    if (settings !== undefined) {
+      // A leader may propose settings before it has applied earlier ones.
+      const version = Math.max(settings.version, state.settings.version);
+      state.settings = Object.freeze({ ...settings, version });
+    }
+    const executed = batch && this.execute(batch, onOutcome);
+    this.digests?.applied(index, timeMs, state.timeMs, this.machine);
+    return executed;
+  }
+
+  /** An entry is applied completely or not at all, so that a later release can continue with it (replica-S15). */
+  private haltAt(
+    batch: Batch | undefined,
+    settings: ClusterSettings | undefined,
+  ): Stop | undefined {
+    if (settings !== undefined && settings.version > this.supported) {
+      return { type: "halted", reason: laterVersionText(settings.version, this.supported) };
+    }
+    if (batch === undefined || this.knows(batch)) return undefined;
+    const reason = `entry ${this.applied + 1} has a command from ${batch.client} that this release does not know: upgrade this member`;
+    return { type: "halted", reason };
   }
 
   /**
    * Applies recovered entries that no quorum has confirmed, for a cluster that has lost it for good. The replica must
-   * not be started afterwards.
+   * not be started afterwards. Check {@link stop} for whether all were applied.
    */
   applyUnconfirmed(entries: readonly Entry[]): void {
     this.commit(this.applied + 1, entries);
@@ -155,15 +225,21 @@ export class Execution<R> {
 
   /** Begins to build a state from a snapshot. */
   receive(): StateSink<R> {
-    return new StateSink(new ReplicatedState(this.sessions), this.machine.receive(), this.outcome);
+    return new StateSink(
+      new ReplicatedState(this.sessions, this.supported),
+      this.machine.receive(),
+      this.outcome,
+    );
   }
 
-  /** Replaces the current state by a complete one, after the entry at `index`. */
+  /** Replaces the current state by a complete one, after the entry at `index`. Later entries stay queued. */
   install(index: Index, { state, machine }: StateSink<R>): void {
     this.machine.install(machine);
     this.state = state;
-    this.applied = index;
-    this.committed = [];
+    this.committed = this.committed.slice(this.done + index - this.applied);
     this.done = 0;
+    this.applied = index;
+    if (this.stop?.type === "discarded") this.stop = undefined;
+    if (this.digests !== undefined) this.digests.latest = [];
   }
 }

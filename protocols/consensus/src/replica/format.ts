@@ -87,6 +87,8 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `sendSnapshot to ${m.to} of ${m.atLeast} or later`;
     case "snapshotStatus":
       return `snapshotStatus ${m.to} ${m.state} ${m.index}`;
+    case "report":
+      return `report of version ${m.supported}, digest at ${m.digests[0]?.index ?? "none"}`;
     default:
       return unreachable(m);
   }
@@ -103,6 +105,8 @@ function recordText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `boot ${r.epoch}`;
     case "piece":
       return `piece of ${r.data.length} bytes${r.first ? ", the first" : ""}`;
+    case "discarded":
+      return "discarded";
     default:
       return unreachable(r);
   }
@@ -136,6 +140,7 @@ function outputText<L extends LogVocabulary, P extends OrderedLog<L>>(
   o: ReplicaOutput,
   log: Format<L, P>,
 ): string {
+  if (o.type === "fault") return o.reason === "" ? "no fault" : `fault: ${o.reason}`;
   return o.type === "role" || o.type === "configuration" ? log.output(o) : `${o.type} ${o.index}`;
 }
 
@@ -155,6 +160,8 @@ function noteText(n: ReplicaNote): string {
       return `snapshot from ${n.from} rejected: ${n.reason}`;
     case "batchRejected":
       return `batch from ${n.from} rejected`;
+    case "discarded":
+      return `discarded: ${n.reason}`;
     default:
       return unreachable(n);
   }

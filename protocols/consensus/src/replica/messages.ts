@@ -6,6 +6,7 @@ import type { Context, NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogResponse, LogVocabulary } from "../log/ordered-log.ts";
+import type { Digest } from "./digests.ts";
 
 export type ReplicaRequest =
   | {
@@ -24,6 +25,8 @@ export type ReplicaRequest =
    */
   | { readonly type: "read"; readonly level: "linearizable" | "lease" | "local" }
   | { readonly type: "checkpoint" }
+  /** Discards the state, and fetches that of another member. Only a `ComparingReplica` does. */
+  | { readonly type: "refresh"; readonly reason: string }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" }>;
 
@@ -51,7 +54,7 @@ export type ReplicaResponse<Result> =
   | { readonly type: "checkpointed"; readonly index: Index }
   /** Too many requests already wait for the next checkpoint, which an incoming snapshot delays. */
   | { readonly type: "checkpointRefused"; readonly waiting: number }
-  /** Acknowledges `health`. */
+  /** Acknowledges `health` and `refresh`. */
   | { readonly type: "noted" }
   | LeaderResponse;
 
@@ -61,6 +64,8 @@ export type ReplicaOutput =
   | { readonly type: "applied"; readonly index: Index }
   /** A snapshot has replaced the whole state of the state machine. */
   | { readonly type: "restored"; readonly index: Index }
+  /** The replica serves no client, or again if `reason` is "". `isPermanent`: only another release can continue. */
+  | { readonly type: "fault"; readonly reason: string; readonly isPermanent: boolean }
   /** The log has ended: commands that were not executed are refused as `sealed`. */
   | ({ readonly type: "sealed" } & Seal);
 
@@ -72,8 +77,29 @@ export type ReplicaNote =
   | { readonly type: "restored"; readonly index: Index }
   /** The received snapshot is not a valid state of this service. */
   | { readonly type: "snapshotRejected"; readonly from: string; readonly reason: string }
-  /** A member forwarded bytes that are not a batch. They were dropped. */
-  | { readonly type: "batchRejected"; readonly from: string };
+  /** A member forwarded bytes that are not a batch of known commands. They were dropped. */
+  | { readonly type: "batchRejected"; readonly from: string }
+  | Discarded;
+
+/** The state is wrong, until a snapshot replaces it. */
+export interface Discarded {
+  readonly type: "discarded";
+  readonly reason: string;
+}
+
+/** What each member regularly sends to the others. */
+export interface Report {
+  readonly type: "report";
+  /** The latest cluster version that its release supports. */
+  readonly supported: number;
+  /** The cluster version in its state. */
+  readonly version: number;
+  /** The quota that it asks for; 0 for none. */
+  readonly quotaBytes: number;
+  /** Whether it can send a snapshot. */
+  readonly isUsable: boolean;
+  readonly digests: readonly Digest[];
+}
 
 /** The last entry of a log. */
 export interface Seal {
@@ -161,6 +187,7 @@ export type ReplicaPeerMessage =
       readonly number: number;
       readonly answer: LeaderResponse;
     }
+  | Report
   | PieceMessage
   /**
    * Requests the pieces that start at `from` or later and before `to`; an empty range requests a {@link MARK},
@@ -203,11 +230,12 @@ export type ReplicaRecord<L extends LogVocabulary> =
   | { readonly type: "log"; readonly record: L["Record"] }
   /** Number of this replica's start. */
   | { readonly type: "boot"; readonly epoch: number }
-  | PieceRecord;
+  | PieceRecord
+  | Discarded;
 
 export interface ReplicaVocabulary<L extends LogVocabulary, Result> {
   Message: ReplicaMessage<L>;
-  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces";
+  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report";
   Record: ReplicaRecord<L>;
   Request: ReplicaRequest;
   Response: ReplicaResponse<Result>;

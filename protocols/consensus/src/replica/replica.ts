@@ -26,7 +26,7 @@ import {
   type OrderedLog,
   type Rejected,
 } from "../log/ordered-log.ts";
-import { type Batch, type Item, OPEN_SESSION, readBatch } from "./batch.ts";
+import { type Batch, type Item, itemOf, readBatch } from "./batch.ts";
 import { CheckpointRecords, Checkpoints } from "./checkpoints.ts";
 import { checkReplicaConfig, type ReplicaConfig } from "./config.ts";
 import { Execution } from "./execution.ts";
@@ -70,14 +70,14 @@ export class Replica<L extends LogVocabulary, R>
   private readonly leaderRequests: LeaderRequests = new LeaderRequests();
   private readonly checkpoints: Checkpoints = new Checkpoints();
   private readonly sender: SnapshotSender = new SnapshotSender();
-  private readonly receiver: SnapshotReceiver<StateSink<R>>;
+  protected readonly receiver: SnapshotReceiver<StateSink<R>>;
   /** Position of the `boot` record. No batch is sent before it is durable, or two starts could share an epoch. */
   private bootPosition: Position = 0;
   private isBooted = false;
   /** The id of the last request to the log. */
   private requests: RequestId = PROPOSAL;
   /** A recovered or received state, which takes effect with the log's `snapshot` record. */
-  private pending:
+  protected pending:
     | { readonly origin: TransferId | undefined; readonly state: StateSink<R> }
     | undefined;
 
@@ -132,6 +132,8 @@ export class Replica<L extends LogVocabulary, R>
         this.pending?.state.finish();
         this.install(record.record.meta);
         break;
+      case "discarded":
+        break;
       default:
         unreachable(record);
     }
@@ -154,8 +156,8 @@ export class Replica<L extends LogVocabulary, R>
         return this.log.onMessage(this.logContext(ctx), from, message.message);
       case "forward": {
         const batch = readBatch(message.batch);
-        if (batch === undefined) return ctx.note({ type: "batchRejected", from });
-        return this.propose(ctx, batch, message.batch);
+        if (batch && this.execution.knows(batch)) return this.propose(ctx, batch, message.batch);
+        return ctx.note({ type: "batchRejected", from });
       }
       case "forwarded": {
         const { epoch, round, sequence } = message;
@@ -165,6 +167,8 @@ export class Replica<L extends LogVocabulary, R>
       }
       case "batchLost":
         return message.epoch === this.epoch ? this.outbox.reportLoss(message.round) : undefined;
+      case "report":
+        return;
       case "readIndex": {
         const { epoch, round } = message;
         // Only a leader answers. The sender repeats the request when it has found the leader.
@@ -205,19 +209,9 @@ export class Replica<L extends LogVocabulary, R>
 
   onRequest(ctx: Ctx<L, R>, id: RequestId, request: ReplicaRequest): void {
     switch (request.type) {
-      case "execute": {
-        const { once, command, timeMs } = request;
-        const { session, sequence } = once ?? { session: "", sequence: 0 };
-        // These names have a special meaning in batches.
-        if (once !== undefined && (session === "" || session === OPEN_SESSION)) {
-          return ctx.replyEagerly(id, { type: "sessionLost" });
-        }
-        return this.enqueue(ctx, id, { session, sequence, command }, timeMs);
-      }
-      case "open": {
-        const item = { session: OPEN_SESSION, sequence: 0, command: new Uint8Array(0) };
-        return this.enqueue(ctx, id, item, request.timeMs);
-      }
+      case "execute":
+      case "open":
+        return this.enqueue(ctx, id, itemOf(request), request.timeMs);
       case "read":
         if (request.level === "local") {
           return ctx.replyEagerly(id, { type: "readable", index: this.applied });
@@ -233,6 +227,8 @@ export class Replica<L extends LogVocabulary, R>
         }
         return this.leaderRequests.forward(ctx, this.epoch, leader, id, request);
       }
+      case "refresh":
+        return this.reject(ctx, id, "unsupported");
       case "health":
         this.report(ctx, request);
         return ctx.replyEagerly(id, { type: "noted" });
@@ -267,7 +263,7 @@ export class Replica<L extends LogVocabulary, R>
       ctx.replyEagerly(id, { type: "readable", index });
     }
     // A checkpoint would replace the stored pieces of an incomplete snapshot (replica-S5).
-    const isPossible = this.execution.next === undefined && !this.receiver.isReceiving;
+    const isPossible = this.execution.isIdle && !this.receiver.isReceiving;
     const { checkpoints, config, machine } = this;
     if (isPossible && checkpoints.isDue(config.checkpointBytes, machine)) this.checkpointNow(ctx);
     if (index < (this.log.start ?? 0)) return;
@@ -283,13 +279,15 @@ export class Replica<L extends LogVocabulary, R>
 
   // Requests of this node's users.
 
-  private enqueue(ctx: Ctx<L, R>, id: RequestId, item: Item, timeMs: number): void {
+  private enqueue(ctx: Ctx<L, R>, id: RequestId, item: Item | undefined, timeMs: number): void {
+    if (item === undefined) return ctx.replyEagerly(id, { type: "sessionLost" });
+    if (!this.execution.allows(item)) return this.reject(ctx, id, "unsupported");
     const refusal = this.seal ? "sealed" : this.outbox.refusalOf(item.command, this.config);
     if (refusal !== undefined) return this.reject(ctx, id, refusal);
     if (this.outbox.add(id, item, timeMs, this.config.batchBytes)) this.outbox.close(ctx.self);
   }
 
-  private reject(ctx: Ctx<L, R>, id: RequestId, reason: Rejected["reason"]): void {
+  protected reject(ctx: Ctx<L, R>, id: RequestId, reason: Rejected["reason"]): void {
     ctx.replyEagerly(id, { type: "rejected", reason, leader: this.leader, definite: true });
   }
 
@@ -351,7 +349,7 @@ export class Replica<L extends LogVocabulary, R>
   }
 
   /** Sends the log a request, and ignores the response. */
-  private report(ctx: Ctx<L, R>, request: LogRequest | undefined): void {
+  protected report(ctx: Ctx<L, R>, request: LogRequest | undefined): void {
     if (request !== undefined) this.ask(ctx, ++this.requests, request);
   }
 
@@ -454,15 +452,15 @@ export class Replica<L extends LogVocabulary, R>
 
   private openSnapshot(ctx: Ctx<L, R>): OpenedSnapshot<StateSource> {
     // A virtual log cannot describe a state before its current generation (virtual-log-G7).
-    while (this.applied < (this.log.start ?? 0)) this.apply(ctx);
+    while (this.applied < (this.log.start ?? 0) && this.execution.next) this.apply(ctx);
     return { meta: this.log.snapshotMeta(this.applied), source: this.execution.snapshot() };
   }
 
-  private sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
+  protected sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
     this.sender.begin(ctx, this.epoch, to, requestedBy, this.openSnapshot(ctx));
   }
 
-  private onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
+  protected onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
     const { commitIndex } = this.log;
     const received = this.receiver.onPiece(ctx, from, message, commitIndex, this.execution);
     if (received === undefined) return;
@@ -474,7 +472,7 @@ export class Replica<L extends LogVocabulary, R>
     ctx.send(from, { type: "transferEnded", epoch, stream, index: this.log.commitIndex });
   }
 
-  private onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
+  protected onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
     this.install(meta);
     // Its pieces are on disk twice until the next checkpoint.
     this.checkpoints.hasten();

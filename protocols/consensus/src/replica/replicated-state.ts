@@ -1,6 +1,6 @@
 /**
- * The replicated state besides the state machine: sessions, the cluster's clock and the end of the
- * log. It is the first piece of a snapshot.
+ * The replicated state besides the state machine: sessions, the cluster's clock and settings, and
+ * the end of the log. It is the first piece of a snapshot.
  */
 
 import {
@@ -17,6 +17,12 @@ import {
   Writer,
 } from "@quorate/kernel";
 
+import {
+  type ClusterSettings,
+  clusterSettingsCodec,
+  FIRST_SETTINGS,
+  laterVersionText,
+} from "./cluster-settings.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { Sessions } from "./sessions.ts";
 import type { SnapshotSink, SnapshotSource } from "./state-machine.ts";
@@ -31,9 +37,13 @@ export class ReplicatedState<Result> {
   /** The latest time of any batch. */
   timeMs = 0;
   seal: Seal | undefined;
+  settings: ClusterSettings = FIRST_SETTINGS;
+  /** The latest cluster version that this release supports. */
+  readonly supported: number;
 
   /** @param sessions - Maximum number of client sessions. */
-  constructor(sessions: number) {
+  constructor(sessions: number, supported: number) {
+    this.supported = supported;
     this.clients = new Sessions(sessions);
   }
 
@@ -47,6 +57,7 @@ export class ReplicatedState<Result> {
     sealCodec.write(writer, this.seal);
     nodes.write(writer, outcome);
     this.clients.write(writer, outcome);
+    if (this.settings !== FIRST_SETTINGS) clusterSettingsCodec.write(writer, this.settings);
     return writer.finish();
   }
 
@@ -57,6 +68,10 @@ export class ReplicatedState<Result> {
     this.seal = sealCodec.read(reader);
     this.nodes.read(reader, outcome);
     this.clients.read(reader, outcome);
+    if (reader.left > 0) this.settings = Object.freeze(clusterSettingsCodec.read(reader));
+    const { version } = this.settings;
+    if (version > this.supported)
+      throw new MalformedInput(laterVersionText(version, this.supported));
     if (reader.left > 0) throw new MalformedInput("the first piece of a snapshot has extra bytes");
   }
 }

@@ -29,6 +29,19 @@ export interface StateMachine<Result> {
   readonly sizeBytes?: number;
 
   /**
+   * The latest cluster version that this release supports. Default 1. A release that changes the result of a command, the
+   * rows of a snapshot or the digest does so by a new command, which needs the next version.
+   */
+  readonly version?: number;
+
+  /**
+   * The cluster version that a command needs; `undefined` if this release does not know the command. Default: 1 for any
+   * bytes. A replica rejects a command that the cluster version does not allow, and halts at an unknown one in its log. So
+   * the answer must depend neither on the state nor on bytes that only {@link apply} checks, such as a client's request.
+   */
+  versionOf?(command: Uint8Array): number | undefined;
+
+  /**
    * Applies one command and returns its result. Never throws because of a command: an invalid command has an error as
    * its result, the same on every replica. May keep the command's bytes, but must not change them.
    */
@@ -43,7 +56,10 @@ export interface StateMachine<Result> {
   /** Replaces the current state by one from {@link receive}, after its `finish`. */
   install(state: SnapshotSink): void;
 
-  /** A checksum of the state: equal on all replicas that applied the same commands. */
+  /**
+   * A checksum of the state, below 2^53: equal on all replicas that applied the same commands, whatever their release.
+   * Called about once a second, so its cost must not grow with the state.
+   */
   digest(): number;
 }
 

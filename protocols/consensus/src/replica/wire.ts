@@ -93,6 +93,7 @@ const leaderResponseCodec: Codec<LeaderResponse> = union<LeaderResponse>({
         "stale",
         "sealed",
         "stopped",
+        "unsupported",
       ]),
       leader: option(text),
       definite: bool,
@@ -150,6 +151,16 @@ export function replicaMessageCodec<L extends LogVocabulary>(
     transferEnded: [14, { ...transfer, index: uint }],
     forwarded: [20, { epoch: uint, round: uint, sequence: uint }],
     batchLost: [21, { epoch: uint, round: uint }],
+    report: [
+      15,
+      {
+        supported: uint,
+        version: uint,
+        quotaBytes: uint,
+        isUsable: bool,
+        digests: list(struct({ index: uint, value: uint })),
+      },
+    ],
   });
 }
 
@@ -160,6 +171,7 @@ export function replicaRecordCodec<L extends LogVocabulary>(
     log: [1, { record }],
     boot: [2, { epoch: uint }],
     piece: [3, { first: bool, origin: originCodec, data: bytes }],
+    discarded: [4, { reason: text }],
   });
 }
 

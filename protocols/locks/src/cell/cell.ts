@@ -14,7 +14,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from "@quorate/consensus";
-import { type Codec, crc32c, decode, encode, MalformedInput, unreachable } from "@quorate/kernel";
+import { type Codec, crc32c, decode, decodes, MalformedInput, unreachable } from "@quorate/kernel";
 
 import { isAllowed } from "./access.ts";
 import { type CellOp, commandCodec, type HandleOp, type OpenOp } from "./commands.ts";
@@ -24,14 +24,7 @@ import { Handles } from "./handles.ts";
 import { CellReader, CellRows } from "./snapshot-format.ts";
 import { acquire, delay, grant, isCurrent, release } from "./locks.ts";
 import { isPath, parentOf, ROOT } from "./paths.ts";
-import {
-  type FileNode,
-  type Handle,
-  handleCodec,
-  nodeCodec,
-  type Right,
-  type SessionRecord,
-} from "./records.ts";
+import { type FileNode, type Handle, type Right, type SessionRecord } from "./records.ts";
 import { type CellResult, DONE, type Refused, refused, resultCodec } from "./results.ts";
 
 /** Maximum size of a file. */
@@ -53,6 +46,12 @@ export class Cell implements StateMachine<CellResult> {
   handles: Handles = new Handles();
   sessions: Map<string, SessionRecord> = new Map();
   readonly events: Events = new Events();
+  /** The sum of the sessions' `retries`, modulo 2^32. */
+  private retries = 0;
+
+  versionOf(command: Uint8Array): number | undefined {
+    return decodes(commandCodec, command) ? 1 : undefined;
+  }
 
   apply(command: Uint8Array, _at?: Applied): CellResult {
     this.revision++;
@@ -65,7 +64,7 @@ export class Cell implements StateMachine<CellResult> {
       return this.execute(op);
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
-      return refused("badRequest", "the command is of another release");
+      return refused("badRequest", "the command is malformed");
     }
   }
 
@@ -108,6 +107,7 @@ export class Cell implements StateMachine<CellResult> {
 
   private end(sessions: readonly string[], isAbnormal: boolean): CellResult {
     for (const session of sessions) {
+      this.countRetries(-(this.sessions.get(session)?.retries ?? 0));
       if (!this.sessions.delete(session)) continue;
       const handles = this.handles.ofSession(session);
       // None of them may get a lock now.
@@ -119,6 +119,10 @@ export class Cell implements StateMachine<CellResult> {
       this.events.ended(session);
     }
     return DONE;
+  }
+
+  private countRetries(more: number): void {
+    this.retries = (this.retries + (more | 0)) >>> 0;
   }
 
   /** Closes a handle. The lock-delay begins before another handle can get the lock. */
@@ -137,6 +141,7 @@ export class Cell implements StateMachine<CellResult> {
     const highest = record.retries ?? 0;
     if (retries < highest) return refused("staleRequest", `"retries" must be at least ${highest}`);
     if (retries > highest) this.sessions.set(session, { ...record, retries });
+    this.countRetries(retries - highest);
     const same = this.handles.get(session, number);
     if (same !== undefined) {
       // The client repeats its request.
@@ -351,6 +356,8 @@ export class Cell implements StateMachine<CellResult> {
     this.files = new Files();
     this.handles = new Handles();
     this.sessions = new Map(sessions.map((each) => [each.session, each]));
+    this.retries = 0;
+    for (const { retries = 0 } of sessions) this.countRetries(retries);
     this.events.ignore();
     for (const node of files) this.files.put(node);
     // The handles that wait for a lock keep their order.
@@ -358,11 +365,8 @@ export class Cell implements StateMachine<CellResult> {
   }
 
   digest(): number {
-    let sum = this.revision + this.epoch;
-    for (const node of this.files.all()) sum += crc32c(encode(nodeCodec, node));
-    for (const handle of this.handles.values()) sum += crc32c(encode(handleCodec, handle));
-    for (const { retries = 0 } of this.sessions.values()) sum += 1 + retries;
-    return sum;
+    const { revision, epoch, files, handles, sessions, retries } = this;
+    return revision + epoch + files.checksum + handles.checksum + sessions.size + retries;
   }
 }
 

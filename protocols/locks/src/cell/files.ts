@@ -1,9 +1,9 @@
 /** The files and directories of a cell. */
 
-import { MultiMap } from "@quorate/kernel";
+import { checksumOf, crc32c, MultiMap } from "@quorate/kernel";
 
 import { parentOf, ROOT } from "./paths.ts";
-import type { FileNode } from "./records.ts";
+import { type FileNode, nodeCodec } from "./records.ts";
 
 const ROOT_NODE: FileNode = Object.freeze({
   path: ROOT,
@@ -28,6 +28,8 @@ export class Files {
   readonly delayed: Map<string, FileNode> = new Map();
   /** Size of all contents and names. */
   bytes = 0;
+  /** The sum of the checksums of all files, modulo 2^32. */
+  checksum = 0;
 
   get size(): number {
     return this.nodes.size;
@@ -52,7 +54,7 @@ export class Files {
 
   put(node: FileNode): void {
     const { path } = node;
-    this.bytes += sizeOf(node) - sizeOf(this.nodes.get(path));
+    this.count(this.nodes.get(path), node);
     this.nodes.set(path, node);
     if (path !== ROOT) this.children.add(parentOf(path), path);
     if (node.lockDelayMs > 0) this.delayed.set(path, node);
@@ -60,11 +62,27 @@ export class Files {
   }
 
   delete(path: string): void {
-    this.bytes -= sizeOf(this.nodes.get(path));
+    this.count(this.nodes.get(path), undefined);
     this.nodes.delete(path);
     this.children.delete(parentOf(path), path);
     this.delayed.delete(path);
   }
+
+  private count(before: FileNode | undefined, after: FileNode | undefined): void {
+    this.bytes += sizeOf(after) - sizeOf(before);
+    let change = attributesChecksum(after) - attributesChecksum(before);
+    // A lock on a large file does not read it.
+    if (after?.contents !== before?.contents) {
+      change +=
+        crc32c(after?.contents ?? ROOT_NODE.contents) -
+        crc32c(before?.contents ?? ROOT_NODE.contents);
+    }
+    this.checksum = (this.checksum + change) >>> 0;
+  }
+}
+
+function attributesChecksum(node: FileNode | undefined): number {
+  return checksumOf(nodeCodec, node && { ...node, contents: ROOT_NODE.contents });
 }
 
 /** Of the numbers and references of a node. */

@@ -1,10 +1,12 @@
 /** The open handles of all sessions, and with them the holders of locks and those that wait. */
 
-import { MultiMap } from "@quorate/kernel";
+import { checksumOf, MultiMap } from "@quorate/kernel";
 
-import type { Handle } from "./records.ts";
+import { type Handle, handleCodec } from "./records.ts";
 
 export class Handles {
+  /** The sum of the checksums of all handles, modulo 2^32. */
+  checksum = 0;
   private readonly all: Map<string, Handle> = new Map();
   private readonly bySession: MultiMap<string, string> = new MultiMap();
   /** Valid handles by path. */
@@ -78,6 +80,7 @@ export class Handles {
     const key = keyOf(session, number);
     const before = this.all.get(key);
     this.all.set(key, handle);
+    this.count(before, handle);
     if (before === undefined) this.bySession.add(session, key);
     if (instance === 0) this.byPath.delete(path, key);
     else if (before === undefined) this.byPath.add(path, key);
@@ -91,9 +94,15 @@ export class Handles {
     const { session, number, path } = handle;
     const key = keyOf(session, number);
     this.unlist(this.all.get(key), key);
+    this.count(this.all.get(key), undefined);
     this.all.delete(key);
     this.bySession.delete(session, key);
     this.byPath.delete(path, key);
+  }
+
+  private count(before: Handle | undefined, after: Handle | undefined): void {
+    this.checksum =
+      (this.checksum + checksumOf(handleCodec, after) - checksumOf(handleCodec, before)) >>> 0;
   }
 
   private unlist(handle: Handle | undefined, key: string): void {

@@ -55,7 +55,7 @@ interface PendingCall {
 }
 
 const TICK_MS = 200;
-const CELL_BYTES = 2 ** 30;
+export const CELL_BYTES: number = 2 ** 30;
 /** Estimated memory of an open handle, which counts towards the limit. */
 const HANDLE_BYTES = 1000;
 /** In the status of a node. */
@@ -83,7 +83,7 @@ export class ChubbyServer {
     this.clock = clock;
     this.identities = options.identities ?? new Identities();
     const sizeOf = (): number => cell.files.bytes + cell.handles.size * HANDLE_BYTES;
-    this.quota = new Quota(sizeOf, options.quotaBytes ?? CELL_BYTES);
+    this.quota = new Quota(sizeOf, () => group.quotaBytes ?? options.quotaBytes ?? CELL_BYTES);
     this.server = new CellServer(settings);
     const { onError } = options;
     this.calls = new GroupCalls(group, { onError, clock, ...(timeoutMs && { timeoutMs }) });

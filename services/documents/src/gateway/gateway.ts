@@ -19,7 +19,7 @@ import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
 export interface GatewayOptions
   extends RoomsOptions, StoreCallsOptions, Pick<ConnectionOptions, "authorize" | "rate"> {
   readonly group: CallableGroup<DocumentResult> &
-    Pick<Group<DocumentResult>, "listen" | "status" | "nowMs">;
+    Pick<Group<DocumentResult>, "listen" | "status" | "nowMs" | "quotaBytes">;
   readonly documents: DocumentStore;
   /** Maximum size of all documents in memory. */
   readonly quotaBytes: number;
@@ -56,7 +56,10 @@ export class DocumentGateway {
     this.options = options;
     this.calls = new StoreCalls(options);
     this.administration = new Administration(documents, this.calls, options.randomId);
-    const quota = new Quota(() => this.bytes, options.quotaBytes);
+    const quota = new Quota(
+      () => this.bytes,
+      () => group.quotaBytes ?? options.quotaBytes,
+    );
     this.editing = new Editing(documents, this.calls, quota, clock, options.onOutcome);
     this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
     documents.onUpdate = (name, update) => {

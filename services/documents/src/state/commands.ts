@@ -1,6 +1,18 @@
 /** Commands of the document store and their results. Tags are on disks: append, never renumber. */
 
-import { bool, bytes, type Codec, list, oneOf, struct, text, uint, union } from "@quorate/kernel";
+import {
+  bool,
+  bytes,
+  type Codec,
+  decode,
+  decodes,
+  list,
+  oneOf,
+  struct,
+  text,
+  uint,
+  union,
+} from "@quorate/kernel";
 
 export interface Edit {
   readonly name: string;
@@ -48,14 +60,24 @@ export type DocumentCommand =
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 
-export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>({
+const COMMANDS = {
   edit: [1, edit],
   delete: [2, { name: text }],
   keep: [3, { name: text, label: text }],
   edits: [4, { edits: list(struct<Edit>(edit)) }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
-});
+} as const;
+
+export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
+
+/** Whether this release knows a command. The first part of a long one begins with its tag. */
+export function isKnown(command: Uint8Array): boolean {
+  if (!decodes(commandCodec, command)) return false;
+  const part = command[0] === COMMANDS.part[0] ? decode(commandCodec, command) : undefined;
+  if (part?.type !== "part" || part.index > 0) return true;
+  return Object.values(COMMANDS).some(([tag]) => tag === part.bytes[0]);
+}
 
 const REFUSALS = [
   /** The bytes are not an update, or contradict the document. */

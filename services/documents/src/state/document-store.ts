@@ -24,6 +24,7 @@ import {
   type DocumentResult,
   type Edit,
   type EditResult,
+  isKnown,
   type Restore,
   resultCodec,
 } from "./commands.ts";
@@ -31,6 +32,9 @@ import { DocumentReader, DocumentRows } from "./snapshot-format.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
 import { StoredDocument } from "./stored-document.ts";
+
+/** A command for one document. */
+type Change = Extract<DocumentCommand, { name: string }>;
 
 const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
@@ -46,11 +50,17 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private readonly openBytes: number | undefined;
   private opened: OpenDocuments;
   private partial = new PartialCommands();
+  /** The sum of the checksums of all documents, modulo 2^32. */
+  private checksum = 0;
 
   /** @param openBytes - Maximum size of open documents, in bytes of their stored forms. Default: 64 MiB. */
   constructor(openBytes?: number) {
     this.openBytes = openBytes;
     this.opened = new OpenDocuments(openBytes);
+  }
+
+  versionOf(command: Uint8Array): number | undefined {
+    return isKnown(command) ? 1 : undefined;
   }
 
   apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): DocumentResult {
@@ -59,7 +69,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return this.execute(decode(commandCodec, command), timeMs);
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
-      return refused("malformed", "the command is of another release");
+      return refused("malformed", "the command is malformed");
     }
   }
 
@@ -105,28 +115,40 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const { rows } = state as RowSnapshotSink<DocumentReader>;
     this.documents = rows.documents;
     this.partial = rows.partial;
+    this.checksum = 0;
+    for (const each of this.documents.values())
+      this.checksum = (this.checksum + checksumOf(each)) >>> 0;
     this.opened = new OpenDocuments(this.openBytes);
   }
 
   digest(): number {
-    let sum = this.documents.size + this.partial.all().length;
-    for (const { name, checksum, versions, restores } of this.documents.values()) {
-      const bytes = utf8(name);
-      sum += crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores;
-    }
-    return sum;
+    return this.checksum + this.documents.size + this.partial.all().length;
   }
 
   private execute(command: DocumentCommand, timeMs: number): DocumentResult {
-    if (command.type === "edit") return this.edit(command, timeMs);
     if (command.type === "edits") {
-      return { type: "edits", results: command.edits.map((edit) => this.edit(edit, timeMs)) };
+      return {
+        type: "edits",
+        results: command.edits.map((edit) => this.change({ type: "edit", ...edit }, timeMs)),
+      };
     }
     if (command.type === "part") {
       if (!this.partial.add({ ...command, timeMs }))
         return refused("incomplete", "parts are missing");
       return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
+    return this.change(command, timeMs);
+  }
+
+  private change(command: Change, timeMs: number): EditResult {
+    const before = checksumOf(this.documents.get(command.name));
+    const result =
+      command.type === "edit" ? this.edit(command, timeMs) : this.manage(command, timeMs);
+    this.checksum = (this.checksum + checksumOf(this.documents.get(command.name)) - before) >>> 0;
+    return result;
+  }
+
+  private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
     const document = this.documents.get(command.name);
     if (document?.exists !== true) {
       return refused("notFound", `there is no document ${command.name}`);
@@ -182,6 +204,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private capture(document: StoredDocument): void {
     for (const snapshot of this.snapshots) snapshot.capture(document);
   }
+}
+
+function checksumOf(document: StoredDocument | undefined): number {
+  if (document === undefined) return 0;
+  const { name, checksum, versions, restores } = document;
+  const bytes = utf8(name);
+  return crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores;
 }
 
 function refused(

@@ -21,6 +21,7 @@ const REFUSED: Readonly<Record<Refusal, Answer>> = {
     "etcdserver: request timed out, possibly due to previous leader failure",
   ],
   stopped: [Status.unavailable, "etcdserver: server stopped"],
+  unsupported: [Status.failedPrecondition, "etcdserver: not capable"],
 };
 export const TOO_LARGE: Answer = [
   Status.resourceExhausted,

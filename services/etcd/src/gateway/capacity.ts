@@ -1,4 +1,4 @@
-/** Whether the store takes more data: not beyond the quota of this member, nor while a client has raised the alarm. */
+/** Whether the store takes more data: not beyond the quota, nor while a client has raised the alarm. */
 
 import { getHeapStatistics } from "node:v8";
 
@@ -12,18 +12,22 @@ const HEAP_BYTES = getHeapStatistics().heap_size_limit / 2;
 const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 
 export class Capacity {
-  /** The quota of this member. */
-  readonly bytes: number;
+  private readonly limitOf: () => number;
   private readonly store: EtcdStore;
   private readonly calls: Pick<Calls, "pendingBytes">;
 
-  constructor(bytes: number, store: EtcdStore, calls: Pick<Calls, "pendingBytes">) {
-    this.bytes = bytes;
+  constructor(limitOf: () => number, store: EtcdStore, calls: Pick<Calls, "pendingBytes">) {
+    this.limitOf = limitOf;
     this.store = store;
     this.calls = calls;
   }
 
-  /** Whether this member has reached its quota. */
+  /** The quota. */
+  get bytes(): number {
+    return this.limitOf();
+  }
+
+  /** Whether this member has reached the quota. */
   get isFull(): boolean {
     return sizeOf(this.store) > this.bytes;
   }

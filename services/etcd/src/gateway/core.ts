@@ -75,7 +75,7 @@ export class GatewayCore {
       onError,
     });
     this.calls = new Calls(this.groupCalls, callers);
-    this.capacity = new Capacity(limits.quotaBytes, store, this.calls);
+    this.capacity = new Capacity(() => group.quotaBytes ?? limits.quotaBytes, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
     this.watches = new WatchService(store, callers, headers, { ...limits, onError }, clock);
 

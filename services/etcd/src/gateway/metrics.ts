@@ -17,7 +17,7 @@ export interface MetricSources {
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
   readonly counts: CallCounts;
-  readonly quotaBytes: number;
+  readonly quotaBytes: () => number;
   /** Number of calls that wait for the group. */
   readonly pending: () => number;
   /** Number of commands without a result. */
@@ -97,7 +97,7 @@ export class GatewayMetrics {
     this.metrics.gauge(
       "etcd_server_quota_backend_bytes",
       "Size of the store at which writes are rejected.",
-      () => quotaBytes,
+      quotaBytes,
     );
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_bytes",

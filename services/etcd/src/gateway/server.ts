@@ -189,7 +189,7 @@ export class EtcdServer {
       group,
       store,
       counts,
-      quotaBytes: this.core.capacity.bytes,
+      quotaBytes: () => this.core.capacity.bytes,
       node: node.metrics,
       pending: () => this.core.pending,
       failed: () => calls.failed,

@@ -4,9 +4,20 @@
  * Commands of members have their own encodings.
  */
 
-import { type Codec, list, struct, text, uint, Writer } from "@quorate/kernel";
+import {
+  type Codec,
+  decodes,
+  list,
+  MalformedInput,
+  Reader,
+  struct,
+  text,
+  uint,
+  Writer,
+} from "@quorate/kernel";
 
 import { type AlarmChange, alarmChangeCodec } from "./alarms.ts";
+import type { Caller } from "./auth/access.ts";
 import { type AuthChange, authChangeCodec } from "./auth/auth-changes.ts";
 import { preparedCodec, type PreparedWork } from "./prepared.ts";
 
@@ -76,6 +87,37 @@ export interface Settlement {
 }
 
 export const settlement: Codec<Settlement> = struct<Settlement>({ tx: text, committed: text });
+
+/** Follows the tag `as`, before the command that this user requests. */
+export const callerCodec: Codec<Caller> = struct<Caller>({ user: text, authRevision: uint });
+
+/** The encodings of the commands of members. The others carry a client's request, and are known whatever its bytes are. */
+const CODECS = new Map<number | undefined, Pick<Codec<unknown>, "read">>([
+  [TAG.leaseExpire, leaseExpiry],
+  [TAG.leaseKeepAlive, text],
+  [TAG.prepare, preparedCodec],
+  [TAG.settle, settlement],
+  [TAG.auth, authChangeCodec],
+  [TAG.alarm, alarmChangeCodec],
+  [TAG.autoCompact, uint],
+]);
+
+/** The cluster version that a command needs; `undefined` if it is unknown. */
+export function versionOf(command: Uint8Array): number | undefined {
+  const tag = command[0];
+  const codec = CODECS.get(tag);
+  if (codec !== undefined) return decodes(codec, command.subarray(1)) ? 1 : undefined;
+  if (tag !== TAG.as) return DATA_TAGS.has(tag) ? 1 : undefined;
+  const reader = new Reader(command.subarray(1));
+  try {
+    callerCodec.read(reader);
+  } catch (error) {
+    if (error instanceof MalformedInput) return undefined;
+    throw error;
+  }
+  const request = reader.take(reader.left);
+  return request[0] === TAG.as ? undefined : versionOf(request);
+}
 
 export function settleCommand(tx: string, committed: string): Uint8Array {
   return command(TAG.settle, settlement, { tx, committed });

@@ -52,6 +52,7 @@ const ITEM_BYTES = 200;
 export class PreparedTable {
   /** Estimated memory of all that is prepared, in bytes. */
   footprint = 0;
+  private sum = 0;
   private readonly works: Map<string, PreparedWork> = new Map();
   /** Keys that a transaction writes. */
   private readonly written: Set<Binary> = new Set();
@@ -66,11 +67,7 @@ export class PreparedTable {
 
   /** A checksum of all that is prepared. */
   digest(): number {
-    let sum = 0;
-    for (const work of this.works.values()) {
-      sum = (sum + hashBytes(encode(preparedCodec, work))) | 0;
-    }
-    return sum;
+    return this.sum;
   }
 
   get(tx: string): PreparedWork | undefined {
@@ -85,6 +82,7 @@ export class PreparedTable {
   add(work: PreparedWork): void {
     this.works.set(work.tx, work);
     this.footprint += footprintOf(work);
+    this.sum = (this.sum + hashBytes(encode(preparedCodec, work))) | 0;
     for (const { key } of work.writes) this.written.add(key);
     for (const read of work.reads) {
       if (read.rangeEnd !== "") this.ranges.add(read);
@@ -95,6 +93,7 @@ export class PreparedTable {
   remove(work: PreparedWork): void {
     this.works.delete(work.tx);
     this.footprint -= footprintOf(work);
+    this.sum = (this.sum - hashBytes(encode(preparedCodec, work))) | 0;
     for (const { key } of work.writes) this.written.delete(key);
     for (const read of work.reads) {
       if (this.ranges.delete(read)) continue;

@@ -32,7 +32,7 @@ import { ALARM, alarmChangeCodec, type AlarmTable } from "./alarms.ts";
 import { Access, ANONYMOUS, type Caller } from "./auth/access.ts";
 import { authChangeCodec } from "./auth/auth-changes.ts";
 import { type Accounts } from "./auth/auth-table.ts";
-import { callerCodec, refuseCommand } from "./auth/guard.ts";
+import { refuseCommand } from "./auth/guard.ts";
 import { type ChangeQuery, type Changes, changesSince } from "./changes.ts";
 import {
   checkDeleteRange,
@@ -42,7 +42,15 @@ import {
   checkTxn,
   isReadOnly,
 } from "./check.ts";
-import { isAboutData, type LeaseExpiry, leaseExpiry, settlement, TAG } from "./commands.ts";
+import {
+  callerCodec,
+  isAboutData,
+  type LeaseExpiry,
+  leaseExpiry,
+  settlement,
+  TAG,
+  versionOf,
+} from "./commands.ts";
 import { Sweeper } from "./compaction.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { hashInSteps, type HashResult } from "./hash.ts";
@@ -100,6 +108,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   /** The first readable revision; -1 if nothing was compacted. */
   get compactRevision(): number {
     return this.keyspace.compactRevision;
+  }
+
+  versionOf(command: Uint8Array): number | undefined {
+    return versionOf(command);
   }
 
   apply(command: Uint8Array, _at?: Applied): EtcdResult {

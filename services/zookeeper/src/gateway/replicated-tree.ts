@@ -28,7 +28,15 @@ export interface SessionHolder {
 /** The methods of the replicated group that this service needs. */
 export type TreeGroup = Pick<
   Group<StoreResult>,
-  "submit" | "withdraw" | "whenReadable" | "listen" | "status" | "peers" | "isLeader" | "nowMs"
+  | "submit"
+  | "withdraw"
+  | "whenReadable"
+  | "listen"
+  | "status"
+  | "peers"
+  | "isLeader"
+  | "nowMs"
+  | "quotaBytes"
 >;
 
 export interface CallLimits {
@@ -88,7 +96,7 @@ export class ReplicatedTree {
     this.store = store;
     this.trace = new Trace(limits.logger);
     const sizeOf = (): number => store.tree.bytes + store.tree.size * NODE_BYTES;
-    this.quota = new Quota(sizeOf, limits.treeBytes);
+    this.quota = new Quota(sizeOf, () => group.quotaBytes ?? limits.treeBytes);
     store.observe();
     // Applied commands of other servers, and their snapshots.
     group.listen((output) => {

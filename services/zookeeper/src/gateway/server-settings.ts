@@ -15,6 +15,9 @@ import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
 
+/** The quota that this member asks for. */
+export const TREE_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 2);
+
 export interface ServerSettings extends GatewaySettings {
   readonly warnings: PeerWarnings | undefined;
   /** Limits of each client port. */
@@ -67,7 +70,7 @@ export function serverSettings(
     requiredSchemes: new Set(given.zookeeperRequiredSchemes),
     skipsAcl: given.zookeeperSkipAcl,
     // The rest is for requests, snapshots and watches. NODE_OPTIONS=--max-old-space-size=MB changes the limit.
-    treeBytes: getHeapStatistics().heap_size_limit / 2,
+    treeBytes: TREE_BYTES,
     requestMs: 10_000,
     maxPending: 1000,
     clock: systemClock,

@@ -5,6 +5,7 @@
 
 import {
   type Codec,
+  decodes,
   encode,
   list,
   oneOf,
@@ -102,6 +103,11 @@ export function decodeServerCommand(command: Uint8Array): ServerCommand {
   const reader = new Reader(command);
   reader.byte();
   return serverCommand.read(reader);
+}
+
+/** Whether this release knows a command of a server. */
+export function isServerCommand(command: Uint8Array): boolean {
+  return command[0] === SERVER && decodes(serverCommand, command.subarray(1));
 }
 
 /** Marks the requests of a local session. */

@@ -58,6 +58,19 @@ export interface Caller {
 
 /** The longest time to live that ZooKeeper's encoding allows, in milliseconds. */
 const LONGEST_TTL_MS = 0xff_ffff_ffff;
+/** Those that {@link Operations.apply} executes. */
+export const WRITE_OPS: ReadonlySet<number> = new Set([
+  Op.create,
+  Op.create2,
+  Op.createContainer,
+  Op.createTtl,
+  Op.delete,
+  Op.setData,
+  Op.setAcl,
+  Op.check,
+  Op.multi,
+]);
+
 const SPECIAL = new Set([ROOT, "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]);
 
 export class Operations {

@@ -21,6 +21,7 @@ import { JuteReader } from "../wire/reader.ts";
 import { OPEN_ACL, READ_ACL } from "./acl.ts";
 import {
   decodeServerCommand,
+  isServerCommand,
   LOCAL_SESSION,
   LoggedRequest,
   REQUEST,
@@ -31,7 +32,7 @@ import { DigestLog } from "./digest-log.ts";
 import { Code } from "./errors.ts";
 import { type LoadingTree, StoreReader, StoreRows } from "./snapshot-format.ts";
 import { Int } from "./node-table.ts";
-import { Operations } from "./operations.ts";
+import { Operations, WRITE_OPS } from "./operations.ts";
 import { ROOT } from "./paths.ts";
 import { QUOTA_ROOT, Quotas } from "./quotas.ts";
 import { resultCodec, type StoreResult } from "./results.ts";
@@ -93,6 +94,18 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     // These nodes always exist and are not counted: the first sequence number below the root is 0.
     for (const path of [ROOT, "/zookeeper"]) {
       this.tree.nodes.setInt(this.tree.find(path)!, Int.created, 0);
+    }
+  }
+
+  /** The record of a request comes from the client, so it is not examined. */
+  versionOf(command: Uint8Array): number | undefined {
+    if (command[0] !== REQUEST) return isServerCommand(command) ? 1 : undefined;
+    try {
+      const { op } = new LoggedRequest(command);
+      return op === CLOSE_SESSION || WRITE_OPS.has(op) ? 1 : undefined;
+    } catch (error) {
+      if (error instanceof MalformedInput) return undefined;
+      throw error;
     }
   }
 

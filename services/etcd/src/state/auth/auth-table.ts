@@ -71,6 +71,8 @@ export class AuthTable {
   private readonly roles: Map<string, Role> = new Map();
   /** Computed from the roles when first needed after a change. */
   private readonly rights: Map<string, Rights> = new Map();
+  /** Computed when first needed after a change. */
+  private checksum: number | undefined;
 
   get state(): AuthState {
     const { enabled, revision, secret } = this;
@@ -83,6 +85,7 @@ export class AuthTable {
     this.enabled = enabled;
     this.revision = revision;
     this.secret = secret;
+    this.checksum = undefined;
     for (const user of users) this.users.set(user.name, user);
     for (const role of roles) this.roles.set(role.name, role);
   }
@@ -90,7 +93,7 @@ export class AuthTable {
   /** A checksum of the state; 0 if nothing was ever changed. */
   digest(): number {
     const isNew = this.revision === 1 && !this.enabled;
-    return isNew ? 0 : hashBytes(encode(authStateCodec, this.state));
+    return isNew ? 0 : (this.checksum ??= hashBytes(encode(authStateCodec, this.state)));
   }
 
   user(name: string): User | undefined {
@@ -128,6 +131,7 @@ export class AuthTable {
   /** Executes a change; returns why it is rejected, without effect. */
   apply(change: AuthChange): Failure | undefined {
     const outcome = this.execute(change);
+    this.checksum = undefined;
     if (outcome === "same") return undefined;
     if (outcome !== "changed") return outcome;
     this.revision++;

@@ -3,14 +3,12 @@
  * A command of a client begins with its user; those that members propose themselves have none.
  */
 
-import { type Codec, decode, struct, text, uint, Writer } from "@quorate/kernel";
+import { decode, text, Writer } from "@quorate/kernel";
 
 import { readDeleteRange, readLeaseRevoke, readPut, readTxn } from "../../wire/kv-codecs.ts";
-import { TAG } from "../commands.ts";
+import { callerCodec, TAG } from "../commands.ts";
 import { type Failure, FAILURES } from "../errors.ts";
 import { type Access, type Caller } from "./access.ts";
-
-export const callerCodec: Codec<Caller> = struct<Caller>({ user: text, authRevision: uint });
 
 /** A command with the user that requests it. */
 export function commandOf(caller: Caller, command: Uint8Array): Uint8Array {

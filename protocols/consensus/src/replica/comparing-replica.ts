@@ -1,0 +1,231 @@
+/**
+ * A replica that never differs from the others in silence. Rules replica-S14–replica-S18 of PROTOCOL.md.
+ *
+ * Each member regularly sends the others a report: the version that it supports, the quota that it was given, and digests
+ * of its state. From these the leader derives the cluster's settings, and each member whether its own state is that of the
+ * majority. If it is not, the member stops to apply entries and to serve, and fetches a snapshot. Its log is not affected,
+ * so it still counts for quorums.
+ *
+ * Nothing is written to the log unless the settings change. Digests detect faults of software and memory, not a member
+ * that lies.
+ */
+
+import type { Context, NodeId, RequestId } from "@quorate/kernel";
+
+import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
+import { members } from "../membership/quorum.ts";
+import { laterVersionText, settingsEntry } from "./cluster-settings.ts";
+import type { ReplicaConfig } from "./config.ts";
+import { Digests } from "./digests.ts";
+import type {
+  PieceMessage,
+  ReplicaMessage,
+  ReplicaRecord,
+  ReplicaRequest,
+  ReplicaVocabulary,
+  Report,
+} from "./messages.ts";
+import { Replica } from "./replica.ts";
+import { Reports } from "./reports.ts";
+import type { StateMachine } from "./state-machine.ts";
+
+type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
+
+const REPORT_MS = 1000;
+/** Intervals for which a difference may wait for the reports that decide it. */
+const DISPUTE_INTERVALS = 3;
+
+export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> {
+  /** Why this replica serves no client; "" if it does. */
+  fault = "";
+  private readonly quotaBytes: number;
+  private readonly reports: Reports = new Reports();
+  /** Successive intervals in which another voter has differed and no digest has had a majority, and the details. */
+  private dispute: { readonly intervals: number; readonly reason: string } | undefined;
+  /** Whether this leader has proposed settings in the current interval. */
+  private hasProposed = false;
+  /** Members for which the log has wanted a snapshot while this replica had no usable state. */
+  private readonly unsent: NodeId[] = [];
+
+  /** @param quotaBytes - The quota that this member asks for; 0 for none. */
+  constructor(
+    log: OrderedLog<L>,
+    machine: StateMachine<R>,
+    config: ReplicaConfig,
+    quotaBytes: number = 0,
+  ) {
+    super(log, machine, config);
+    this.quotaBytes = quotaBytes;
+    this.execution.digests = new Digests();
+  }
+
+  // Handlers.
+
+  override recover(record: ReplicaRecord<L>): void {
+    if (record.type === "discarded") this.execution.stop = record;
+    else super.recover(record);
+  }
+
+  override onStart(ctx: Ctx<L, R>): void {
+    super.onStart(ctx);
+    ctx.setTimer("report", 0);
+    this.showFault(ctx);
+  }
+
+  override onMessage(ctx: Ctx<L, R>, from: NodeId, message: ReplicaMessage<L>): void {
+    if (message.type !== "report") return super.onMessage(ctx, from, message);
+    const isFirst = !this.reports.has(from);
+    this.reports.add(from, message);
+    if (isFirst) this.sendReport(ctx, [from]);
+    // The entry with that version may be in a snapshot, which this release cannot read.
+    const { supported } = this.execution;
+    if (from === this.leader && message.version > supported) {
+      this.execution.stop = {
+        type: "halted",
+        reason: laterVersionText(message.version, supported),
+      };
+    }
+    this.compare(ctx);
+    this.proposeSettings(ctx);
+  }
+
+  override onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
+    if (timer !== "report") return super.onTimer(ctx, timer);
+    ctx.setTimer("report", REPORT_MS);
+    const { execution } = this;
+    // Without new entries, all replicas reach the same index.
+    if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
+    this.reports.age();
+    this.dispute &&= { ...this.dispute, intervals: this.dispute.intervals + 1 };
+    this.compare(ctx);
+    this.sendReport(ctx, members(this.log.configuration));
+    this.hasProposed = false;
+    this.proposeSettings(ctx);
+    if (execution.stop?.type === "discarded") this.fetchSnapshot(ctx);
+    for (const to of this.unsent.splice(0)) this.report(ctx, { type: "snapshotFailed", to });
+  }
+
+  override onRequest(ctx: Ctx<L, R>, id: RequestId, request: ReplicaRequest): void {
+    const { type } = request;
+    if (type === "refresh") {
+      this.discard(ctx, request.reason);
+      return ctx.reply(id, { type: "noted" });
+    }
+    const isOfClient = type === "execute" || type === "open" || type === "read";
+    if (isOfClient && this.fault !== "") return this.reject(ctx, id, "stopped");
+    super.onRequest(ctx, id, request);
+  }
+
+  override onIdle(ctx: Ctx<L, R>): void {
+    super.onIdle(ctx);
+    this.showFault(ctx);
+  }
+
+  override output(ctx: Ctx<L, R>, value: LogOutput): void {
+    super.output(ctx, value);
+    // A new leader proposes settings without delay, but not within this step of the log.
+    if (value.type === "role" && value.role === "leader") ctx.setTimer("report", 0);
+  }
+
+  // Reports.
+
+  private get ownReport(): Report {
+    const { supported, settings, stop, digests } = this.execution;
+    const isUsable = stop === undefined;
+    return {
+      type: "report",
+      supported,
+      version: settings.version,
+      quotaBytes: this.quotaBytes,
+      isUsable,
+      digests: isUsable ? [...(digests?.latest ?? [])] : [],
+    };
+  }
+
+  private sendReport(ctx: Ctx<L, R>, to: readonly NodeId[]): void {
+    // Eagerly, because it describes only the release and committed entries.
+    for (const member of to) if (member !== ctx.self) ctx.sendEagerly(member, this.ownReport);
+  }
+
+  private proposeSettings(ctx: Ctx<L, R>): void {
+    if (this.log.role !== "leader" || this.hasProposed) return;
+    const { settings } = this.execution;
+    const next = this.reports.settings(
+      [ctx.self, this.ownReport],
+      this.log.configuration,
+      settings,
+    );
+    if (next.version === settings.version && next.quotaBytes === settings.quotaBytes) return;
+    this.hasProposed = true;
+    this.report(ctx, { type: "propose", data: settingsEntry(next) });
+  }
+
+  private compare(ctx: Ctx<L, R>): void {
+    const verdict = this.reports.verdict([ctx.self, this.ownReport], this.log.configuration);
+    const intervals = this.dispute?.intervals ?? 0;
+    this.dispute = undefined;
+    if (verdict.type !== "agreed") {
+      const reason = `the state differs from that of ${verdict.others.join(" and ")}`;
+      if (verdict.type === "disputed") this.dispute = { intervals, reason };
+      else this.discard(ctx, `${reason} after entry ${verdict.index}`);
+    }
+    this.showFault(ctx);
+  }
+
+  private showFault(ctx: Ctx<L, R>): void {
+    const { stop } = this.execution;
+    let fault = stop?.reason ?? "";
+    if (stop?.type === "discarded") fault += "; it is fetched from another member";
+    if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
+      fault = `${this.dispute.reason}, and no majority decides: start the other members, or choose with quorate members refresh`;
+    }
+    if (fault === this.fault) return;
+    this.fault = fault;
+    ctx.outputEagerly({ type: "fault", reason: fault, isPermanent: stop?.type === "halted" });
+  }
+
+  // A fresh snapshot (replica-S17).
+
+  private discard(ctx: Ctx<L, R>, reason: string): void {
+    if (this.execution.stop !== undefined) return;
+    const discarded = Object.freeze({ type: "discarded", reason } as const);
+    this.execution.stop = discarded;
+    ctx.persist(discarded);
+    ctx.note(discarded);
+    this.showFault(ctx);
+    this.fetchSnapshot(ctx);
+  }
+
+  private fetchSnapshot(ctx: Ctx<L, R>): void {
+    // The gateway of a leader has duties, such as expiring sessions.
+    if (this.log.role === "leader") this.report(ctx, { type: "transfer", to: undefined });
+    const { sources } = this.reports;
+    if (sources.length === 0 || this.receiver.isReceiving) return;
+    const request = { type: "sendSnapshot", to: ctx.self, atLeast: this.applied } as const;
+    // Eagerly, because it is a request for information.
+    ctx.sendEagerly(sources[ctx.choose(sources.length)]!, request);
+  }
+
+  /** The log keeps its entries, so a snapshot that it does not need replaces only the state. */
+  protected override onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
+    const { execution, log } = this;
+    if (execution.stop?.type !== "discarded") return super.onPiece(ctx, from, message);
+    const received = this.receiver.onPiece(ctx, from, message, this.applied - 1, execution);
+    if (received === undefined) return;
+    const { meta, state } = received;
+    this.pending = { origin: undefined, state };
+    // Until the next checkpoint the disk still has the discarded state, and a restart fetches another snapshot.
+    if (meta.index <= execution.lastCommitted) this.onInstalled(ctx, meta);
+    else this.report(ctx, { type: "install", meta });
+    this.pending = undefined;
+    const { epoch, stream } = message;
+    ctx.send(from, { type: "transferEnded", epoch, stream, index: log.commitIndex });
+    if (execution.next !== undefined) ctx.setTimer("apply", 0);
+  }
+
+  protected override sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
+    if (this.execution.stop === undefined) return super.sendSnapshot(ctx, to, requestedBy);
+    // Another node that has asked for it gives up after a timeout.
+    if (requestedBy === undefined) this.unsent.push(to);
+  }
+}

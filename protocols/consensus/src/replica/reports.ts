@@ -1,0 +1,100 @@
+/**
+ * The latest reports of the other members of a group, and what follows from them: the settings that the log should have,
+ * and whether the state of this replica is that of the majority.
+ */
+
+import type { NodeId } from "@quorate/kernel";
+
+import type { Configuration, Index } from "../log/entry.ts";
+import { members } from "../membership/quorum.ts";
+import type { ClusterSettings } from "./cluster-settings.ts";
+import type { Report } from "./messages.ts";
+
+/** A report is dropped after this many intervals without a new one. */
+const MAX_AGE = 4;
+
+export type Verdict =
+  /** No voter is known to differ, or only a minority does. */
+  | { readonly type: "agreed" }
+  /** `outvoted`: `others` are a majority of the voters with one digest. `disputed`: no digest has a majority. */
+  | {
+      readonly type: "outvoted" | "disputed";
+      readonly index: Index;
+      readonly others: readonly NodeId[];
+    };
+
+/** This replica and its report. */
+type Own = readonly [NodeId, Report];
+
+export class Reports {
+  private readonly received: Map<NodeId, { readonly report: Report; age: number }> = new Map();
+
+  add(from: NodeId, report: Report): void {
+    this.received.set(from, { report, age: 0 });
+  }
+
+  has(member: NodeId): boolean {
+    return this.received.has(member);
+  }
+
+  /** An interval has passed. */
+  age(): void {
+    for (const [member, each] of this.received) {
+      if (++each.age > MAX_AGE) this.received.delete(member);
+    }
+  }
+
+  /** The members that can send a snapshot. */
+  get sources(): readonly NodeId[] {
+    const usable = [...this.received].filter(([, { report }]) => report.isUsable);
+    return usable.map(([member]) => member).toSorted();
+  }
+
+  /**
+   * The version rises when all members support a later one (replica-S14). The quota is the highest that a majority of the
+   * voters allows, so that one member can neither change it by a slip nor prevent a change by failing (replica-S18).
+   */
+  settings(own: Own, configuration: Configuration, current: ClusterSettings): ClusterSettings {
+    const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? 0);
+    const quotas = configuration.voters.map((each) => this.of(each, own)?.quotaBytes);
+    // Voters without a report may ask for any quota.
+    const least = medianOf(quotas.map((quota) => quota ?? 0));
+    const most = medianOf(quotas.map((quota) => quota ?? Number.MAX_SAFE_INTEGER));
+    return {
+      version: Math.max(current.version, Math.min(own[1].supported, ...supported)),
+      quotaBytes: Math.min(Math.max(current.quotaBytes || own[1].quotaBytes, least), most),
+    };
+  }
+
+  /** Compares the digests of this replica with those of the voters, the newest first (replica-S16). */
+  verdict(own: Own, { voters }: Configuration): Verdict {
+    let verdict: Verdict = { type: "agreed" };
+    for (const { index, value } of own[1].digests) {
+      const values = voters.map((voter) => {
+        return this.of(voter, own)?.digests.find((each) => each.index === index)?.value;
+      });
+      const majority = majorityOf(values);
+      if (majority === value) break;
+      if (majority !== undefined) {
+        return { type: "outvoted", index, others: voters.filter((_, i) => values[i] === majority) };
+      }
+      const others = voters.filter((_, i) => (values[i] ?? value) !== value);
+      if (others.length > 0) verdict = { type: "disputed", index, others };
+    }
+    return verdict;
+  }
+
+  private of(member: NodeId, [self, report]: Own): Report | undefined {
+    return member === self ? report : this.received.get(member)?.report;
+  }
+}
+
+/** The highest value that more than half of the list reaches. */
+function medianOf(values: readonly number[]): number {
+  return values.toSorted((a, b) => b - a)[values.length >> 1] ?? 0;
+}
+
+/** The value that more than half of the list has. */
+function majorityOf(values: readonly (number | undefined)[]): number | undefined {
+  return values.find((value) => 2 * values.filter((each) => each === value).length > values.length);
+}
