@@ -244,6 +244,14 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       ),
     )
     .action(async (group, flags) => onEnd(await (await load()).move(group, flags, terminal)));
+  overHttp(
+    consensus
+      .command("refresh <group>")
+      .description("replace a member's state of a group by that of another"),
+  )
+    .requiredOption("--member <name>", "the member with the state that is discarded")
+    .addHelpText("after", examples("quorate consensus refresh etcd --member n2"))
+    .action(async (group, flags) => onEnd(await (await load()).refresh(group, flags, terminal)));
 }
 
 function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {

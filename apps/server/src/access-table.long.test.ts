@@ -33,7 +33,7 @@ const NODE_RULES = {
     ${labRoutes("/lab/")
       .map(([file]) => file)
       .join(" ")}`,
-  operator: `/backup /consensus/move /members/add /members/promote /members/step-down /members/remove /members/update
+  operator: `/backup /consensus/move /consensus/refresh /members/add /members/promote /members/step-down /members/remove /members/update
     /members/claim /members/replace`,
 };
 

@@ -1,7 +1,7 @@
-/** `/consensus/move`: switches a group to another consensus protocol. */
+/** `/consensus/move` switches a group to another consensus protocol; `/consensus/refresh` replaces its state on this node. */
 
 import { isEngineName } from "@quorate/consensus";
-import type { Node } from "@quorate/host";
+import { HostError, type Node } from "@quorate/host";
 import { done, type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
@@ -10,6 +10,10 @@ import { serviceOfGroup } from "./catalogue.ts";
 const MOVE_MS = 10_000;
 
 export function consensusOperations(node: Pick<Node, "groups">): readonly Operation[] {
+  const unknown = (name: string) => {
+    const names = node.groups.map((each) => each.name).join(", ");
+    return refused(404, "unknownGroup", `there is no group "${name}", only ${names}`);
+  };
   return [
     operation(
       "/consensus/move",
@@ -17,10 +21,7 @@ export function consensusOperations(node: Pick<Node, "groups">): readonly Operat
       async ({ group: name, to }) => {
         const group = node.groups.find((each) => each.name === name);
         const engines = serviceOfGroup(name)?.engines ?? [];
-        if (group === undefined) {
-          const names = node.groups.map((each) => each.name).join(", ");
-          return refused(404, "unknownGroup", `there is no group "${name}", only ${names}`);
-        }
+        if (group === undefined) return unknown(name);
         if (!isEngineName(to) || !engines.includes(to)) {
           const reason = `${name} cannot use "${to}", only ${engines.join(" or ")}`;
           return refused(400, "unknownEngine", reason);
@@ -28,6 +29,21 @@ export function consensusOperations(node: Pick<Node, "groups">): readonly Operat
         const moved = group.generation.engine !== to;
         const { engine, number } = moved ? await group.move(to, MOVE_MS) : group.generation;
         return done({ group: name, engine, generation: number, moved });
+      },
+    ),
+    operation(
+      "/consensus/refresh",
+      v.strictObject({ group: v.string() }),
+      async ({ group: name }) => {
+        const group = node.groups.find((each) => each.name === name);
+        if (group === undefined) return unknown(name);
+        try {
+          await group.refresh("an operator has discarded the state");
+        } catch (error) {
+          if (!(error instanceof HostError) || error.data.code !== "configuration") throw error;
+          return refused(409, "noSource", error.message);
+        }
+        return done({ group: name });
       },
     ),
   ];

@@ -9,7 +9,6 @@
  */
 
 import {
-  type ComparingReplica,
   type Configuration,
   type EngineName,
   type Generation,
@@ -21,6 +20,7 @@ import {
   type Once,
   type OrderedLog,
   type PeerStatus,
+  type Replica,
   type ReplicaOutput,
   type ReplicaResponse,
   type ReplicaVocabulary,
@@ -74,6 +74,9 @@ type GroupDriver<Result> = Pick<
   "request" | "now"
 >;
 
+/** The simulator compares the states of services itself, so its replicas have no fault. */
+type GroupReplica<Result> = Replica<VirtualLogVocabulary, Result> & { readonly fault?: string };
+
 const DEFAULT_TIMEOUT_MS = 10_000;
 
 export class Group<Result> {
@@ -85,7 +88,7 @@ export class Group<Result> {
   /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
   isStopped = false;
   private readonly driver: GroupDriver<Result>;
-  private readonly replica: ComparingReplica<VirtualLogVocabulary, Result>;
+  private readonly replica: GroupReplica<Result>;
   private readonly virtualLog: VirtualLog;
   private readonly clock: LogClock;
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
@@ -95,7 +98,7 @@ export class Group<Result> {
     id: number,
     name: string,
     driver: GroupDriver<Result>,
-    replica: ComparingReplica<VirtualLogVocabulary, Result>,
+    replica: GroupReplica<Result>,
     virtualLog: VirtualLog,
     onError: (error: unknown) => void,
     time: TimeSource,
@@ -136,7 +139,7 @@ export class Group<Result> {
 
   /** Why the state on this node must not be shown to clients; "" if it may. Commands and reads are rejected meanwhile. */
   get fault(): string {
-    return this.replica.fault;
+    return this.replica.fault ?? "";
   }
 
   /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
@@ -144,8 +147,9 @@ export class Group<Result> {
     return this.replica.execution.settings.quotaBytes || undefined;
   }
 
+  /** Whether this node has the duties of a leader, which must not follow from a state with a {@link fault}. */
   get isLeader(): boolean {
-    return this.replica.log.role === "leader" && !this.isStopped;
+    return this.replica.log.role === "leader" && !this.isStopped && this.fault === "";
   }
 
   /** Time since the last request, message or timer of the group on this node. */
@@ -318,14 +322,14 @@ export class Group<Result> {
    * Discards the state on this node, which has a {@link fault} until the snapshot of another member has replaced it, also
    * after a restart. Resolves when that is recorded.
    *
-   * @throws HostError `configuration` if there is no other member, or `timeout`.
+   * @throws HostError `configuration` if no other member has a usable state, or `timeout`.
    */
   async refresh(reason: string, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<void> {
-    if (this.members.length < 2) {
-      throw new HostError({ code: "configuration", reason: `${this.name} has no other member` });
-    }
     const response = await this.ask({ type: "refresh", reason }, timeoutMs);
-    if (response.type !== "noted") throw failure(response);
+    if (response.type === "noted") return;
+    if (response.type !== "rejected" || response.reason !== "stale") throw failure(response);
+    const lack = `no other member that is connected has a usable state of ${this.name}`;
+    throw new HostError({ code: "configuration", reason: lack });
   }
 
   /**
@@ -339,7 +343,7 @@ export class Group<Result> {
   }
 
   status(): GroupStatus {
-    const { log, applied, execution, fault } = this.replica;
+    const { log, applied, execution } = this.replica;
     const { role, term, leader, commitIndex, lastIndex, configuration } = log;
     const { voters, learners } = configuration;
     const { name } = this;
@@ -358,7 +362,7 @@ export class Group<Result> {
       learners,
       version: execution.settings.version,
       supportedVersion: execution.supported,
-      fault,
+      fault: this.fault,
     };
   }
 

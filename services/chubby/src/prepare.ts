@@ -18,7 +18,7 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
   const tokens = chubbyTokensFile === "" ? "" : readFileSync(chubbyTokensFile, "utf8");
   const onError = (error: unknown): void => logger.error({ err: error }, "a call has failed");
   const server = new ChubbyServer({ group, cell, identities: new Identities(tokens), onError });
-  const names = new NameServer(cell);
+  const names = new NameServer(cell, () => group.fault !== "");
   return {
     listen: async () => ({ dns: await names.listen(host.listenAt("dns")) }),
     close: async () => {

@@ -111,7 +111,7 @@ export class TransactionServer {
     });
     this.ticker = setInterval(() => this.recovery.tick(), recoveryMs / 4).unref();
     this.metrics = new TransactionMetrics(node.metrics.registry, this.coordinator, this.recovery);
-    this.routes = clientRoutes(this.coordinator, keyspaces, denialOf);
+    this.routes = clientRoutes(this.coordinator, keyspaces, denialOf, () => options.group.fault);
   }
 
   /** Counters for the status of the node. */

@@ -1,12 +1,12 @@
-/** `quorate consensus status | move`: the consensus protocol of each group. */
+/** `quorate consensus status | move | refresh`: the consensus protocol and the replicas of each group. */
 
 import { pause } from "@quorate/calls";
 import { HTTP } from "@quorate/server/settings";
 import * as v from "valibot";
 
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";
-import { ask } from "../cluster/operate.ts";
-import { EXIT, type ExitStatus } from "../errors.ts";
+import { ask, operate } from "../cluster/operate.ts";
+import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { type Survey, survey } from "../status/survey.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
@@ -82,6 +82,29 @@ export async function move(
   }
   print(`not switched yet: ${behind.join(", ")}; they will switch once they are connected`);
   return EXIT.failed;
+}
+
+/**
+ * Lets a member discard its state of a group and fetch that of another.
+ * @throws CliError if the member does not answer, or no other has a usable state.
+ */
+export async function refresh(
+  group: string,
+  flags: ClusterFlags & { readonly member: string },
+  terminal: Terminal,
+): Promise<ExitStatus> {
+  const { member, json = false } = flags;
+  const target = endpointsOf(flags, HTTP);
+  const { nodes } = await survey(target);
+  const endpoint = nodes.find(({ name }) => name === member)?.endpoint;
+  if (endpoint === undefined) {
+    const reason = `there is no member ${member}, only ${nodes.map(({ name }) => name).join(", ")}`;
+    throw new CliError({ code: "usage", reason });
+  }
+  await operate({ ...target, endpoints: [endpoint] }, "/consensus/refresh", { group });
+  const text = `${member} has discarded its state of ${group}, and fetches that of another member`;
+  terminal.write(`${json ? JSON.stringify({ group, member }) : text}\n`);
+  return EXIT.fine;
 }
 
 async function membersBehind(

@@ -160,9 +160,25 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   const chain = chainOf(seen);
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
-  verdicts.push(...[...differences, ...wrongClocks(seen)].map((line) => paint("yellow", line)));
+  verdicts.push(
+    ...[...differences, ...upgradesOf(seen), ...wrongClocks(seen)].map((line) =>
+      paint("yellow", line),
+    ),
+  );
   verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
+}
+
+/** The groups in which a member supports a later cluster version than the log has. */
+function upgradesOf({ groups, nodes }: Survey): readonly string[] {
+  return groups.flatMap(({ name }) => {
+    const views = nodes.map(({ report }) => report?.groups.find((each) => each.name === name));
+    const version = Math.max(...views.map((view) => view?.version ?? 0));
+    const behind = nodes.filter((_, i) => (views[i]?.supportedVersion ?? 0) <= version);
+    if (behind.length === 0 || behind.length === nodes.length) return [];
+    const names = behind.map((node) => node.name).join(", ");
+    return `${name} has cluster version ${version}; the next waits for an upgrade of ${names}`;
+  });
 }
 
 function healthOf({ healthy, reason, failures }: NodeReport, group: GroupReport | undefined): Cell {

@@ -237,6 +237,10 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     for (const node of cluster.nodes) assert.match(cluster.at(node).fault, /no majority decides/);
     assert.deepEqual(cluster.discarded, []);
     cluster.ask("b", { type: "refresh", reason: "chosen" });
+    cluster.sim.partition(["a"]);
+    cluster.sim.runFor(6000);
+    assert.equal(cluster.ask("a", { type: "refresh", reason: "the last state" }), "stale");
+    cluster.sim.heal();
     cluster.sim.runFor(5000);
     cluster.assertEqual();
     assert.deepEqual(cluster.journal("b"), ["only here"]);

@@ -108,6 +108,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   override onRequest(ctx: Ctx<L, R>, id: RequestId, request: ReplicaRequest): void {
     const { type } = request;
     if (type === "refresh") {
+      if (this.reports.sources.length === 0) return this.reject(ctx, id, "stale");
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
@@ -177,7 +178,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     let fault = stop?.reason ?? "";
     if (stop?.type === "discarded") fault += "; it is fetched from another member";
     if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
-      fault = `${this.dispute.reason}, and no majority decides: start the other members, or choose with quorate members refresh`;
+      fault = `${this.dispute.reason}, and no majority decides: start the other members, or choose with quorate consensus refresh`;
     }
     if (fault === this.fault) return;
     this.fault = fault;
@@ -193,6 +194,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     ctx.persist(discarded);
     ctx.note(discarded);
     this.showFault(ctx);
+    this.sendReport(ctx, members(this.log.configuration));
     this.fetchSnapshot(ctx);
   }
 

@@ -25,7 +25,7 @@ export type ReplicaRequest =
    */
   | { readonly type: "read"; readonly level: "linearizable" | "lease" | "local" }
   | { readonly type: "checkpoint" }
-  /** Discards the state, and fetches that of another member. Only a `ComparingReplica` does. */
+  /** A `ComparingReplica` discards its state, and fetches that of another member. `stale` if none has a usable one. */
   | { readonly type: "refresh"; readonly reason: string }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" }>;

@@ -25,15 +25,21 @@ const PACKET_BYTES = 512;
 /** Of a file, from its beginning. An answer has room for a few dozen addresses. */
 const READ_BYTES = 4096;
 const HEADER_BYTES = 12;
+const SERVER_FAILURE = 2;
 const NO_SUCH_NAME = 3;
 const NOT_IMPLEMENTED = 4;
 
 export class NameServer {
   private readonly cell: Cell;
+  private readonly hasFault: () => boolean;
   private socket: Socket | undefined;
 
-  /** @param cell - The replica of this node: answers may be a little old. */
-  constructor(cell: Cell) {
+  /**
+   * @param cell - The replica of this node: answers may be a little old.
+   * @param hasFault - Whether they may be wrong. Resolvers are sent to another server then.
+   */
+  constructor(cell: Cell, hasFault: () => boolean = () => false) {
+    this.hasFault = hasFault;
     this.cell = cell;
   }
 
@@ -64,7 +70,7 @@ export class NameServer {
     try {
       const query = decode(message);
       if (query.type !== "query") return;
-      response = responseTo(query, this.cell);
+      response = responseTo(query, this.hasFault() ? undefined : this.cell);
     } catch {
       // The packet is malformed, or has a question that cannot be repeated in a response.
       return;
@@ -73,13 +79,14 @@ export class NameServer {
   }
 }
 
-function responseTo(query: Packet, cell: Cell): Buffer {
+function responseTo(query: Packet, cell: Cell | undefined): Buffer {
   const { id, questions = [] } = query;
   const [question] = questions;
   const common = { type: "response", id, questions } as const;
   if (question === undefined || questions.length > 1) {
     return encode({ ...common, flags: NOT_IMPLEMENTED });
   }
+  if (cell === undefined) return encode({ ...common, flags: SERVER_FAILURE });
   const { name, type } = question;
   const lines = linesOf(cell, name.toLowerCase());
   if (lines === undefined) return encode({ ...common, flags: AUTHORITATIVE_ANSWER | NO_SUCH_NAME });

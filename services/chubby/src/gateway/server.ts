@@ -88,7 +88,8 @@ export class ChubbyServer {
     const { onError } = options;
     this.calls = new GroupCalls(group, { onError, clock, ...(timeoutMs && { timeoutMs }) });
     const stopListening = group.listen((output) => {
-      if (output.type === "role") this.run((step) => this.server.onRole(step, group.isLeader));
+      if (output.type === "role" || output.type === "fault")
+        this.run((step) => this.server.onRole(step, group.isLeader));
       else if (this.isMaster) this.run((step) => this.server.onApplied(step));
     });
     const stopTicking = clock.every(TICK_MS, () => this.run((step) => this.server.onTick(step)));

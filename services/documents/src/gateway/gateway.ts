@@ -19,7 +19,7 @@ import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
 export interface GatewayOptions
   extends RoomsOptions, StoreCallsOptions, Pick<ConnectionOptions, "authorize" | "rate"> {
   readonly group: CallableGroup<DocumentResult> &
-    Pick<Group<DocumentResult>, "listen" | "status" | "nowMs" | "quotaBytes">;
+    Pick<Group<DocumentResult>, "listen" | "status" | "nowMs" | "quotaBytes" | "fault">;
   readonly documents: DocumentStore;
   /** Maximum size of all documents in memory. */
   readonly quotaBytes: number;
@@ -67,6 +67,8 @@ export class DocumentGateway {
       this.rooms.onUpdate(name, update);
     };
     const stopListening = group.listen(({ type }) => {
+      // New clients wait for a read, which the replica rejects meanwhile.
+      if (type === "fault" && group.fault !== "") this.sendAway("the state of this node differs");
       if (type !== "restored") return;
       this.bytes = documents.bytes;
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
@@ -116,9 +118,11 @@ export class DocumentGateway {
   /** Sends the clients to other nodes if this one is cut off: readers would miss all edits without an error. */
   private checkLeader(): void {
     this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
-    if (this.leaderless < LEADERLESS_TICKS) return;
-    for (const socket of this.connections.keys())
-      socket.close(CLOSE.tryLater, "this node has no leader");
+    if (this.leaderless >= LEADERLESS_TICKS) this.sendAway("this node has no leader");
+  }
+
+  private sendAway(reason: string): void {
+    for (const socket of this.connections.keys()) socket.close(CLOSE.tryLater, reason);
   }
 
   /** Keeps only the stored form of idle documents. Those that are left follow after a pause. */

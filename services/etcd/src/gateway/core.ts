@@ -88,8 +88,10 @@ export class GatewayCore {
     watches.register(gate);
 
     this.stopSweeping = clock.every(SWEEP_EVERY_MS, () => sweep(store, clock));
+    gate.onFault(group.fault);
     this.stopListening = group.listen((output) => {
-      if (output.type !== "role") watches.advance();
+      if (output.type === "fault") gate.onFault(output.reason);
+      else if (output.type !== "role") watches.advance();
     });
   }
 

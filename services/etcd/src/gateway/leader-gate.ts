@@ -1,7 +1,8 @@
 /**
  * Registers the methods of etcd's services. Clients can require a leader (metadata `hasleader:
  * true`). Then calls fail while this member has no leader, and streams end after some time without
- * one, so that clients try another member. Malformed requests are rejected here, too.
+ * one, so that clients try another member. While the state of this member has a fault,
+ * all calls fail. Malformed requests are rejected here, too.
  */
 
 import { type Clock } from "@quorate/service";
@@ -33,7 +34,9 @@ const refused: StreamHandler = { onMessage: () => {}, onEnd: () => {}, end: () =
 export class LeaderGate {
   private readonly server: Router;
   private readonly hasLeader: () => boolean;
-  /** Open streams that require a leader; ended ones stay until the next tick. */
+  /** Why no call is served; "" if they are. */
+  private fault = "";
+  /** Open streams; ended ones stay until the next tick. */
   private readonly streams = new Map<ServerCall, StreamHandler>();
   private readonly stopWatching: () => void;
   private leaderless = 0;
@@ -61,9 +64,17 @@ export class LeaderGate {
     this.server.stream(path, (call) => {
       if (this.refuses(call)) return refused;
       const handler = open(call);
-      if (wantsLeader(call)) this.streams.set(call, handler);
+      this.streams.set(call, handler);
       return handler;
     });
+  }
+
+  /** Ends all streams and rejects all calls, until `fault` is "" again. */
+  onFault(fault: string): void {
+    this.fault = fault && `etcdserver: this member serves no client: ${fault}`;
+    if (fault === "") return;
+    for (const [call, handler] of this.streams) if (!call.done) handler.end(this.fault);
+    this.streams.clear();
   }
 
   close(): void {
@@ -72,15 +83,15 @@ export class LeaderGate {
   }
 
   private refuses(call: ServerCall): boolean {
-    if (this.hasLeader() || !wantsLeader(call)) return false;
-    call.finish(Status.unavailable, NO_LEADER);
+    if (this.fault === "" && (this.hasLeader() || !wantsLeader(call))) return false;
+    call.finish(Status.unavailable, this.fault || NO_LEADER);
     return true;
   }
 
   private tick(): void {
     this.leaderless = this.hasLeader() ? 0 : this.leaderless + 1;
     for (const [call, handler] of this.streams) {
-      if (!call.done && this.leaderless < PATIENCE) continue;
+      if (!call.done && (this.leaderless < PATIENCE || !wantsLeader(call))) continue;
       this.streams.delete(call);
       if (!call.done) handler.end(NO_LEADER);
     }

@@ -130,7 +130,7 @@ export class Connection {
     this.total.handshakes++;
     if (handshake.session !== 0) this.total.resumptions++;
     openSession(this.tree, this.settings, handshake, (opened) => {
-      if (opened === undefined || this.isClosed) this.outlet.close();
+      if (opened === undefined || this.isClosed || this.tree.hasFault) this.outlet.close();
       else this.onConnected(opened, handshake.isModern);
       for (const request of this.early.splice(0)) {
         if (this.session === 0 || this.isClosed) request.done();

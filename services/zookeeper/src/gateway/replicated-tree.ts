@@ -37,6 +37,7 @@ export type TreeGroup = Pick<
   | "isLeader"
   | "nowMs"
   | "quotaBytes"
+  | "fault"
 >;
 
 export interface CallLimits {
@@ -101,7 +102,13 @@ export class ReplicatedTree {
     // Applied commands of other servers, and their snapshots.
     group.listen((output) => {
       if (output.type === "applied" || output.type === "restored") this.notify();
+      if (this.hasFault) for (const holder of this.holders.values()) holder.abort();
     });
+  }
+
+  /** Whether the tree must not be shown to clients, not even to those that accept old data. */
+  get hasFault(): boolean {
+    return this.group.fault !== "";
   }
 
   /** Calls back with the result, or with undefined if it is not known whether the command was executed. */

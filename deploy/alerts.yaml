@@ -1,0 +1,33 @@
+# Rules for Prometheus, which scrapes /metrics at the HTTP port of each node. Give each cluster a job of its own.
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateServiceFailed
+        expr: quorate_service_up == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.service }} has failed on {{ $labels.instance }}; quorate status shows why"
+      - alert: QuorateStateDiffers
+        expr: quorate_group_differs == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} serves no client of {{ $labels.group }}, since its state differs"
+      - alert: QuorateStateDiscarded
+        expr: quorate_events_total{type="discarded"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has discarded its state of {{ $labels.group }} since its start; its log says why"
+      - alert: QuorateSettingsDiffer
+        expr: quorate_setting_differences > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} and another member have different settings; quorate status names them"
+      - alert: QuorateUpgradeUnfinished
+        expr: quorate_group_supported_version > quorate_group_version
+        for: 1d
+        labels: { severity: info }
+        annotations:
+          summary: "new features of {{ $labels.group }} are off until all members are upgraded"

@@ -1,0 +1,35 @@
+/** The `quorate` command with the etcd service of another release, which the variable `OTHER_RELEASE` selects. */
+
+import { main } from "../../../apps/cli/dist/main.js";
+import { TAG } from "../../../services/etcd/dist/state/commands.js";
+import { EtcdStore } from "../../../services/etcd/dist/state/store.js";
+
+const store = EtcdStore.prototype;
+const { apply, versionOf } = Object.getOwnPropertyDescriptors(store);
+
+/** Lets the commands for users and roles need this version. */
+function requireForAuth(version) {
+  store.versionOf = (command) => (command[0] === TAG.auth ? version : versionOf.value(command));
+}
+
+const releases = {
+  /** Users and roles are its new feature. */
+  next() {
+    store.version = 2;
+    requireForAuth(2);
+  },
+  /** Lacks a feature that the present release has added without a version. */
+  lacking() {
+    requireForAuth(undefined);
+  },
+  /** Stores a wrong value. */
+  faulty() {
+    store.apply = function (command, at) {
+      const text = Buffer.from(command).toString("latin1").replace("right", "wrong");
+      return apply.value.call(this, Buffer.from(text, "latin1"), at);
+    };
+  },
+};
+
+releases[process.env["OTHER_RELEASE"]]();
+process.exitCode = await main(process.argv.slice(2));
