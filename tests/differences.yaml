@@ -45,7 +45,7 @@ etcd:
     quorate: is free; sizes are those in memory
   - case: quota
     original: one member's alarm stops all
-    quorate: each member checks its own
+    quorate: each member checks its own size
   - case: a new voter
     original: votes at once
     quorate: votes when it has caught up, so it can be added while a member is down

@@ -94,8 +94,4 @@ export class JsonMachine implements StateMachine<boolean> {
     this.stored.waiting.shift();
     this.stored.turnMs = timeMs;
   }
-
-  private bytes(): Uint8Array {
-    return Buffer.from(JSON.stringify(this.stored));
-  }
 }

@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import fs from "node:fs";
+import http from "node:http";
+import type { Socket } from "node:net";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
@@ -12,7 +14,6 @@ import { COMMAND, quorate } from "@quorate/testkit/node-process";
 import { withServers } from "@quorate/testkit/servers";
 import { until } from "@quorate/testkit/wait";
 import zookeeper from "node-zookeeper-client";
-import { WebSocket } from "ws";
 import { parse } from "yaml";
 
 import { callOperation } from "../../../apps/server/dist/http/requests.js";
@@ -35,7 +36,7 @@ async function replace(cluster: Cluster, name: NodeName, release: Release): Prom
   launch(cluster, name, release);
 }
 
-/** Runs `body` on a cluster of etcd whose last member has another release. */
+/** Runs `body` on a cluster of etcd in which the last member has another release. */
 function withOther(
   names: readonly NodeName[],
   release: Release,
@@ -157,11 +158,13 @@ test("no service shows a discarded state to its clients", (t) =>
     t.after(() => client.close());
     client.connect();
     await once(client, "connected");
-    const editor = new WebSocket(`ws://${address(0)}/documents/notes`);
-    await once(editor, "message");
+    const editor = await webSocket(`http://${address(0)}/documents/notes`);
+    t.after(() => editor.destroy());
+    let received = "";
+    editor.on("data", (bytes: Buffer) => (received += bytes.toString()));
     const resolver = new Resolver();
     resolver.setServers([address(9)]);
-    const left = Promise.all([once(client, "disconnected"), once(editor, "close")]);
+    const left = once(client, "disconnected");
 
     // The pause holds back the snapshots. n2 refuses if it has no recent report of n1.
     await until("n2 discards all states", async () => {
@@ -170,7 +173,8 @@ test("no service shows a discarded state to its clients", (t) =>
       if (asked.includes(false)) cluster.process("n1").resume();
       return !asked.includes(false);
     });
-    assert.match(String((await left)[1][1]), /differs/);
+    await left;
+    await until("the editor is sent away", () => received.includes("differs"));
     await assert.rejects(resolver.resolve4("web.example"), { code: "ESERVFAIL" });
     assert.match(await page(cluster, "n2", "/transactions"), /has discarded the state/);
 
@@ -180,6 +184,17 @@ test("no service shows a discarded state to its clients", (t) =>
     await back;
     await assert.rejects(resolver.resolve4("web.example"), { code: "ENOTFOUND" });
   }));
+
+async function webSocket(url: string): Promise<Socket> {
+  const headers = {
+    connection: "Upgrade",
+    upgrade: "websocket",
+    "sec-websocket-version": "13",
+    "sec-websocket-key": btoa("sixteen letters."),
+  };
+  const [, socket] = await once(http.get(url, { headers }), "upgrade");
+  return (socket as Socket).on("error", () => {});
+}
 
 async function refresh(endpoint: string, group: string): Promise<boolean> {
   const options = { timeoutMs: 10_000, tls: undefined };

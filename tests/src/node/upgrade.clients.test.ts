@@ -1,7 +1,7 @@
 /**
  * Nodes continue with the data of an earlier release, which `tests/data/make.sh` has written.
  *
- * `tests/data/earlier-commit` names that release, and `npm run peers` builds it for the rolling upgrade.
+ * `tests/data/earlier-commit` names the oldest build that can share a cluster with this one. `npm run peers` builds it.
  */
 
 import assert from "node:assert/strict";
@@ -61,14 +61,21 @@ test("nodes start with the data of an earlier release, and keep it", () =>
     await agree(cluster);
   }));
 
-test("nodes are upgraded one after the other while a client writes, and no acknowledged write is lost", (t) => {
+test("nodes are upgraded one after the other and one goes back while clients write, and no acknowledged write is lost", (t) => {
   const program = commandIn(peerFile("earlier", "."));
   return withCluster({ services: "etcd", prepare, program }, async (cluster) => {
     const load = new Load(cluster);
     load.start();
     await load.moves(50);
-    cluster.program = COMMAND;
-    for (const name of NAMES) {
+    const steps = [
+      ["n1", COMMAND],
+      ["n2", COMMAND],
+      ["n1", program],
+      ["n3", COMMAND],
+      ["n1", COMMAND],
+    ] as const;
+    for (const [name, next] of steps) {
+      cluster.program = next;
       await cluster.process(name).terminate();
       await cluster.start(name);
       await load.moves(50);
@@ -77,5 +84,6 @@ test("nodes are upgraded one after the other while a client writes, and no ackno
     t.diagnostic(await load.check(cluster.endpoints()));
     await checkContent(cluster);
     await agree(cluster);
+    for (const name of NAMES) assert.doesNotMatch(cluster.log(name), /the state differs/);
   });
 });

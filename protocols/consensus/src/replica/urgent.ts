@@ -24,6 +24,7 @@ export function urgentForm<L extends LogVocabulary>(
     case "transferEnded":
     case "sendSnapshot":
     case "snapshotStatus":
+    case "report":
       return outer;
     default:
       return undefined;
