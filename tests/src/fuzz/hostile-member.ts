@@ -133,7 +133,7 @@ function honestMessages(engine: "raft" | "paxos" | "zab"): readonly Message[] {
         checkpointBytes: 2_000,
         keepBytes: 500,
       }),
-    observer: { sent: (_from, _to, message) => void messages.push(message as Message) },
+    observer: { sent: (_from, _to, message) => void messages.push(message) },
   });
   for (let i = 0; i < 400; i++) {
     const node = voters[i % 3]!;

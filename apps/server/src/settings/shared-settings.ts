@@ -17,17 +17,20 @@ export function sharedSettings({
   ofService,
   founders,
 }: Pick<CompleteSettings, "services" | "ofService" | "founders">): readonly SharedSetting[] {
-  return servicesNamed(services).flatMap((service) => {
+  const shared: SharedSetting[] = [];
+  for (const service of servicesNamed(services)) {
     const values = ofService.get(service.name)!;
-    const fixed = Object.entries(service.fixedSettings?.(values, founders.length) ?? {});
-    const compared = Object.entries<Setting<unknown>>({ ...service.settings })
-      .filter(([, { isCompared }]) => isCompared)
-      .map(([key]) => [`--${kebab(key)}`, String(Reflect.get(values, key))] as const);
-    return [
-      ...fixed.map(([name, value]) => ({ name, value: shortened(value), isFixed: true })),
-      ...compared.map(([name, value]) => ({ name, value: shortened(value), isFixed: false })),
-    ];
-  });
+    const fixed = service.fixedSettings?.(values, founders.length) ?? {};
+    for (const [name, value] of Object.entries(fixed)) {
+      shared.push({ name, value: shortened(value), isFixed: true });
+    }
+    for (const [key, { isCompared }] of Object.entries<Setting<unknown>>({ ...service.settings })) {
+      if (!isCompared) continue;
+      const value = shortened(String(Reflect.get(values, key)));
+      shared.push({ name: `--${kebab(key)}`, value, isFixed: false });
+    }
+  }
+  return shared;
 }
 
 function shortened(value: string): string {
