@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { GrpcConnection } from "@quorate/grpc/client";
 
-import { connect } from "./index.ts";
+import { connect, readAddresses } from "./index.ts";
 
 test("without a cluster at the default addresses, the error says how to start one", async (t) => {
   const error = Object.assign(new Error("no route"), { code: "EHOSTUNREACH" });
@@ -18,4 +18,15 @@ test("without a cluster at the default addresses, the error says how to start on
     await using q = connect(addresses, { timeoutMs: 1 });
     await assert.rejects(q.get("a"), { code: "unavailable", outcome: "never", message });
   }
+});
+
+test("addresses of ZooKeeper can omit their ports, and have one chroot", () => {
+  for (const given of ["zookeeper://a,b:2182/app/eu/", ["zookeeper://a/app/eu", "b:2182/app/eu"]]) {
+    const { endpoints, chroot } = readAddresses(given);
+    assert.deepEqual([endpoints, chroot], [["a:2181", "b:2182"], "/app/eu"]);
+  }
+  assert.equal(readAddresses("zookeeper://a:1/").chroot, "");
+  assert.throws(() => readAddresses("zookeeper://a:1/x,b:1/y"), /give one chroot/);
+  assert.throws(() => readAddresses("zookeeper://a:1/x//y"), /is not a path/);
+  assert.throws(() => readAddresses("http://a:1/x"), /is not a node address/);
 });

@@ -5,10 +5,12 @@ import { Chubby } from "@quorate/chubby/client";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
 import { CELL_QUEUES } from "./suites/queues.fixture.ts";
+import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startLockNode } from "./suites/servers.fixture.ts";
 
 testLiveMaps("Chubby", startLockNode);
 testLocks("Chubby", startLockNode, CELL_QUEUES);
+testRecipes("Chubby", startLockNode, CELL_QUEUES);
 
 test("Chubby: keys are written, read, listed, changed in a transaction and deleted", async (t) => {
   const { client } = await startLockNode(t);
@@ -145,11 +147,11 @@ test("Chubby: a lock below the file of another one is refused, as is a value of 
 test("Chubby: the deletion of a prefix that fails after the first key has an unknown outcome", async (t) => {
   const { address, client } = await startLockNode(t);
   const q = client();
-  await q.put("locks/a", "1");
+  await q.put("c/1", "1");
   // The file of a held lock cannot be deleted.
-  const refused = q.lock("b", () => q.delete({ prefix: "locks/" }), { value: "holder" });
+  const refused = q.lock("/c/2", async () => q.delete({ prefix: "c/" }), { value: "holder" });
   await assert.rejects(refused, { code: "refused", outcome: "unknown" });
-  assert.equal(await q.get("locks/a"), undefined);
+  assert.equal(await q.get("c/1"), undefined);
 
   await q.put("a/1", "1");
   await q.put("a/2", "2");

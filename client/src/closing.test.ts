@@ -42,14 +42,12 @@ test("ZooKeeper: a call that is interrupted by close is not reported as refused"
 test("work that waits for close keeps its lock, and does not wait for ever", async (t) => {
   const { client } = await startNode(t);
   const q = client();
-  // Only that of `close`: calls keep their time.
-  Reflect.set(q, "timeoutMs", 1);
   await q.lock("job", async () => {
     const waiting = assert.rejects(
       q.lock("job", () => {}),
       { code: "closed" },
     );
-    await Promise.all([q.close(), waiting]);
+    await Promise.all([q.close({ timeoutMs: 1 }), waiting]);
     assert.equal((await client().locks("job"))[0]?.holders.length, 1);
   });
 });

@@ -8,6 +8,9 @@ import { test } from "node:test";
 import { testFaults } from "./suites/faults.fixture.ts";
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
+import { testPrefixes } from "./suites/prefixes.fixture.ts";
+import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
+import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startEtcd, startEtcdCluster, startNode } from "./suites/servers.fixture.ts";
 import { testWatches } from "./suites/watches.fixture.ts";
 
@@ -15,6 +18,9 @@ testKeys("etcd", startEtcd);
 testWatches("etcd", startEtcd);
 testLocks("etcd", startEtcd);
 testFaults("etcd", startEtcdCluster);
+testRecipes("etcd", startEtcd);
+testPrefixes("etcd", startEtcd);
+testRecipeFaults("etcd", startEtcdCluster);
 
 for (const [server, start] of [
   ["etcd", startEtcd],

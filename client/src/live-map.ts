@@ -3,6 +3,7 @@
 import { closed } from "@quorate/calls";
 
 import type { Entry } from "./keys.ts";
+import { notify } from "./notify.ts";
 import { isData } from "./queue.ts";
 import type { Batch, Service, State } from "./service.ts";
 
@@ -126,15 +127,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private report(name: string, value: string | undefined): void {
-    if (this.signal.aborted) return;
-    try {
-      this.onChange(name, value);
-    } catch (error) {
-      // An error of the program is an uncaught one, and does not stop the map.
-      queueMicrotask(() => {
-        throw error;
-      });
-    }
+    if (!this.signal.aborted) notify(() => this.onChange(name, value));
   }
 
   private nameOf(key: string): string {

@@ -1,12 +1,12 @@
 /** Locks in the order of their requests, with a fencing token that is higher for each later holder. */
 
-import { QuorateError } from "@quorate/calls";
+import { hasCode, QuorateError } from "@quorate/calls";
 
 import { checkKey, type Keys } from "./keys.ts";
 import { awaitMarkers, putMarker } from "./lock-delay.ts";
 import type { LockRequest, Place, Service, Session } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
-import { checkTtl, lostLock } from "./validity.ts";
+import { checkTtl, lostLock, TTL_SECONDS } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface LockOptions {
@@ -20,8 +20,6 @@ export interface LockOptions {
   readonly delay?: number;
   /** Holds the lock together with other shared holders. Default false. */
   readonly shared?: boolean;
-  /** Fails as `busy` instead of waiting. Default false. */
-  readonly ifFree?: boolean;
 }
 
 /** A lock while it is held. */
@@ -57,6 +55,11 @@ export interface Lock {
   readonly txn: <T>(work: (transaction: Transaction) => T | Promise<T>) => Promise<T>;
 }
 
+/** The result of `tryLock`: that of the work, if it has run. */
+export type Tried<T> =
+  | { readonly isAcquired: true; readonly value: T }
+  | { readonly isAcquired: false };
+
 export type Work<T> = (lock: Lock) => T | Promise<T>;
 
 /** What locks need of a client. */
@@ -66,7 +69,6 @@ export interface Locking {
   readonly stop: AbortSignal;
 }
 
-const TTL_SECONDS = 10;
 const MOST_DELAY_SECONDS = 60;
 
 /**
@@ -79,38 +81,88 @@ export async function withLock<T>(
   work: Work<T>,
   options: LockOptions,
 ): Promise<T> {
-  const { ttl = TTL_SECONDS, value = "", delay = 0, shared = false, ifFree = false } = options;
-  checkKey(name);
-  checkTtl(ttl);
-  if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {
-    throw new RangeError(`a lock-delay is a whole number of seconds up to ${MOST_DELAY_SECONDS}`);
-  }
-  const { signal, detach } = anyOf(locking.stop, options.signal);
-  const holder = new Holder(locking, { name, value, delay, isShared: shared, ifFree, signal });
-  try {
-    return await holder.run(await holder.acquire(ttl), work);
-  } finally {
-    detach();
-    await holder.release();
-  }
+  return (await Holder.acquire(locking, name, options)).run(work);
 }
 
 /** One use of a lock. */
-class Holder {
+export class Holder {
   private readonly locking: Locking;
   private readonly request: LockRequest;
   /** That of the lock, then that of the lock-delay's marker if there is one. */
   private readonly sessions: Session[] = [];
+  /** Known once the lock is held. */
+  private place: Place | undefined;
   private readonly loss = new AbortController();
   /** Releases the lock if the work runs on beyond the lock-delay. */
   private timer: NodeJS.Timeout | undefined;
 
-  constructor(locking: Locking, request: LockRequest) {
+  /** Waits for the lock. The caller must {@link run} or {@link release} the result. */
+  static async acquire(
+    locking: Locking,
+    name: string,
+    options: LockOptions,
+    ifFree: boolean = false,
+  ): Promise<Holder> {
+    const { ttl = TTL_SECONDS, value = "", delay = 0, shared: isShared = false } = options;
+    checkKey(name);
+    checkTtl(ttl);
+    if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {
+      throw new RangeError(`a lock-delay is a whole number of seconds up to ${MOST_DELAY_SECONDS}`);
+    }
+    const { signal, detach } = anyOf(locking.stop, options.signal);
+    const holder = new Holder(locking, { name, value, delay, isShared, ifFree, signal });
+    try {
+      holder.place = await holder.enter(ttl);
+      return holder;
+    } catch (error) {
+      await holder.release();
+      throw error;
+    } finally {
+      detach();
+    }
+  }
+
+  /** Undefined instead of waiting. */
+  static async tryAcquire(
+    locking: Locking,
+    name: string,
+    options: LockOptions,
+  ): Promise<Holder | undefined> {
+    try {
+      return await Holder.acquire(locking, name, options, true);
+    } catch (error) {
+      if (hasCode(error, "busy") && error !== options.signal?.reason) return undefined;
+      throw error;
+    }
+  }
+
+  private constructor(locking: Locking, request: LockRequest) {
     this.locking = locking;
     this.request = request;
   }
 
-  async acquire(ttl: number): Promise<Place> {
+  /** Runs `work` and releases the lock. */
+  async run<T>(work: Work<T>): Promise<T> {
+    const { name, signal } = this.request;
+    try {
+      signal.throwIfAborted();
+      // The process may have been paused since the server has answered.
+      if (!this.isHeld()) throw lostLock(name);
+      const result = await work(this.lockAt(this.place!));
+      if (!this.isHeld()) throw lostMeanwhile(name);
+      return result;
+    } finally {
+      await this.release();
+    }
+  }
+
+  async release(): Promise<void> {
+    this.lose();
+    clearTimeout(this.timer);
+    await Promise.all(this.sessions.toReversed().map((session) => session.end()));
+  }
+
+  private async enter(ttl: number): Promise<Place> {
     const { request } = this;
     const { service } = this.locking;
     const { signal, delay } = request;
@@ -122,17 +174,14 @@ class Holder {
     return place;
   }
 
-  async run<T>(place: Place, work: Work<T>): Promise<T> {
+  private lockAt(place: Place): Lock {
     const { name } = this.request;
-    this.request.signal.throwIfAborted();
-    // The process may have been paused since the server has answered.
-    if (!this.isHeld()) throw lostLock(name);
     const onLost = (isPartial: boolean): QuorateError => {
       this.lose();
       return isPartial ? lostMeanwhile(name) : lostLock(name);
     };
     const writes = new Writes(this.locking.service, { place, onLost });
-    const result = await work({
+    return {
       name,
       token: place.token,
       // The release aborts it, too.
@@ -140,15 +189,7 @@ class Holder {
       put: (key, value) => writes.put(key, value),
       delete: (keys) => writes.delete(keys),
       txn: (change) => writes.transact(change),
-    });
-    if (!this.isHeld()) throw lostMeanwhile(name);
-    return result;
-  }
-
-  async release(): Promise<void> {
-    this.lose();
-    clearTimeout(this.timer);
-    await Promise.all(this.sessions.toReversed().map((session) => session.end()));
+    };
   }
 
   private async open(ttl: number, graceSeconds: number): Promise<Session> {

@@ -1,13 +1,15 @@
 /** The client when a connection breaks during a call. */
 
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { TcpProxy } from "@quorate/testkit/proxy";
-
-import { connect, type Quorate } from "./index.ts";
-import { startLockNode, startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
+import {
+  startLockNode,
+  startNode,
+  startProxy,
+  startZooKeeperNode,
+} from "./suites/servers.fixture.ts";
 
 for (const [server, start] of [
   ["etcd", startNode],
@@ -49,18 +51,3 @@ test("etcd: late requests do not bring back a lease that has ended", async (t) =
   for (const deliver of await Promise.all([grant, put])) await deliver();
   assert.equal(await client().get("nodes/a"), undefined);
 });
-
-/** A proxy in front of a server, and a client that uses it. Both are closed after the test. */
-async function startProxy(
-  t: TestContext,
-  address: string,
-): Promise<TcpProxy & { client: Quorate }> {
-  const [host, port] = address.replace(/^\w+:\/\//, "").split(":");
-  const proxy = await TcpProxy.open({ host: host!, port: Number(port) });
-  const client = connect(address.replace(`${host}:${port}`, proxy.address));
-  t.after(async () => {
-    await client.close();
-    await proxy.close();
-  });
-  return Object.assign(proxy, { client });
-}

@@ -1,8 +1,10 @@
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
+import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startNode } from "./suites/servers.fixture.ts";
 import { testWatches } from "./suites/watches.fixture.ts";
 
 testKeys("Quorate", startNode);
 testWatches("Quorate", startNode);
 testLocks("Quorate", startNode);
+testRecipes("Quorate", startNode);

@@ -2,14 +2,24 @@
 
 import { setMaxListeners } from "node:events";
 
-import { type ClientTls, closed, pause } from "@quorate/calls";
+import { type ClientTls, closed } from "@quorate/calls";
 
 import { readAddresses } from "./addresses.ts";
+import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
+import { every, type EveryOptions, type Run } from "./every.ts";
 import type { Entry, Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { LiveMap, type OnChange } from "./live-map.ts";
-import { type Lock, type Locking, type LockOptions, withLock } from "./lock.ts";
+import { Holder, type Lock, type Locking, type LockOptions, type Tried, withLock } from "./lock.ts";
 import { checkDataKey, isData } from "./queue.ts";
+import {
+  discover,
+  type Discovery,
+  register,
+  type RegisterOptions,
+  type Registration,
+} from "./registry.ts";
+import { type SemaphoreOptions, withPermit } from "./semaphore.ts";
 import type {
   Batch,
   Change,
@@ -20,8 +30,8 @@ import type {
   Session,
 } from "./service.ts";
 import { serviceAt } from "./services.ts";
-import { anyOf } from "./signals.ts";
-import { checkTtl } from "./validity.ts";
+import { anyOf, atMost } from "./signals.ts";
+import { checkTtl, TTL_SECONDS } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface ConnectOptions {
@@ -41,12 +51,17 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
+export interface CloseOptions {
+  /** The longest wait for work and writes that have begun. Default: the `timeoutMs` of the client. */
+  readonly timeoutMs?: number;
+}
+
 const TIMEOUT_MS = 10_000;
 
 /**
  * Connects to a cluster at the first call.
  * @param addresses - `HOST:PORT` of one or more nodes: a list, or a text with commas. It begins with `zookeeper://` for a
- * ZooKeeper ensemble, and with `chubby://` for the HTTP ports of Chubby. Default: `QUORATE_ENDPOINTS`, or the
+ * ZooKeeper ensemble, where it can end with a chroot such as `/app`, and with `chubby://` for the HTTP ports of Chubby. Default: `QUORATE_ENDPOINTS`, or the
  * cluster of `quorate up` on this machine.
  * @throws TypeError for an invalid address
  * @example
@@ -64,8 +79,9 @@ export class Quorate {
   private readonly service: Service;
   private readonly writes: Writes;
   private readonly leases = new Set<Session>();
-  /** Calls of `lock` and `lead` that have not ended. */
-  private readonly holders = new Set<Promise<unknown>>();
+  private readonly monitor: ConnectionMonitor;
+  /** Writes and calls with locks that have not ended. */
+  private readonly running = new Set<Promise<unknown>>();
   private readonly timeoutMs: number;
   private readonly closing = new AbortController();
   private ended: Promise<void> | undefined;
@@ -76,6 +92,7 @@ export class Quorate {
     setMaxListeners(0, this.closing.signal);
     this.service = service;
     this.writes = new Writes(service);
+    this.monitor = new ConnectionMonitor(service);
   }
 
   /**
@@ -102,17 +119,17 @@ export class Quorate {
    * await q.put("limits/rate", "100");
    */
   put(key: string, value: string | Uint8Array): Promise<number> {
-    return this.writes.put(key, value);
+    return this.track(this.writes.put(key, value));
   }
 
   /**
    * Deletes a key, or all keys with a prefix. Returns the number of keys that existed.
-   * On etcd and ZooKeeper these include the keys of locks below the prefix, which {@link list} omits: their holders lose them.
+   * Locks below the prefix stay held.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */
   delete(keys: Keys): Promise<number> {
-    return this.writes.delete(keys);
+    return this.track(this.writes.delete(keys));
   }
 
   /**
@@ -122,7 +139,7 @@ export class Quorate {
    * await q.txn(async (tx) => tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1)));
    */
   txn<T>(work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
-    return this.writes.transact(work);
+    return this.track(this.writes.transact(work));
   }
 
   /**
@@ -192,6 +209,39 @@ export class Quorate {
   }
 
   /**
+   * As {@link lock}, but does not wait: if another call holds the lock, `work` does not run.
+   * @example
+   * const { isAcquired } = await q.tryLock("reindex", () => reindex());
+   */
+  tryLock<T>(
+    name: string,
+    work: (lock: Lock) => T | Promise<T>,
+    options: LockOptions = {},
+  ): Promise<Tried<T>> {
+    return this.hold(undefined, async (locking): Promise<Tried<T>> => {
+      const holder = await Holder.tryAcquire(locking, name, options);
+      return holder ? { isAcquired: true, value: await holder.run(work) } : { isAcquired: false };
+    });
+  }
+
+  /**
+   * Runs `work` while at most `permits` calls with this name do so, on all machines together. Others wait in the order of their
+   * calls. A permit is a lock, from `NAME/permit-1` on, and its token is comparable only with those of the same permit.
+   * @param permits - From 1 to 1,000. If callers differ, the highest number is the limit.
+   * @throws QuorateError `lost` if the permit was lost before `work` had ended
+   * @example
+   * await q.semaphore("exports", 3, ({ signal }) => exportOrders(signal));
+   */
+  semaphore<T>(
+    name: string,
+    permits: number,
+    work: (permit: Lock) => T | Promise<T>,
+    options: SemaphoreOptions = {},
+  ): Promise<T> {
+    return this.hold(undefined, (locking) => withPermit(locking, name, permits, work, options));
+  }
+
+  /**
    * Runs `work` each time that this client is elected among those that call this with the same name. If the leader
    * is cut off, `signal` aborts before another one is elected. Ends when `work` ends without a loss of the leadership.
    * To step down, abort `options.signal`: the next leader is elected when `work` has ended.
@@ -206,6 +256,51 @@ export class Quorate {
     options: LockOptions = {},
   ): Promise<T> {
     return this.hold(options.signal, (locking) => lead(locking, name, work, options));
+  }
+
+  /**
+   * Runs `work` once per period, on one of the clients that call this with the same name. Periods begin at the multiples of
+   * `periodMs` since 1970 UTC, by that client's clock. If the current one has had no run, it begins at once. Runs do not overlap.
+   *
+   * Periods that pass during an outage or a long run are skipped, and counted in `run.missed`. A run that is interrupted is not
+   * repeated, except with `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
+   * @returns Resolves after `options.signal` or {@link close}, when the run has ended. An error of `work` rejects it, and the other
+   * clients continue with the next period.
+   * @example
+   * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
+   */
+  every(
+    name: string,
+    periodMs: number,
+    work: (run: Run) => unknown,
+    options: EveryOptions = {},
+  ): Promise<void> {
+    return this.hold(options.signal, (locking) => every(locking, name, periodMs, work, options));
+  }
+
+  /**
+   * Lists an address for {@link discover} until this process ends. If it is lost in an outage, it returns afterwards.
+   * @param address - Any text, such as `HOST:PORT` or JSON.
+   * @throws QuorateError if the first registration fails
+   * @example
+   * await q.register("web", "10.0.0.5:80");
+   */
+  register(name: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
+    return register(this, name, address, options.ttl ?? TTL_SECONDS, this.closing.signal);
+  }
+
+  /**
+   * Follows the addresses that are registered under a name.
+   * @param onChange - Called with each later list.
+   * @example
+   * const web = await q.discover("web");
+   * await fetch(`http://${web.addresses[0]}/`);
+   */
+  discover(
+    name: string,
+    onChange: (addresses: readonly string[]) => void = () => {},
+  ): Promise<Discovery> {
+    return discover(this, name, onChange);
   }
 
   /**
@@ -228,40 +323,55 @@ export class Quorate {
   }
 
   /**
-   * Ends watches and leases, aborts the signals of locks, and closes the connection. A lock stays held until its work has
-   * ended; this call waits for that for at most `timeoutMs`.
+   * Reports the state of the connection once it is known, and then each change. While there are listeners, a request tests
+   * the connection every two seconds.
+   * @returns A function that removes the listener.
    * @example
-   * process.once("SIGTERM", () => q.close());
+   * q.onState((state) => console.log(state.type === "disconnected" ? state.error.message : state.type));
    */
-  close(): Promise<void> {
-    this.ended ??= this.end();
+  onState(listener: (state: ConnectionState) => void): () => void {
+    return this.monitor.add(listener);
+  }
+
+  /**
+   * Shuts down in order. Watches, leases and registrations end, and the signals of locks abort. Then it waits for the work under
+   * locks and for writes that have begun, and closes the connection. A lock stays held until its work has ended, also after the wait.
+   * @example
+   * process.once("SIGTERM", () => q.close({ timeoutMs: 25_000 }));
+   */
+  close({ timeoutMs = this.timeoutMs }: CloseOptions = {}): Promise<void> {
+    if (this.ended === undefined) {
+      // Listeners that call this again must find the promise.
+      this.ended = Promise.resolve().then(() => this.end(timeoutMs));
+      this.closing.abort(closed());
+      this.monitor.close();
+    }
     return this.ended;
   }
 
-  private async hold<T>(
+  private hold<T>(
     signal: AbortSignal | undefined,
     use: (locking: Locking) => Promise<T>,
   ): Promise<T> {
     const { signal: stop, detach } = anyOf(this.closing.signal, signal);
-    const holder = use({ service: this.service, stop });
-    this.holders.add(holder);
-    try {
-      return await holder;
-    } finally {
-      detach();
-      this.holders.delete(holder);
-    }
+    // A semaphore waits for all its permits.
+    setMaxListeners(0, stop);
+    return this.track(use({ service: this.service, stop })).finally(detach);
   }
 
-  private async end(): Promise<void> {
-    this.closing.abort(closed());
+  private track<T>(call: Promise<T>): Promise<T> {
+    this.running.add(call);
+    return call.finally(() => this.running.delete(call));
+  }
+
+  private async end(timeoutMs: number): Promise<void> {
     await Promise.all(Array.from(this.leases, (session) => session.end()));
-    if (this.holders.size === 0) return this.service.close();
-    const ended = Promise.allSettled(this.holders).then(() => this.service.close());
+    if (this.running.size === 0) return this.service.close();
     // A work may ignore its signal, or may itself wait for this call.
-    const waiting = new AbortController();
-    await Promise.race([ended, pause(this.timeoutMs, { signal: waiting.signal })]);
-    waiting.abort();
+    await atMost(
+      timeoutMs,
+      Promise.allSettled(this.running).then(() => this.service.close()),
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {

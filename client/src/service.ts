@@ -1,5 +1,7 @@
 /** What the client needs of a service that stores keys. The rest of the client is the same on all of them. */
 
+import { QuorateError } from "@quorate/calls";
+
 import type { Entry, Keys } from "./keys.ts";
 
 /** The keys of a range at a moment. */
@@ -27,7 +29,7 @@ export interface Place {
   readonly proof: string;
 }
 
-/** Changes that are made together, or not at all. */
+/** Changes that are made together, or not at all. A deletion by prefix is the only change, has no conditions, and spares the keys of locks. */
 export interface Commit {
   readonly changes: readonly KeyChange[];
   readonly conditions?: readonly Condition[];
@@ -39,8 +41,14 @@ export type Committed =
   /** `deleted`: the number of keys that were deleted. */
   | { readonly type: "committed"; readonly revision: number; readonly deleted: number }
   | { readonly type: "conflict" }
-  /** The lock is not held. `isPartial`: Chubby had deleted some keys with a prefix before. */
+  /** The lock is not held. `isPartial`: some keys with a prefix were deleted before. */
   | { readonly type: "lost"; readonly isPartial?: boolean };
+
+/** The error of a deletion by prefix that has failed after some keys were deleted. */
+export function afterPart(error: unknown): unknown {
+  const isCertain = error instanceof QuorateError && error.outcome === "never";
+  return isCertain ? new QuorateError(error.code, error.message, "unknown") : error;
+}
 
 /** A change of a key. */
 export interface Change {
@@ -149,6 +157,8 @@ export interface Service {
    */
   follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
   members(): Promise<readonly ClusterMember[]>;
+  /** Succeeds if the cluster serves. No further attempt begins after the signal has aborted, except on Chubby. */
+  ping(signal: AbortSignal): Promise<void>;
   /** Calls that wait fail. */
   close(): Promise<void>;
 }

@@ -16,7 +16,7 @@ export interface ServiceOptions {
 }
 
 export function serviceAt(
-  { protocol, endpoints, isSecure }: Addresses,
+  { protocol, endpoints, isSecure, chroot }: Addresses,
   { user, password, timeoutMs, ...options }: ServiceOptions,
 ): Service {
   const tls = options.tls ?? (isSecure ? {} : undefined);
@@ -25,7 +25,7 @@ export function serviceAt(
     case "etcd":
       return new Etcd(common);
     case "zookeeper":
-      return new ZooKeeper(common);
+      return new ZooKeeper({ ...common, chroot });
     case "chubby":
       return new ChubbyService(common);
   }

@@ -1,4 +1,6 @@
-/** Abort signals. */
+/** Waits that end early. */
+
+import { pause } from "@quorate/calls";
 
 /** As `AbortSignal.any`, which in Node 20 leaks memory in sources that last long. `detach` removes the listeners. */
 export function anyOf(...sources: readonly (AbortSignal | undefined)[]): {
@@ -28,4 +30,12 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
     signal.addEventListener("abort", stop, { once: true });
     void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
   });
+}
+
+/** Waits for a promise for at most `ms`. */
+export async function atMost(ms: number, promise: Promise<void>): Promise<void> {
+  const waiting = new AbortController();
+  await Promise.race([promise, pause(ms, { signal: waiting.signal })]).finally(() =>
+    waiting.abort(),
+  );
 }

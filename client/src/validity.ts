@@ -5,6 +5,8 @@
 
 import { type CallOutcome, QuorateError } from "@quorate/calls";
 
+/** The default time of locks and registrations. */
+export const TTL_SECONDS = 10;
 /** Part of the session's time after which it counts as lost without a renewal. */
 const CERTAIN = 0.9;
 

@@ -3,10 +3,14 @@ import { test } from "node:test";
 
 import { connect } from "./index.ts";
 import { testFaults } from "./suites/faults.fixture.ts";
-import { startZooKeeperCluster } from "./suites/servers.fixture.ts";
+import { testEnsemble } from "./suites/ensembles.fixture.ts";
+import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
+import { startZooKeeperCluster, startZooKeeperNode } from "./suites/servers.fixture.ts";
 import { Validity } from "./validity.ts";
 
 testFaults("ZooKeeper on Quorate", startZooKeeperCluster, ["watch"]);
+testRecipeFaults("ZooKeeper on Quorate", startZooKeeperCluster);
+testEnsemble("ZooKeeper on Quorate", startZooKeeperNode);
 
 test("a holder stops before the next one begins if its server is cut off before it has forwarded a renewal", async (t) => {
   const cluster = await startZooKeeperCluster();

@@ -3,8 +3,15 @@
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
-import { startZooKeeper } from "./suites/servers.fixture.ts";
+import { testEnsemble } from "./suites/ensembles.fixture.ts";
+import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
+import { testRecipes } from "./suites/recipes.fixture.ts";
+import { sharedZooKeeper, startZooKeeperEnsemble } from "./suites/servers.fixture.ts";
 
+const startZooKeeper = sharedZooKeeper();
 testKeys("ZooKeeper", startZooKeeper);
 testLiveMaps("ZooKeeper", startZooKeeper);
 testLocks("ZooKeeper", startZooKeeper);
+testRecipes("ZooKeeper", startZooKeeper);
+testEnsemble("ZooKeeper", startZooKeeper);
+testRecipeFaults("ZooKeeper", startZooKeeperEnsemble);

@@ -16,6 +16,8 @@ type Fault = (request: Buffer, client: Socket, server: Socket) => void;
 
 /** A fault with a `text` happens once, at the next request that contains the text. */
 export class TcpProxy {
+  /** Number of connections since the start. */
+  accepted = 0;
   private readonly listener: net.Server;
   private readonly sockets = new Set<Socket>();
   /** Sockets from which neither bytes nor the end of the connection are forwarded. */
@@ -38,6 +40,7 @@ export class TcpProxy {
 
   private constructor(target: Address, there: Wire, back: Wire) {
     this.listener = net.createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
+      this.accepted++;
       const server = net.connect({ ...target, noDelay: true });
       this.forward(client, server, there, (request) => this.intercept(request, client, server));
       this.forward(server, client, back, () => false);

@@ -3,8 +3,15 @@
 import { QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
 
-import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
+import {
+  afterPart,
+  type Commit,
+  type Committed,
+  type Condition,
+  type KeyChange,
+} from "../service.ts";
 import { contentsOf, pathOf, readState } from "./files.ts";
+import { withoutLocks } from "./locks.ts";
 
 interface FileChange {
   readonly path: string;
@@ -39,8 +46,7 @@ export async function commit(
     const isPartial = deleted > 0;
     const changing = changeFile(cell, { ...file, revision: condition?.revision, sequencer });
     const result = await changing.catch((error: unknown): never => {
-      const isCertain = error instanceof QuorateError && error.outcome === "never";
-      throw isPartial && isCertain ? new QuorateError(error.code, error.message, "unknown") : error;
+      throw isPartial ? afterPart(error) : error;
     });
     if (result.type === "lost") return { ...result, isPartial };
     if (result.type !== "committed") return result;
@@ -68,7 +74,7 @@ async function filesOf(
     const isFile = (await cell.read(path))?.stat.isDirectory === false;
     return isFile ? [{ path, contents: undefined }] : [];
   }
-  const { entries } = await readState(cell, change.keys);
+  const { entries } = await withoutLocks(cell, await readState(cell, change.keys));
   return entries.map(({ key }) => ({ path: pathOf(key), contents: undefined }));
 }
 

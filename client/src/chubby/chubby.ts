@@ -116,6 +116,10 @@ export class ChubbyService implements Service {
     return Promise.reject(new QuorateError("refused", reason));
   }
 
+  async ping(): Promise<void> {
+    await this.cell.lockStatus("/");
+  }
+
   close(): Promise<void> {
     return this.cell.close();
   }

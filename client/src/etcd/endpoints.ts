@@ -35,6 +35,8 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** Whether the process may end before the call. Default false. */
   readonly isBackground?: boolean;
+  /** No further attempt begins after it has aborted. */
+  readonly signal?: AbortSignal;
 }
 
 /** An open connection, with the metadata for its calls. */
@@ -92,7 +94,7 @@ export class Endpoints {
     fields: Partial<Request>,
     options: CallOptions = {},
   ): Promise<Response> {
-    const { mayRepeat = method.isRead, isBackground = false } = options;
+    const { mayRepeat = method.isRead, isBackground = false, signal } = options;
     const { timeoutMs = this.options.timeoutMs } = options;
     const message = method.request.create(fields);
     const deadline = performance.now() + timeoutMs;
@@ -115,7 +117,7 @@ export class Endpoints {
       isUnknown ||= type === "unknown";
       throw new NodeFailure(type, reason);
     };
-    return this.connections.run(attempt, { effect, deadline, isBackground });
+    return this.connections.run(attempt, { effect, deadline, isBackground, signal });
   }
 
   /**

@@ -15,10 +15,12 @@ import type {
   Session,
   State,
 } from "../service.ts";
+import { deletePrefix } from "./delete-prefix.ts";
 import { Endpoints, type EndpointsOptions } from "./endpoints.ts";
 import { readLocks } from "./lock-queue.ts";
-import { entryOf, isAt, operationOf, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
+import { entryOf, isAt, operationOf, rangeOf } from "./messages.ts";
 import { openSession } from "./session.ts";
+import { transact } from "./transaction.ts";
 import { follow } from "./watch.ts";
 
 const RETRY_MS = 1000;
@@ -39,24 +41,12 @@ export class Etcd implements Service {
   }
 
   async commit({ changes, conditions = [], place }: Commit): Promise<Committed> {
-    const held = place && isAt("createRevision", place.proof, place.token);
-    const unchanged = conditions.map(({ key, revision }) => isAt("modRevision", key, revision));
-    const { header, succeeded, responses } = await this.endpoints.call(METHODS.txn, {
-      compare: held === undefined ? unchanged : [held, ...unchanged],
-      success: changes.map(operationOf),
-      // Tells a lost lock from a conflict.
-      failure: place === undefined ? [] : [rangeOperation(rangeOf(place.proof))],
-    });
-    if (succeeded) {
-      const deleted = responses.map(({ response }) => {
-        return response?.type === "responseDeleteRange" ? response.value.deleted : 0;
-      });
-      const sum = deleted.reduce((all, each) => all + each, 0);
-      return { type: "committed", revision: header?.revision ?? 0, deleted: sum };
+    const [first] = changes;
+    if (first?.type === "delete" && typeof first.keys !== "string") {
+      return deletePrefix(this.endpoints, first.keys.prefix, place);
     }
-    const isHeld =
-      place === undefined || rangeIn(responses[0]).kvs[0]?.createRevision === place.token;
-    return { type: isHeld ? "conflict" : "lost" };
+    const unchanged = conditions.map(({ key, revision }) => isAt("modRevision", key, revision));
+    return transact(this.endpoints, unchanged, changes.map(operationOf), place);
   }
 
   openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
@@ -94,6 +84,11 @@ export class Etcd implements Service {
   async members(): Promise<readonly ClusterMember[]> {
     const { members } = await this.endpoints.call(METHODS.memberList, {});
     return members.map(({ name, clientUrls }) => ({ name, urls: clientUrls }));
+  }
+
+  /** It needs no permission, and a node without a leader rejects it like all calls of this client. */
+  async ping(signal: AbortSignal): Promise<void> {
+    await this.endpoints.call(METHODS.memberList, {}, { signal, isBackground: true });
   }
 
   close(): Promise<void> {

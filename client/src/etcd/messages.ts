@@ -54,10 +54,14 @@ export function putOf(
   return { request: { type: "requestPut", value: put } };
 }
 
+export function deleteOf(range: KeyRange): RequestOpMessage {
+  return {
+    request: { type: "requestDeleteRange", value: deleteRangeRequestMessage.create(range) },
+  };
+}
+
 export function operationOf(change: KeyChange): RequestOpMessage {
-  if (change.type === "put") return putOf(change.key, change.value);
-  const value = deleteRangeRequestMessage.create(rangeOf(change.keys));
-  return { request: { type: "requestDeleteRange", value } };
+  return change.type === "put" ? putOf(change.key, change.value) : deleteOf(rangeOf(change.keys));
 }
 
 export function rangeOperation(fields: Partial<RangeRequestMessage>): RequestOpMessage {

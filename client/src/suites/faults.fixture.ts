@@ -19,7 +19,7 @@ interface Setting {
   readonly client: (...nodes: readonly string[]) => Quorate;
 }
 
-async function begin(t: TestContext, start: () => Promise<FaultyCluster>): Promise<Setting> {
+export async function begin(t: TestContext, start: () => Promise<FaultyCluster>): Promise<Setting> {
   const cluster = await start();
   const clients: Quorate[] = [];
   t.after(async () => {

@@ -8,16 +8,15 @@ import type { Lock, Quorate } from "../index.ts";
 import type { Queues } from "./queues.fixture.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
-const tryLock = (q: Quorate, shared = false) =>
-  q.lock("job", () => "free", { ifFree: true, shared });
-const BUSY = { code: "busy", outcome: "never" };
+const tryLock = async (q: Quorate, shared = false) =>
+  (await q.tryLock("job", () => {}, { shared })).isAcquired ? "free" : "busy";
 
 export function testHolders(server: string, start: StartServer, queues: Queues): void {
   test(`${server}: a holder's signal aborts when its lock is removed, and the next holder waits for the lock-delay`, async (t) => {
     const { address, client } = await start(t);
     const work = async ({ signal }: Lock): Promise<void> => {
       await Promise.all([once(signal, "abort"), queues.revoke(address, "job")]);
-      await assert.rejects(tryLock(client()), BUSY);
+      assert.equal(await tryLock(client()), "busy");
     };
     await assert.rejects(client().lock("job", work, { delay: 10 }), { code: "lost" });
   });
@@ -45,7 +44,7 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
         if (cause === "close") void a.close();
         else stop.abort();
         assert.ok(signal.aborted);
-        await assert.rejects(tryLock(b), BUSY);
+        assert.equal(await tryLock(b), "busy");
         await put("last", "written");
       };
       await a.lead("job", work, { signal: stop.signal });
@@ -82,9 +81,9 @@ export function testHolders(server: string, start: StartServer, queues: Queues):
     const work = async (): Promise<void> => {
       const [both] = await q.lock("job", () => q.locks("job"), { shared: true });
       assert.deepEqual([both?.isShared, both?.holders.length, both?.waiting], [true, 2, 0]);
-      await assert.rejects(tryLock(q), BUSY);
+      assert.equal(await tryLock(q), "busy");
     };
     await q.lock("job", work, { shared: true, delay: 1 });
-    await q.lock("job", () => assert.rejects(tryLock(q, true), BUSY));
+    await q.lock("job", async () => assert.equal(await tryLock(q, true), "busy"));
   });
 }

@@ -23,7 +23,7 @@ export const KEY_QUEUES: Queues = {
   },
   async revoke(address, name) {
     await using q = connect(address);
-    await q.delete({ prefix: `${name}/` });
+    for (const { id } of (await q.locks(name))[0]!.holders) await q.delete(id);
   },
 };
 

@@ -3,10 +3,12 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
-import type { TestContext } from "node:test";
+import { after, type TestContext } from "node:test";
 
 import { nodeSettings, RunningNode } from "@quorate/server";
+import { atEnd } from "@quorate/testkit/cleanup";
 import { EtcdCluster } from "@quorate/testkit/peers/etcd";
+import { TcpProxy } from "@quorate/testkit/proxy";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 import { Cluster } from "quorate/testing";
 
@@ -101,18 +103,23 @@ async function startCluster(
   };
 }
 
-/** Apache ZooKeeper, from Debian's package. */
-export async function startZooKeeper(t: TestContext): Promise<Server> {
+/** Starts one server of Apache ZooKeeper for the tests of a file, since Java starts slowly. Each test has a chroot. */
+export function sharedZooKeeper(): StartServer {
   const server = new Ensemble({ apache: "3.8", size: 1 });
-  await server.start();
-  const started = serverAt(t, `zookeeper://${server.servers}`, () => server.stop());
-  await started.client({ timeoutMs: 60_000 }).get("ready");
-  return started;
+  let starting: Promise<void> | undefined;
+  let tests = 0;
+  after(() => server.stop());
+  return async (t) => {
+    await (starting ??= server.start());
+    const started = serverAt(t, `zookeeper://${server.servers}/test-${++tests}`, async () => {});
+    await started.client({ timeoutMs: 60_000 }).get("ready");
+    return started;
+  };
 }
 
 function serverAt(t: TestContext, address: string, stop: () => Promise<void>): Server {
   const clients: Quorate[] = [];
-  t.after(async () => {
+  atEnd(t, async () => {
     await Promise.all(clients.map((client) => client.close()));
     await stop();
   });
@@ -141,4 +148,38 @@ export async function startEtcdCluster(): Promise<FaultyCluster> {
     cut: (name) => Promise.resolve(cluster.process(name).pause()),
     stop: () => cluster.stop(),
   };
+}
+
+/** Three servers of Apache ZooKeeper. */
+export async function startZooKeeperEnsemble(): Promise<FaultyCluster> {
+  const ensemble = new Ensemble({ apache: "3.8" });
+  await ensemble.start();
+  return {
+    nodes: ensemble.ids.map(String),
+    endpoints: ensemble.servers.split(",").map((server) => `zookeeper://${server}`),
+    leader: async () => String(await ensemble.leader()),
+    crash: (name) => ensemble.kill(Number(name)),
+    restart: async (name) => {
+      await ensemble.kill(Number(name));
+      ensemble.launch(Number(name));
+      await ensemble.serves();
+    },
+    cut: (name) => Promise.resolve(ensemble.signal(Number(name), "SIGSTOP")),
+    stop: () => ensemble.stop(),
+  };
+}
+
+/** A proxy in front of a server, and a client that uses it. Both are closed after the test. */
+export async function startProxy(
+  t: TestContext,
+  address: string,
+): Promise<TcpProxy & { client: Quorate }> {
+  const [host, port] = address.replace(/^\w+:\/\//, "").split(/[:/]/);
+  const proxy = await TcpProxy.open({ host: host!, port: Number(port) });
+  const client = connect(address.replace(`${host}:${port}`, proxy.address));
+  atEnd(t, async () => {
+    await client.close();
+    await proxy.close();
+  });
+  return Object.assign(proxy, { client });
 }

@@ -26,9 +26,19 @@ import {
 
 import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
+import { isData } from "../queue.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../service.ts";
 import type { EnsembleSession } from "./session.ts";
-import { expectOk, isMissing, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
+import {
+  expectOk,
+  isMissing,
+  keyOf,
+  pathOf,
+  readNodes,
+  readOne,
+  refusal,
+  type TreeNode,
+} from "./tree.ts";
 
 /** The longest request that servers accept by default. */
 const MOST_BYTES = 1_048_575;
@@ -112,7 +122,7 @@ class Attempt {
 
   /** Adds the checks of a condition. False if it does not hold. */
   private async require({ key, revision }: Condition): Promise<boolean> {
-    const path = pathOf(key);
+    const path = pathOf(this.session, key);
     const parent = parentOf(path)!;
     // Before the node is read, so that a later creation is noticed.
     if (!this.parents.has(parent)) this.parents.set(parent, await this.directory(parent));
@@ -133,15 +143,16 @@ class Attempt {
     if (change.type === "delete") {
       const { nodes } = await readNodes(this.session, change.keys);
       for (const node of nodes) {
-        const below = `${node.path.slice(1)}/`;
+        const key = keyOf(this.session, node.path);
+        if (typeof change.keys !== "string" && !isData({ key })) continue;
         this.delete(
           node,
-          all.some((each) => each.type === "put" && each.key.startsWith(below)),
+          all.some((each) => each.type === "put" && each.key.startsWith(`${key}/`)),
         );
       }
       return;
     }
-    const path = pathOf(change.key);
+    const path = pathOf(this.session, change.key);
     const data = Buffer.from(bytesOfValue(change.value)).toString("latin1");
     const node = await readOne(this.session, path);
     if (node !== undefined && !this.isEphemeral) {

@@ -1,189 +1,148 @@
-/**
- * A session of ZooKeeper as a lease. The lock is a queue of ephemeral nodes below its name, as that of Curator's
- * `InterProcessMutex`. The zxid of the node's creation is the fencing token.
- */
+/** A lease on ZooKeeper: some ephemeral nodes of a shared session. The session outlasts the lease, so the lease deletes them itself. */
 
 import { randomUUID } from "node:crypto";
 
-import { hasCode, QuorateError } from "@quorate/calls";
+import { pause, QuorateError } from "@quorate/calls";
 import {
   childOf,
-  Code,
-  create,
-  EPHEMERAL,
   read,
   readChildren,
+  readEphemerals,
   readStat,
-  SEQUENTIAL,
+  remove,
   sync,
 } from "@quorate/zookeeper/client";
 
-import { type Keys, textOf } from "../keys.ts";
-import { busy, lockKeyName, queuesOf, statusOf, waitsFor } from "../queue.ts";
-import type { LockRequest, LockStatus, Place, Session } from "../service.ts";
-import { anyOf } from "../signals.ts";
-import { lostLease, lostLock, Validity } from "../validity.ts";
-import { commit, makeDirectory } from "./changes.ts";
-import { type EnsembleOptions, EnsembleSession } from "./session.ts";
-import { isMissing, pathOf, readNodes, refusal } from "./tree.ts";
+import { isData, lockKeyName } from "../queue.ts";
+import type { LockRequest, Place, Session } from "../service.ts";
+import { anyOf, atMost } from "../signals.ts";
+import { lostLease, lostLock } from "../validity.ts";
+import { commit } from "./changes.ts";
+import { deletionOf, enterQueue } from "./lock-queue.ts";
+import type { EnsembleSession } from "./session.ts";
+import type { SharedSession } from "./shared-session.ts";
+import { expectOk, isMissing, keyOf, pathOf } from "./tree.ts";
 
-/** The names that Curator and kazoo give to the nodes of a lock. */
-const IN_QUEUE = /(?:-lock-|__lock__)(\d{10})$/;
+/** `end` waits this long. The deletions go on afterwards. */
+const END_MS = 2000;
+const RETRY_MS = 200;
 const READ = { mayRepeat: true };
 
 export class ZooKeeperLease implements Session {
-  private readonly validity = new Validity();
+  /** Aborts at a loss of the session or of the lock, and at the end. */
+  readonly signal: AbortSignal;
+  private readonly shared: SharedSession;
   private readonly session: EnsembleSession;
+  private readonly loss = new AbortController();
+  /** Of the nodes that may have been created. That of a lock lacks its number. */
+  private readonly paths = new Set<string>();
+  /** Calls that may still create nodes. */
+  private readonly running = new Set<Promise<unknown>>();
+  private ended: Promise<void> | undefined;
 
-  static async open(
-    options: EnsembleOptions,
-    ttlSeconds: number,
-    graceSeconds: number,
-  ): Promise<Session> {
-    const lease = new ZooKeeperLease(options, ttlSeconds, graceSeconds);
-    try {
-      await lease.session.call(sync("/"), READ);
-      return lease;
-    } catch (error) {
-      await lease.end();
-      throw error;
-    }
-  }
-
-  private constructor(options: EnsembleOptions, ttlSeconds: number, graceSeconds: number) {
-    this.session = new EnsembleSession(
-      options,
-      ttlSeconds * 1000,
-      {
-        onRenewed: (askedAt, sessionMs) => this.validity.renew(askedAt, sessionMs),
-        onExpired: () => this.validity.end(),
-      },
-      graceSeconds * 1000,
-    );
-  }
-
-  get signal(): AbortSignal {
-    return this.validity.signal;
+  /** @param shared - Has counted this lease. */
+  constructor(shared: SharedSession) {
+    this.shared = shared;
+    this.session = shared.ensemble;
+    this.signal = anyOf(this.loss.signal, shared.validity.signal).signal;
   }
 
   get isCertain(): boolean {
-    return this.validity.isCertain;
+    return this.shared.validity.isCertain && !this.signal.aborted;
   }
 
   async put(key: string, value: string | Uint8Array): Promise<number> {
+    const path = pathOf(this.session, key);
     const changes = [{ type: "put", key, value } as const];
-    try {
-      const result = await commit(this.session, { changes }, true);
-      return result.type === "committed" ? result.revision : 0;
-    } catch (error) {
-      throw this.isCertain || !(error instanceof QuorateError) ? error : lostLease(error.outcome);
-    }
+    const result = await this.create(path, () => commit(this.session, { changes }, true));
+    return result.type === "committed" ? result.revision : 0;
   }
 
   async acquire(request: LockRequest): Promise<Place> {
-    const { name, signal } = request;
-    try {
-      const place = await this.wait(request, anyOf(signal, this.signal).signal);
-      const end = (): void => this.validity.end();
-      // A holder that cannot watch its node is not certain of the lock.
-      this.deletionOf(place.proof).then(end, end);
-      return place;
-    } catch (error) {
-      throw this.isCertain && !(error instanceof Gone) ? error : lostLock(name);
-    }
+    const name = `${lockKeyName(randomUUID(), request.isShared)}-lock-`;
+    const start = childOf(pathOf(this.session, request.name), name);
+    const { signal } = anyOf(request.signal, this.signal);
+    const entering = this.create(start, () =>
+      enterQueue(this.session, { ...request, signal }, start),
+    );
+    const place = await entering.catch((error: unknown): never => {
+      throw this.isCertain ? error : lostLock(request.name);
+    });
+    const lose = (): void => this.loss.abort(lostLease());
+    // A holder that cannot watch its node is not certain of the lock.
+    deletionOf(this.session, place.proof, this.signal).then(lose, lose);
+    return place;
   }
 
   end(): Promise<void> {
-    this.validity.end();
-    return this.session.close();
+    if (this.ended === undefined) {
+      this.ended = atMost(END_MS, this.deleteAll());
+      this.loss.abort(lostLease());
+      this.shared.leave();
+    }
+    return this.ended;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.end();
   }
 
-  private async wait(request: LockRequest, stop: AbortSignal): Promise<Place> {
-    const { value, isShared, ifFree } = request;
-    const directory = pathOf(request.name);
-    const id = randomUUID();
-    let own: string | undefined;
-    for (;;) {
-      const queue = await this.queue(directory);
-      const at = queue.findIndex((name) => name.includes(id));
-      if (at < 0 && own !== undefined) throw new Gone();
-      if (at < 0) {
-        await this.enter(directory, `${lockKeyName(id, isShared)}-lock-`, value);
-        continue;
-      }
-      own = childOf(directory, queue[at]!);
-      const earlier = queue.slice(0, at).map((name) => childOf(directory, name));
-      const previous = earlier.findLast((path) => waitsFor(isShared, path));
-      if (previous === undefined) return { token: await this.createdAt(own), proof: own };
-      if (ifFree) throw busy(request.name);
-      stop.throwIfAborted();
-      const event = this.session.event(previous, stop, false);
-      const found = await this.session.call(read("exists", previous, true), READ);
-      if (!isMissing(found)) await event;
-    }
+  private async create<T>(path: string, call: () => Promise<T>): Promise<T> {
+    if (!this.isCertain) throw lostLease();
+    this.paths.add(path);
+    this.shared.owners.set(path, this);
+    const result = call();
+    this.running.add(result);
+    return result
+      .catch((error: unknown): never => {
+        throw this.isCertain || !(error instanceof QuorateError) ? error : lostLease(error.outcome);
+      })
+      .finally(() => this.running.delete(result));
   }
 
-  /** Resolves when the node is gone, or the lease has ended. */
-  private async deletionOf(path: string): Promise<void> {
-    const options = { ...READ, isBackground: true };
-    while (!this.signal.aborted) {
-      const event = this.session.event(path, this.signal, true);
-      try {
-        if (isMissing(await this.session.call(read("exists", path, true), options))) return;
-        await event;
-      } catch (error) {
-        // The lease decides how long the lock outlasts an outage.
-        if (!hasCode(error, "unavailable")) throw error;
-      }
-    }
+  /** Tries until the nodes are gone, or the session with them. */
+  private async deleteAll(): Promise<void> {
+    await Promise.allSettled(this.running);
+    await Promise.all(
+      Array.from(this.paths, async (path) => {
+        while (this.owns(path) && !this.session.isClosed) {
+          await this.delete(path).catch(() => pause(RETRY_MS, { isBackground: true }));
+        }
+      }),
+    );
+    if (this.session.isClosed) await this.session.close();
   }
 
-  /** Names of the nodes of the lock, in their order. */
-  private async queue(directory: string): Promise<readonly string[]> {
-    const reply = await this.session.call(read("getChildren2", directory), READ);
-    if (isMissing(reply)) return [];
-    const numberOf = (name: string): number => Number(IN_QUEUE.exec(name)?.[1]);
-    return readChildren(reply.body)
-      .filter((name) => IN_QUEUE.test(name))
-      .toSorted((a, b) => numberOf(a) - numberOf(b));
+  /** Gives up the path, unless it has to be tried again. */
+  private async delete(path: string): Promise<void> {
+    const key = keyOf(this.session, path);
+    if (!isData({ key })) await this.deleteUnique(path);
+    else if (!(await this.shared.deletions.run(() => this.deleteKey(path, key)))) return;
+    if (this.owns(path)) this.shared.owners.delete(path);
   }
 
-  private async enter(directory: string, name: string, value: string): Promise<void> {
-    const data = Buffer.from(value).toString("latin1");
-    const node = create(childOf(directory, name), { data, flags: EPHEMERAL | SEQUENTIAL });
-    try {
-      const { code } = await this.session.call(node, { mayRepeat: false });
-      if (code === Code.noNode) await makeDirectory(this.session, directory);
-      else if (code !== Code.ok) throw refusal(code);
-    } catch (error) {
-      // If it is unknown whether there is a node, the queue tells it.
-      if (!(error instanceof QuorateError && error.outcome === "unknown")) throw error;
-    }
+  /** A creation with an unknown outcome is over after the `sync`. It may have been repeated, so there can be several nodes. */
+  private async deleteUnique(start: string): Promise<void> {
+    const [, own] = await this.session.callAll([sync(start), readEphemerals(start)], READ);
+    expectOk(own);
+    for (const path of readChildren(own.body))
+      isMissing(await this.session.call(remove(path), READ));
   }
 
-  private async createdAt(path: string): Promise<number> {
-    const reply = await this.session.call(read("exists", path), READ);
-    if (isMissing(reply)) throw new Gone();
-    return readStat(reply.body).czxid;
-  }
-}
-
-export async function readLocks(
-  session: EnsembleSession,
-  names: Keys,
-): Promise<readonly LockStatus[]> {
-  const { nodes } = await readNodes(session, queuesOf(names));
-  const contenders = nodes
-    .filter(({ path }) => IN_QUEUE.test(path))
-    .map(({ path, data = "", stat }) => {
-      return { key: path.slice(1), token: stat.czxid, value: textOf(Buffer.from(data, "latin1")) };
+  /** Another lease may take the key over at any time, and keeps it then. False after a conflict. */
+  private async deleteKey(path: string, key: string): Promise<boolean> {
+    const reads = [sync(path), read("exists", path), readEphemerals(path)] as const;
+    const [, node, own] = await this.session.callAll(reads, READ);
+    expectOk(own);
+    if (isMissing(node) || !readChildren(own.body).includes(path) || !this.owns(path)) return true;
+    const { type } = await commit(this.session, {
+      changes: [{ type: "delete", keys: key }],
+      conditions: [{ key, revision: readStat(node.body).mzxid }],
     });
-  return statusOf(names, contenders);
-}
+    return type === "committed";
+  }
 
-/** The node of this client was deleted. */
-class Gone extends Error {}
+  private owns(path: string): boolean {
+    return this.shared.owners.get(path) === this;
+  }
+}

@@ -22,6 +22,8 @@ import {
 export interface EnsembleOptions {
   /** `host:port`. */
   readonly endpoints: readonly string[];
+  /** The path below which the keys are, such as `/app`; empty for the whole tree. */
+  readonly chroot: string;
   readonly tls: ClientTls | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
@@ -41,6 +43,8 @@ export interface CallOptions {
   readonly mayRepeat: boolean;
   /** Whether the process may end before the call. Default false. */
   readonly isBackground?: boolean;
+  /** No further attempt begins after it has aborted. */
+  readonly signal?: AbortSignal;
 }
 
 interface Route {
@@ -76,7 +80,7 @@ export class EnsembleSession {
   private key: SessionKey | undefined;
   private lastZxid = 0;
   private isKept = false;
-  private waiting: Waiting[] = [];
+  private readonly waiting = new Set<Waiting>();
 
   constructor(
     options: EnsembleOptions,
@@ -92,6 +96,14 @@ export class EnsembleSession {
     this.connections = new Connections(failover, (endpoint) => this.open(endpoint));
   }
 
+  get chroot(): string {
+    return this.options.chroot;
+  }
+
+  get isClosed(): boolean {
+    return this.closing.signal.aborted;
+  }
+
   /**
    * Resolves to the reply, which can have an error code.
    * @throws QuorateError
@@ -103,7 +115,7 @@ export class EnsembleSession {
   /** The same for several operations, which one server executes in their order. */
   async callAll<const Operations extends readonly Operation[]>(
     operations: Operations,
-    { mayRepeat, isBackground = false }: CallOptions,
+    { mayRepeat, isBackground = false, signal }: CallOptions,
   ): Promise<{ readonly [Index in keyof Operations]: Reply }> {
     const { timeoutMs } = this.options;
     const deadline = performance.now() + timeoutMs;
@@ -115,7 +127,7 @@ export class EnsembleSession {
       return replyWithin(waitMs, connection, Promise.all(requests));
     };
     const effect = mayRepeat ? "none" : "once";
-    const replies = await this.connections.run(attempt, { effect, deadline, isBackground });
+    const replies = await this.connections.run(attempt, { effect, deadline, isBackground, signal });
     for (const { zxid } of replies) this.lastZxid = Math.max(this.lastZxid, zxid);
     // There is one for each operation.
     return replies as { readonly [Index in keyof Operations]: Reply };
@@ -132,11 +144,14 @@ export class EnsembleSession {
       const awaited = isBackground ? undefined : setInterval(() => {}, MOST_MS);
       const end = (): void => {
         clearInterval(awaited);
+        this.waiting.delete(waiting);
         signal.removeEventListener("abort", end);
         resolve();
       };
-      this.waiting.push({ path, resolve: end });
+      const waiting = { path, resolve: end };
+      this.waiting.add(waiting);
       signal.addEventListener("abort", end, { once: true });
+      if (signal.aborted) end();
     });
   }
 
@@ -222,11 +237,8 @@ export class EnsembleSession {
   }
 
   private wake(path?: string): void {
-    const { waiting } = this;
-    this.waiting = [];
-    for (const each of waiting) {
+    for (const each of this.waiting) {
       if (path === undefined || path.startsWith(each.path)) each.resolve();
-      else this.waiting.push(each);
     }
   }
 }

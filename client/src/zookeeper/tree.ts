@@ -1,5 +1,5 @@
 /**
- * Keys in the tree of an ensemble: the key `a/b` is the node `/a/b`. Nodes without data are directories and no keys, so a key
+ * Keys in the tree of an ensemble: the key `a/b` is the node `/a/b` below the chroot. Nodes without data are directories and no keys, so a key
  * can exist without those above it.
  */
 
@@ -31,23 +31,29 @@ const SYSTEM = "/zookeeper";
 const READ = { mayRepeat: true };
 
 /** @throws QuorateError for a key that cannot be a path */
-export function pathOf(key: string): string {
+export function pathOf({ chroot }: EnsembleSession, key: string): string {
   checkKey(key);
-  const path = `/${key}`;
+  const path = `${chroot}/${key}`;
   if (isValidPath(path)) return path;
   const rule = "a key is a path without its first slash, such as a/b";
   throw new QuorateError("refused", `"${key}" cannot be a node in ZooKeeper: ${rule}`);
 }
 
+export function keyOf({ chroot }: EnsembleSession, path: string): string {
+  return path.slice(chroot.length + 1);
+}
+
 /** The node that contains all keys with a prefix. */
-export function directoryOf(prefix: string): string {
+export function directoryOf(session: EnsembleSession, prefix: string): string {
   const slash = prefix.lastIndexOf("/");
-  return slash < 0 ? ROOT : pathOf(prefix.slice(0, slash));
+  return slash < 0 ? session.chroot || ROOT : pathOf(session, prefix.slice(0, slash));
 }
 
 export async function readState(session: EnsembleSession, keys: Keys): Promise<State> {
   const { revision, nodes } = await readNodes(session, keys);
-  const entries = nodes.map(entryOf).toSorted((a, b) => (a.key < b.key ? -1 : 1));
+  const entries = nodes
+    .map((node) => entryOf(session, node))
+    .toSorted((a, b) => (a.key < b.key ? -1 : 1));
   return { revision, entries };
 }
 
@@ -57,14 +63,14 @@ export async function readNodes(
   keys: Keys,
 ): Promise<{ readonly revision: number; readonly nodes: readonly TreeNode[] }> {
   if (typeof keys === "string") {
-    const path = pathOf(keys);
+    const path = pathOf(session, keys);
     const [{ zxid }, found] = await session.callAll([sync(path), read("getData", path)], READ);
     const node = nodeIn(path, found);
     return { revision: zxid, nodes: node?.data === undefined ? [] : [node] };
   }
-  const directory = directoryOf(keys.prefix);
+  const directory = directoryOf(session, keys.prefix);
   const { zxid } = await session.call(sync(directory), READ);
-  const nodes = await readBelow(session, directory, `/${keys.prefix}`);
+  const nodes = await readBelow(session, directory, `${session.chroot}/${keys.prefix}`);
   return { revision: zxid, nodes: nodes.filter(({ data }) => data !== undefined) };
 }
 
@@ -105,9 +111,9 @@ async function readTree(
   return node.stat.numChildren === 0 ? [node] : [node, ...(await readBelow(session, path, prefix))];
 }
 
-function entryOf({ path, data = "", stat }: TreeNode): Entry {
+function entryOf(session: EnsembleSession, { path, data = "", stat }: TreeNode): Entry {
   const bytes = Buffer.from(data, "latin1");
-  return { key: path.slice(1), value: textOf(bytes), bytes, revision: stat.mzxid };
+  return { key: keyOf(session, path), value: textOf(bytes), bytes, revision: stat.mzxid };
 }
 
 /** Whether the node does not exist. @throws QuorateError for other errors */

@@ -4,7 +4,7 @@
  */
 
 import { pause, QuorateError } from "@quorate/calls";
-import { childOf, read, readNode, watchTree } from "@quorate/zookeeper/client";
+import { childOf, read, readNode, ROOT, sync, watchTree } from "@quorate/zookeeper/client";
 
 import type { Keys } from "../keys.ts";
 import type {
@@ -18,8 +18,10 @@ import type {
   State,
 } from "../service.ts";
 import { commit } from "./changes.ts";
-import { readLocks, ZooKeeperLease } from "./lease.ts";
+import { ZooKeeperLease } from "./lease.ts";
+import { readLocks } from "./lock-queue.ts";
 import { type EnsembleOptions, EnsembleSession } from "./session.ts";
+import { SharedSessions } from "./shared-session.ts";
 import { directoryOf, expectOk, isMissing, readState } from "./tree.ts";
 
 /** Nothing depends on the session for calls. */
@@ -30,11 +32,11 @@ const READ = { mayRepeat: true };
 export class ZooKeeper implements Service {
   readonly hasLockDelay = false;
   readonly hasSnapshots = false;
-  private readonly options: EnsembleOptions;
+  private readonly leased: SharedSessions;
   private readonly session: EnsembleSession;
 
   constructor(options: EnsembleOptions) {
-    this.options = options;
+    this.leased = new SharedSessions(options);
     this.session = new EnsembleSession(options, SESSION_MS);
   }
 
@@ -46,8 +48,8 @@ export class ZooKeeper implements Service {
     return commit(this.session, changes);
   }
 
-  openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
-    return ZooKeeperLease.open(this.options, ttlSeconds, graceSeconds);
+  async openSession(ttlSeconds: number, graceSeconds = 0): Promise<Session> {
+    return new ZooKeeperLease(await this.leased.join(ttlSeconds, graceSeconds));
   }
 
   locks(names: Keys): Promise<readonly LockStatus[]> {
@@ -62,7 +64,7 @@ export class ZooKeeper implements Service {
   }
 
   async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<State, void, undefined> {
-    const directory = directoryOf(prefix);
+    const directory = directoryOf(this.session, prefix);
     let isFirst = true;
     while (!signal.aborted) {
       // Begins before the keys are read, so that no later change is missed.
@@ -93,7 +95,11 @@ export class ZooKeeper implements Service {
     });
   }
 
-  close(): Promise<void> {
-    return this.session.close();
+  async ping(signal: AbortSignal): Promise<void> {
+    expectOk(await this.session.call(sync(ROOT), { ...READ, signal, isBackground: true }));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.session.close(), this.leased.close()]);
   }
 }

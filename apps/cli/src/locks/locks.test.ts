@@ -27,11 +27,8 @@ test("commands under a lock", async (t) => {
         });
         const [pid, sequencer = ""] = (await holder.line(() => true)).split(" ");
         try {
-          const isBusy = () =>
-            assert.rejects(
-              q.lock("job", () => {}, { ifFree: true }),
-              { code: "busy" },
-            );
+          const isBusy = async () =>
+            assert.equal((await q.tryLock("job", () => {})).isAcquired, false);
           await isBusy();
           assert.match((await ask("lock", "ls", ...at)).stdout, /job +exclusive/);
           assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);

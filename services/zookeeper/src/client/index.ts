@@ -18,6 +18,7 @@ export {
   type Operation,
   operation,
   read,
+  readEphemerals,
   remove,
   SEQUENTIAL,
   setData,

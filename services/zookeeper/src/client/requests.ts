@@ -90,6 +90,11 @@ export function read(name: ReadName, path: string, isWatched: boolean = false): 
   });
 }
 
+/** The paths of this session's ephemeral nodes that begin with a prefix. The reply has the form of a list of children. */
+export function readEphemerals(prefix: string): Operation {
+  return operation(Read.getEphemerals, (out) => out.text(prefix));
+}
+
 /** A mode of {@link watchTree}. */
 const RECURSIVE = 1;
 

@@ -1,0 +1,133 @@
+/** Service discovery. Each instance has a key under a lease, with a random name and its address as the value. */
+
+import { randomUUID } from "node:crypto";
+
+import { pause, QuorateError } from "@quorate/calls";
+
+import { checkKey } from "./keys.ts";
+import type { LiveMap, OnChange } from "./live-map.ts";
+import type { Lease } from "./service.ts";
+import { anyOf } from "./signals.ts";
+
+export interface RegisterOptions {
+  /** Seconds from the loss of this process to that of its registration. A whole number, at least 2. Default 10. */
+  readonly ttl?: number;
+}
+
+/** An address in the list of a service. */
+export interface Registration {
+  /**
+   * Removes the address. If no node answers, it disappears after the `ttl`.
+   * @example
+   * await registration.end();
+   */
+  end(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** The current instances of a service. */
+export interface Discovery {
+  /** Sorted, and each one once. While no node answers, this is the last known list. */
+  readonly addresses: readonly string[];
+  /**
+   * Stops following the list.
+   * @example
+   * web.close();
+   */
+  close(): void;
+}
+
+/** The calls of the client that this file uses. */
+interface Calls {
+  get(key: string): Promise<string | undefined>;
+  lease(ttl: number): Promise<Lease>;
+  live(prefix: string, onChange: OnChange): Promise<LiveMap>;
+}
+
+interface Instance {
+  readonly lease: Lease;
+  readonly key: string;
+}
+
+const RETRY_MS = 500;
+
+export async function register(
+  client: Calls,
+  name: string,
+  address: string,
+  ttl: number,
+  closing: AbortSignal,
+): Promise<Registration> {
+  const prefix = prefixOf(name);
+  if (typeof address !== "string" || address === "") {
+    throw new TypeError("an address is a text and not empty");
+  }
+  const add = async (): Promise<Instance> => {
+    const lease = await client.lease(ttl);
+    const key = prefix + randomUUID();
+    try {
+      await lease.put(key, address);
+      return { lease, key };
+    } catch (error) {
+      await lease.end();
+      throw error;
+    }
+  };
+  let instance = await add();
+  const ending = new AbortController();
+  const { signal } = anyOf(closing, ending.signal);
+  const isOver = (): boolean => signal.aborted;
+  const maintain = async (): Promise<void> => {
+    while (!isOver()) {
+      const { lease, key } = instance;
+      await pause(1000 * ttl, { signal: lease.signal, isBackground: true });
+      if (isOver()) break;
+      try {
+        if (lease.signal.aborted) instance = await add();
+        // Another client may have deleted the key.
+        else if ((await client.get(key)) === undefined) await lease.put(key, address);
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error;
+        await pause(RETRY_MS, { signal, isBackground: true });
+      }
+    }
+    // It may have been added after the end.
+    await instance.lease.end();
+  };
+  void maintain();
+  const end = (): Promise<void> => {
+    ending.abort();
+    return instance.lease.end();
+  };
+  return { end, [Symbol.asyncDispose]: end };
+}
+
+export async function discover(
+  client: Calls,
+  name: string,
+  onChange: (addresses: readonly string[]) => void,
+): Promise<Discovery> {
+  const read = (): readonly string[] => Object.freeze([...new Set(live.values())].toSorted());
+  let addresses: readonly string[] | undefined;
+  const live: LiveMap = await client.live(prefixOf(name), () => {
+    const before = addresses;
+    // The first list is not read yet, and will include this change.
+    if (before === undefined) return;
+    const now = read();
+    if (now.length === before.length && now.every((each, index) => each === before[index])) return;
+    addresses = now;
+    onChange(now);
+  });
+  addresses = read();
+  return {
+    get addresses() {
+      return addresses!;
+    },
+    close: () => live.close(),
+  };
+}
+
+function prefixOf(name: string): string {
+  checkKey(name);
+  return `${name}.instances/`;
+}

@@ -1,0 +1,68 @@
+/**
+ * A semaphore is a lock for each permit, and one for the queue. Only the holder of the queue's lock competes for permits, so
+ * they are granted in the order of the calls, and only one client waits at all of them.
+ */
+
+import { checkKey } from "./keys.ts";
+import { Holder, type Locking, type LockOptions, type Work } from "./lock.ts";
+import { orAborted } from "./signals.ts";
+
+/** Those of a lock apply to the permit. */
+export type SemaphoreOptions = Omit<LockOptions, "shared">;
+
+/** While all permits are held, the first client in the queue has a lease for each one. */
+const MOST_PERMITS = 1000;
+
+export async function withPermit<T>(
+  locking: Locking,
+  name: string,
+  permits: number,
+  work: Work<T>,
+  options: SemaphoreOptions,
+): Promise<T> {
+  checkKey(name);
+  if (!Number.isInteger(permits) || permits < 1 || permits > MOST_PERMITS) {
+    throw new RangeError(`a semaphore has a whole number of permits from 1 to ${MOST_PERMITS}`);
+  }
+  const prefix = `${name}/permit-`;
+  const names = Array.from({ length: permits }, (_, index) => `${prefix}${index + 1}`);
+  const own = { ...options, shared: false };
+  const queue = await Holder.acquire(locking, `${name}/queue`, { ...own, delay: 0 });
+  let permit: Holder | undefined;
+  try {
+    const held = new Set((await locking.service.locks({ prefix })).map((lock) => lock.name));
+    for (const free of names.filter((each) => !held.has(each))) {
+      // Its lock-delay may not be over.
+      permit ??= await Holder.tryAcquire(locking, free, own);
+    }
+    permit ??= await firstOf(locking, names, own);
+  } finally {
+    await queue.release();
+  }
+  return permit.run(work);
+}
+
+/** Waits for all locks, and keeps the first one. */
+async function firstOf(
+  locking: Locking,
+  names: readonly string[],
+  options: LockOptions,
+): Promise<Holder> {
+  const attempts = names.map((name) => {
+    const stop = new AbortController();
+    return { stop, holder: Holder.acquire(locking, name, { ...options, signal: stop.signal }) };
+  });
+  const racing = Promise.race(attempts.map(({ holder }) => holder));
+  let first: Holder | undefined;
+  try {
+    first = await (options.signal ? orAborted(racing, options.signal) : racing);
+    return first;
+  } finally {
+    for (const { stop } of attempts) stop.abort();
+    // The next client in the queue must find the other permits free.
+    const releases = attempts.map(
+      async ({ holder }) => (await holder) === first || (await holder).release(),
+    );
+    await Promise.allSettled(releases);
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * A lock is a queue of ephemeral nodes below its name, as that of Curator's `InterProcessMutex`. The zxid of the node's creation is
+ * the fencing token.
+ */
+
+import { hasCode, QuorateError } from "@quorate/calls";
+import {
+  childOf,
+  Code,
+  create,
+  EPHEMERAL,
+  parentOf,
+  read,
+  readChildren,
+  readStat,
+  SEQUENTIAL,
+} from "@quorate/zookeeper/client";
+
+import { type Keys, textOf } from "../keys.ts";
+import { busy, queuesOf, statusOf, waitsFor } from "../queue.ts";
+import type { LockRequest, LockStatus, Place } from "../service.ts";
+import { lostLock } from "../validity.ts";
+import { makeDirectory } from "./changes.ts";
+import type { EnsembleSession } from "./session.ts";
+import { isMissing, keyOf, readNodes, refusal } from "./tree.ts";
+
+/** The names that Curator and kazoo give to the nodes of a lock. */
+const IN_QUEUE = /(?:-lock-|__lock__)(\d{10})$/;
+const READ = { mayRepeat: true };
+
+/**
+ * Creates a node, and waits until no earlier one excludes the request, or its signal aborts.
+ * @param start - The path of the node without its number. It is unique.
+ */
+export async function enterQueue(
+  session: EnsembleSession,
+  { name, value, isShared, ifFree, signal }: LockRequest,
+  start: string,
+): Promise<Place> {
+  for (let hasEntered = false; ;) {
+    const queue = await readQueue(session, parentOf(start)!);
+    signal.throwIfAborted();
+    const at = queue.findIndex((path) => path.startsWith(start));
+    if (at < 0 && hasEntered) throw lostLock(name);
+    if (at < 0) {
+      await createNode(session, start, value);
+      continue;
+    }
+    hasEntered = true;
+    const previous = queue.slice(0, at).findLast((path) => waitsFor(isShared, path));
+    if (previous === undefined) {
+      const reply = await session.call(read("exists", queue[at]!), READ);
+      if (isMissing(reply)) throw lostLock(name);
+      return { token: readStat(reply.body).czxid, proof: queue[at]! };
+    }
+    if (ifFree) throw busy(name);
+    await changeOf(session, previous, signal, false);
+  }
+}
+
+/** Resolves when the node is gone, or the signal aborts. */
+export async function deletionOf(
+  session: EnsembleSession,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      if (!(await changeOf(session, path, signal, true))) return;
+    } catch (error) {
+      // The lease decides how long the lock outlasts an outage.
+      if (!hasCode(error, "unavailable")) throw error;
+    }
+  }
+}
+
+export async function readLocks(
+  session: EnsembleSession,
+  names: Keys,
+): Promise<readonly LockStatus[]> {
+  const { nodes } = await readNodes(session, queuesOf(names));
+  const contenders = nodes
+    .filter(({ path }) => IN_QUEUE.test(path))
+    .map(({ path, data = "", stat }) => {
+      const value = textOf(Buffer.from(data, "latin1"));
+      return { key: keyOf(session, path), token: stat.czxid, value };
+    });
+  return statusOf(names, contenders);
+}
+
+/** Waits until a node may have changed. False at once if it does not exist. */
+async function changeOf(
+  session: EnsembleSession,
+  path: string,
+  signal: AbortSignal,
+  isBackground: boolean,
+): Promise<boolean> {
+  const event = session.event(path, signal, isBackground);
+  // `exists` would leave a watch on a missing node, for as long as the connection lasts.
+  const reply = await session.call(read("getData", path, true), { ...READ, isBackground });
+  if (isMissing(reply)) return false;
+  await event;
+  return true;
+}
+
+/** Paths of the nodes of the lock, in their order. */
+async function readQueue(session: EnsembleSession, directory: string): Promise<readonly string[]> {
+  const reply = await session.call(read("getChildren2", directory), READ);
+  if (isMissing(reply)) return [];
+  const numberOf = (name: string): number => Number(IN_QUEUE.exec(name)?.[1]);
+  return readChildren(reply.body)
+    .filter((name) => IN_QUEUE.test(name))
+    .toSorted((a, b) => numberOf(a) - numberOf(b))
+    .map((name) => childOf(directory, name));
+}
+
+async function createNode(session: EnsembleSession, start: string, value: string): Promise<void> {
+  const data = Buffer.from(value).toString("latin1");
+  const node = create(start, { data, flags: EPHEMERAL | SEQUENTIAL });
+  try {
+    const { code } = await session.call(node, { mayRepeat: false });
+    if (code === Code.noNode) await makeDirectory(session, parentOf(start)!);
+    else if (code !== Code.ok) throw refusal(code);
+  } catch (error) {
+    // If it is unknown whether there is a node, the queue tells it.
+    if (!(error instanceof QuorateError && error.outcome === "unknown")) throw error;
+  }
+}
