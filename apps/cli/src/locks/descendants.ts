@@ -22,15 +22,19 @@ export function newMark(): string {
   return `UNDER_QUORATE_LOCK_${randomBytes(8).toString("hex")}`;
 }
 
-/** Starts a process that has the mark, and further variables. */
+/**
+ * Starts a process that has the mark, and further variables.
+ * @param descriptors - Open files that it inherits, under the same numbers.
+ */
 export function withMark(
   mark: string,
   env: Readonly<Record<string, string>>,
+  descriptors: readonly number[],
   start: (options: SpawnOptions) => ChildProcess,
 ): ChildProcess {
   const file = openMark(mark);
   const below = Array.from({ length: MARK_DESCRIPTOR }, (_, index) =>
-    index < 3 ? "inherit" : "ignore",
+    index < 3 ? "inherit" : descriptors.includes(index) ? index : "ignore",
   );
   try {
     return start({

@@ -15,7 +15,13 @@ const LINUX = { skip: process.platform !== "linux" && "needs setsid and timeout"
 /** Runs a script that has the work as its arguments, until the work has begun. */
 async function start(t: TestContext, script: string, leaveBackground = false) {
   const file = path.join(temporaryDirectory(t), "state");
-  const job = new Job({ env: {}, killMs: 5000, leaveBackground, report: () => {} });
+  const job = new Job({
+    env: {},
+    inherited: { descriptors: [], ignoresHangup: false },
+    killMs: 5000,
+    leaveBackground,
+    report: () => {},
+  });
   const ended = job.run(["sh", "-c", script, "sh", "sh", "-c", WORK, file]);
   await until(() => fs.existsSync(file));
   return { job, state: ended.then(() => fs.readFileSync(file, "utf8")) };

@@ -6,11 +6,13 @@ import os from "node:os";
 
 import { EXIT } from "../errors.ts";
 import { Descendants, newMark, withMark } from "./descendants.ts";
+import { type Inherited, underNohup } from "./inherited.ts";
 import { startWatchdog } from "./watchdog.ts";
 
 export interface JobOptions {
   /** Further variables. */
   readonly env: Readonly<Record<string, string>>;
+  readonly inherited: Inherited;
   /** Time from SIGTERM to SIGKILL when the job must end. */
   readonly killMs: number;
   /** Whether the job ends with its command, unless it was stopped. */
@@ -34,12 +36,15 @@ export class Job {
   }
 
   /** Resolves when all processes have ended, to the command's exit status as a shell reports it. */
-  async run([file = "", ...args]: readonly string[]): Promise<number> {
-    const { env, killMs, leaveBackground, report } = this.options;
+  async run(command: readonly string[]): Promise<number> {
+    const { env, inherited, killMs, leaveBackground, report } = this.options;
+    const [file = "", ...args] = inherited.ignoresHangup ? underNohup(command) : command;
     const watchdog = startWatchdog(this.mark, killMs);
     let status: number;
     try {
-      this.child = withMark(this.mark, env, (options) => spawn(file, args, options));
+      this.child = withMark(this.mark, env, inherited.descriptors, (options) =>
+        spawn(file, args, options),
+      );
       watchdog.watch(this.processes.add(this.child));
       const [code, signal] = (await once(this.child, "exit")) as [number | null, NodeJS.Signals];
       status = code ?? 128 + os.constants.signals[signal];

@@ -64,7 +64,7 @@ function fromPs(mark: string): readonly ProcessRow[] {
 }
 
 /** The process may have ended, or may belong to another user. */
-function orEmpty(read: () => string): string {
+export function orEmpty(read: () => string): string {
   try {
     return read();
   } catch {

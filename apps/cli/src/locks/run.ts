@@ -8,6 +8,7 @@ import { connect, type Lock, type LockOptions, type Quorate } from "@quorate/cli
 import type { ClientFlags } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { findInherited } from "./inherited.ts";
 import { Job } from "./job.ts";
 import { findLock, type NamedLock, sequencerOf, statusOf } from "./named-lock.ts";
 
@@ -25,7 +26,9 @@ export interface HoldFlags extends ClientFlags {
 /** A command that ignores the loss of its lock is killed after half of the lock-delay, and at the latest after this time. */
 const KILL_MS = 5000;
 const RETRY_MS = 200;
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
+/** Their default action is right until the wait for the lock begins. */
+const STOPPING = ["SIGINT", "SIGTERM"] as const;
+const PASSED = ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 
 /** Runs a command under a lock, and resolves to its exit status. */
 export async function run(
@@ -62,6 +65,7 @@ class Candidate {
   private readonly terminal: Terminal;
   /** Ends the wait for the lock. */
   private readonly stopping = new AbortController();
+  private readonly inherited = findInherited();
   /** The last run of the command. */
   private job: Job | undefined;
 
@@ -80,19 +84,20 @@ class Candidate {
     const { wait } = this.flags;
     const q = connect(this.lock.url, this.lock.options);
     const timer = wait && setTimeout(() => this.giveUp(`after ${wait} s`), 1000 * wait);
+    for (const signal of PASSED) process.on(signal, this.onSignal);
     try {
       // A wrong address is reported. Later outages can have any length.
       await statusOf(this.lock).catch((error: unknown) => {
         if (!hasCode(error, "refused")) throw error;
       });
-      for (const signal of SIGNALS) process.on(signal, this.onSignal);
+      for (const signal of STOPPING) process.on(signal, this.onSignal);
       return await this.compete(q, repeats);
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code === "refused") throw error;
       throw new CliError({ code: "passing", reason: error.summary });
     } finally {
       clearTimeout(timer);
-      for (const signal of SIGNALS) process.off(signal, this.onSignal);
+      for (const signal of [...PASSED, ...STOPPING]) process.off(signal, this.onSignal);
       await q.close();
     }
   }
@@ -100,10 +105,15 @@ class Candidate {
   private async compete(q: Quorate, repeats: boolean): Promise<ExitStatus> {
     const { delay, ttl, value = "", shared = false, try: ifFree = false } = this.flags;
     const { signal } = this.stopping;
-    const options: LockOptions = { delay, value, shared, ifFree, signal, ...(ttl && { ttl }) };
+    const options: LockOptions = { delay, value, shared, signal, ...(ttl && { ttl }) };
+    const { name } = this.lock;
+    const work = (held: Lock): Promise<ExitStatus> => this.hold(held);
     for (;;) {
       try {
-        return await q.lock(this.lock.name, (held) => this.hold(held), options);
+        if (!ifFree) return await q.lock(name, work, options);
+        const tried = await q.tryLock(name, work, options);
+        if (tried.isAcquired) return tried.value;
+        throw new QuorateError("busy", `another process holds ${name}`);
       } catch (error) {
         if (!hasCode(error, "lost", "unavailable")) throw error;
         if (this.job !== undefined && !repeats) return EXIT.lockLost;
@@ -119,7 +129,8 @@ class Candidate {
     const sequencer = sequencerOf(this.lock, shared, token);
     const report = (text: string): void => this.terminal.warn(`quorate: ${text}`);
     const killMs = Math.min(KILL_MS, 500 * delay);
-    const job = new Job({ env: { QUORATE_SEQUENCER: sequencer }, killMs, leaveBackground, report });
+    const env = { QUORATE_SEQUENCER: sequencer };
+    const job = new Job({ env, inherited: this.inherited, killMs, leaveBackground, report });
     this.job = job;
     const onLoss = (): void => {
       job.end();
@@ -135,7 +146,9 @@ class Candidate {
   }
 
   private readonly onSignal = (signal: NodeJS.Signals): void => {
-    if (signal === "SIGUSR1" || signal === "SIGUSR2") return this.job?.forward(signal);
+    const isForCommand =
+      signal === "SIGHUP" ? this.inherited.ignoresHangup : signal.startsWith("SIGUSR");
+    if (isForCommand) return this.job?.forward(signal);
     this.giveUp(`at ${signal}`);
     this.job?.stop(signal === "SIGINT" ? signal : "SIGTERM");
   };
