@@ -71,7 +71,12 @@ export class TestNode {
     };
     const file = new URL("../../bin/node-worker.mjs", import.meta.url);
     // Options of the test's process, such as loaders, are not for the node.
-    const worker = new Worker(file, { workerData: plan, execArgv: [], env: {} });
+    // Neither are its settings. Other variables may hold the passwords of databases.
+    const variables = Object.entries(process.env).filter(
+      ([name]) => !/^(NODE|QUORATE)_/.test(name),
+    );
+    const env = Object.fromEntries(variables);
+    const worker = new Worker(file, { workerData: plan, execArgv: [], env });
     this.worker = worker;
     this.thread = worker;
     worker.on("message", (message: FromNode) => this.receive(message));
