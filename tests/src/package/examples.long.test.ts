@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, test, type TestContext } from "node:test";
 
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { run } from "@quorate/testkit/programs";
-import { temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -22,10 +23,13 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       const index = fs.readFileSync(path.join(EXAMPLES, "README.md"), "utf8");
       assert.ok(index.includes(`](${file})`), "the README lists it");
       const { packages, command, output } = instructionsIn(text);
+      if (command.includes("postgres://") && !PostgresServer.isInstalled)
+        return t.skip("needs PostgreSQL");
       const folder = temporaryDirectory(t);
       fs.writeFileSync(path.join(folder, file), text);
       for (const name of packages) provide(name, folder);
-      const ran = await run("sh", ["-c", `cd "$0" && exec ${command}`, folder], "", COMMAND_MS);
+      const script = `cd "$0" && ${await withDatabases(t, command)}`;
+      const ran = await run("sh", ["-c", script, folder], "", COMMAND_MS);
       assert.deepEqual([ran.status, ran.stdout], [0, output], ran.stderr);
     });
   }
@@ -40,10 +44,28 @@ function instructionsIn(text: string): { packages: string[]; command: string; ou
   return { packages, command, output: output.replaceAll(/^\/\/ ?/gm, "") };
 }
 
-/** Other packages are those of the workspaces. Quorate is copied, so that it finds its optional peers only in the folder. */
+/** Quorate is copied, so that it finds its optional peers only in the folder. Other packages are those of the workspaces. */
 function provide(name: string, folder: string): void {
   const target = path.join(folder, "node_modules", name);
+  if (name === "quorate") {
+    const options = { recursive: true, verbatimSymlinks: true };
+    return fs.cpSync(path.join(installed.directory, "node_modules"), path.dirname(target), options);
+  }
+  const source = path.join(ROOT, "node_modules", name);
+  if (fs.existsSync(target) || !fs.existsSync(source)) return;
   fs.mkdirSync(path.dirname(target), { recursive: true });
-  if (name !== "quorate") return fs.symlinkSync(path.join(ROOT, "node_modules", name), target);
-  fs.cpSync(path.join(installed.directory, "node_modules/quorate"), target, { recursive: true });
+  fs.symlinkSync(source, target);
+  // npm puts them beside the package, where Quorate finds those of Ethereum's machine.
+  const { dependencies = {} } = JSON.parse(fs.readFileSync(`${source}/package.json`, "utf8"));
+  for (const dependency of Object.keys(dependencies)) provide(dependency, folder);
+}
+
+/** Replaces the addresses of two databases in a command by those of a new server. */
+async function withDatabases(t: TestContext, command: string): Promise<string> {
+  if (!command.includes("postgres://")) return `exec ${command}`;
+  const server = new PostgresServer();
+  atEnd(t, () => server.remove());
+  await server.start();
+  const urls = [server.url, server.url.replace(/\w+$/, "postgres")];
+  return `PGPASSWORD=${server.password} exec ${command.replaceAll(/postgres:\S+/g, () => urls.pop()!)}`;
 }

@@ -1,0 +1,45 @@
+// A webhook learns that a server has joined or failed, from Serf agents that gossip with each other.
+//
+//     npm install quorate
+//     node failure-alerts.mjs
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import http from "node:http";
+import { json } from "node:stream/consumers";
+
+const webhook = http.createServer((request, response) => {
+  void json(request).then(({ event, members }) => {
+    response.end();
+    for (const { name, tags } of members.filter((member) => member.tags.role === "web")) {
+      console.log(`${event}: ${name} (${tags.role})`);
+      webhook.emit(event);
+    }
+  });
+});
+await once(webhook.listen(0, "127.0.0.1"), "listening");
+
+/** On a real server, this is `npx quorate agent -node NAME -join ADDRESS`. */
+async function startAgent(name, ...flags) {
+  const local = ["-bind", "127.0.0.1:0", "-rpc-addr", "127.0.0.1:0", "-profile", "local"];
+  const agent = spawn("node_modules/.bin/quorate", ["agent", "-node", name, ...local, ...flags]);
+  for (let output = ""; ; output += await once(agent.stdout, "data")) {
+    const address = /Bind addr: '(.+)'/.exec(output)?.[1];
+    if (address) return { address, kill: () => agent.kill("SIGKILL") };
+  }
+}
+
+const handler = `member-join,member-failed=http://127.0.0.1:${webhook.address().port}`;
+const monitor = await startAgent("monitor", "-event-handler", handler);
+const [web] = await Promise.all([
+  startAgent("web-1", "-tag", "role=web", "-join", monitor.address),
+  once(webhook, "member-join"),
+]);
+web.kill();
+await once(webhook, "member-failed");
+monitor.kill();
+webhook.close();
+
+// Prints:
+// member-join: web-1 (web)
+// member-failed: web-1 (web)

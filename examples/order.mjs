@@ -1,0 +1,39 @@
+// An order is stored in one database and taken from the stock in another: both happen, or neither.
+// The databases are key spaces of the cluster. order-in-postgres.mjs has the same with SQL.
+//
+//     npm install quorate
+//     node order.mjs
+
+import { Cluster } from "quorate/testing";
+import { Transactions } from "quorate/transactions";
+
+const cluster = await Cluster.start({
+  services: ["transactions"],
+  flags: { keyspaces: "orders,stock" },
+});
+const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
+const transactions = new Transactions({ endpoints });
+
+async function order(customer) {
+  await transactions.run(async (tx) => {
+    await tx.keyspace("orders").put(customer, "lamp");
+    const lamps = Number(await tx.keyspace("stock").get("lamp"));
+    if (lamps === 0) throw new Error("sold out"); // also undoes the order
+    await tx.keyspace("stock").put("lamp", String(lamps - 1));
+  });
+}
+
+await transactions.run((tx) => tx.keyspace("stock").put("lamp", "2"));
+const results = await Promise.allSettled(["ada", "bob", "eve"].map(order));
+console.log(`refused: ${results.flatMap(({ reason }) => reason?.message ?? []).join()}`);
+const { value } = await transactions.run(async (tx) => {
+  const orders = await tx.keyspace("orders").list("");
+  return `orders: ${orders.size}, lamps left: ${await tx.keyspace("stock").get("lamp")}`;
+});
+console.log(value);
+await transactions.close();
+await cluster.stop();
+
+// Prints:
+// refused: sold out
+// orders: 2, lamps left: 0
