@@ -8,15 +8,16 @@ import { once } from "node:events";
 import http from "node:http";
 import { json } from "node:stream/consumers";
 
-const webhook = http.createServer((request, response) => {
-  void json(request).then(({ event, members }) => {
-    response.end();
-    for (const { name, tags } of members.filter((member) => member.tags.role === "web")) {
-      console.log(`${event}: ${name} (${tags.role})`);
-      webhook.emit(event);
-    }
-  });
-});
+async function alert(request, response) {
+  const { event, members } = await json(request);
+  response.end();
+  for (const { name, tags } of members.filter((member) => member.tags.role === "web")) {
+    console.log(`${event}: ${name} (${tags.role})`);
+    webhook.emit(event);
+  }
+}
+
+const webhook = http.createServer((request, response) => void alert(request, response));
 await once(webhook.listen(0, "127.0.0.1"), "listening");
 
 /** On a real server, this is `npx quorate agent -node NAME -join ADDRESS`. */

@@ -28,7 +28,7 @@ const results = await Promise.allSettled(["ada", "bob", "eve"].map(order));
 console.log(`refused: ${results.flatMap(({ reason }) => reason?.message ?? []).join()}`);
 const { value } = await transactions.run(async (tx) => {
   const orders = await tx.keyspace("orders").list("");
-  return `orders: ${orders.size}, lamps left: ${await tx.keyspace("stock").get("lamp")}`;
+  return `orders: ${orders.size}, lamps left: ${Number(await tx.keyspace("stock").get("lamp"))}`;
 });
 console.log(value);
 await transactions.close();

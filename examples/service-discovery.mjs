@@ -9,7 +9,8 @@ import { connect } from "quorate";
 import { Cluster } from "quorate/testing";
 
 const cluster = await Cluster.start({ nodes: 3, services: ["zookeeper"] });
-const url = `zookeeper://${cluster.nodes.map((node) => cluster.address(node, "zookeeper"))}/shop`;
+const servers = cluster.nodes.map((node) => cluster.address(node, "zookeeper"));
+const url = `zookeeper://${servers.join()}/shop`;
 
 async function startInstance(name) {
   const server = http.createServer((_, response) => response.end(name));

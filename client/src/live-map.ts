@@ -10,7 +10,12 @@ import type { Batch, Service, State } from "./service.ts";
 /** Called after each change of the map; `value` is undefined if the key was deleted. */
 export type OnChange = (name: string, value: string | undefined) => void;
 
-/** Values by key, without the prefix. Changes arrive in order; while no node answers, the map keeps its last state. */
+/**
+ * Values by key, without the prefix. Changes arrive in order; while no node answers, the map keeps its last state.
+ * @example
+ * const limits = await q.live("limits/");
+ * if (limits.has("rate")) console.log(limits.get("rate"), [...limits.values()]);
+ */
 export class LiveMap implements ReadonlyMap<string, string> {
   private readonly prefix: string;
   private readonly onChange: OnChange;

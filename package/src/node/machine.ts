@@ -13,6 +13,8 @@ export interface Machine<State, Command, Result> {
    * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and changes
    * nothing. It runs on the calling node, and again if another node was faster, so it must have no other effects.
    * `state` is a proxy, valid during the call.
+   * @example
+   * apply: (state, { amount }) => (state.total += amount)
    */
   readonly apply: (state: State, command: Command) => Result;
   /**
@@ -23,6 +25,8 @@ export interface Machine<State, Command, Result> {
   /**
    * Returns the state in the current format, given that of the lower version `from` as a proxy. By default it stays the same.
    * Like a command it can write at most 15 MiB, so change a larger state in place.
+   * @example
+   * migrate: (state, from) => (from === 1 ? { total: state.sum } : state)
    */
   readonly migrate?: (state: unknown, from: number) => State;
 }

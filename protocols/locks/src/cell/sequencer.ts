@@ -17,7 +17,11 @@ export function sequencerText({ mode, generation, path }: Sequencer): string {
   return `${mode}@${generation}${path}`;
 }
 
-/** Undefined for a text that is no sequencer. */
+/**
+ * Undefined for a text that is no sequencer.
+ * @example
+ * parseSequencer("exclusive@17/locks/backup")?.generation; // 17
+ */
 export function parseSequencer(text: string): Sequencer | undefined {
   const [, mode, digits = "", path = ""] =
     /^(shared|exclusive)@(\d{1,15})(\/.*)$/s.exec(text) ?? [];

@@ -72,6 +72,11 @@ export class Chubby {
   private isClosed = false;
   private closing: Promise<void> | undefined;
 
+  /**
+   * Connects at the first call.
+   * @example
+   * const cell = new Chubby({ endpoints: ["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"] });
+   */
   constructor({ onEvent, settings = SESSION_DEFAULTS, patienceMs, ...master }: ChubbyOptions) {
     this.master = new MasterClient(master);
     this.settings = settings;

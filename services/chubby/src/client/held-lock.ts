@@ -14,7 +14,10 @@ export class HeldLock {
   private readonly isCertain: () => boolean;
   private readonly controller = new AbortController();
 
-  /** @param isCertain - Whether the lease is valid now. */
+  /**
+   * @param isCertain - Whether the lease is valid now.
+   * @internal
+   */
   constructor(
     sequencer: string,
     generation: number,
@@ -43,6 +46,7 @@ export class HeldLock {
     return this.controller.signal;
   }
 
+  /** @internal */
   end(): void {
     this.controller.abort();
   }

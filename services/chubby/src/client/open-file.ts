@@ -28,10 +28,6 @@ export interface FileContents {
 
 /** The part of the client that files use. */
 export interface FileCalls {
-  /**
-   * @example
-   * const text = new TextDecoder().decode((await file.read()).contents);
-   */
   read(path: string): Promise<FileContents | undefined>;
   call(name: string, body: object): Promise<JsonAnswer>;
   onClosed(handle: number): void;
@@ -45,7 +41,10 @@ export class OpenFile {
   /** Whether this call of `open` has created it. */
   readonly isCreated: boolean;
   readonly instance: number;
-  /** What the release of its lock does. */
+  /**
+   * What the release of its lock does.
+   * @internal
+   */
   releaseLock: () => Promise<void> = () => this.release();
   private readonly calls: FileCalls;
   private readonly session: LiveSession;
@@ -58,6 +57,7 @@ export class OpenFile {
   private losses = 0;
   private isPoisoned = false;
 
+  /** @internal */
   constructor(
     calls: FileCalls,
     session: LiveSession,
@@ -83,7 +83,11 @@ export class OpenFile {
     return this.session.hasExpired;
   }
 
-  /** The contents and what is known of the file, perhaps from the cache. */
+  /**
+   * The contents and what is known of the file, perhaps from the cache.
+   * @example
+   * const text = new TextDecoder().decode((await file.read()).contents);
+   */
   async read(): Promise<FileContents> {
     const file = await this.calls.read(this.path);
     if (file?.stat.instance === this.instance) return file;
@@ -201,7 +205,10 @@ export class OpenFile {
     this.calls.onClosed(handle);
   }
 
-  /** Asks the cell whether the lock is still held. */
+  /**
+   * Asks the cell whether the lock is still held.
+   * @internal
+   */
   async checkLock(): Promise<void> {
     const { lock } = this;
     if (lock === undefined) return;
@@ -209,13 +216,17 @@ export class OpenFile {
     if (answer.type === "checked" && !answer.isValid && this.lock === lock) this.endLock();
   }
 
-  /** The lock is lost, or no longer certain. */
+  /**
+   * The lock is lost, or no longer certain.
+   * @internal
+   */
   endLock(): void {
     this.losses++;
     this.lock?.end();
     this.lock = undefined;
   }
 
+  /** @internal */
   notify(event: EventName, path: string): void {
     if (event === "lockLost" || event === "handleInvalid") this.endLock();
     callHandler(() => this.listener?.(event, path));

@@ -31,6 +31,7 @@ export class EditorStates {
   };
   private readonly ticking: ReturnType<typeof setInterval>;
 
+  /** @internal */
   constructor(client: number) {
     this.clientID = client;
     this.doc = { clientID: client };
@@ -52,6 +53,11 @@ export class EditorStates {
     return this.states;
   }
 
+  /**
+   * Null while this user is offline.
+   * @example
+   * const isTyping = shared.awareness.getLocalState()?.["isTyping"];
+   */
   getLocalState(): AwarenessState | null {
     return this.states.get(this.clientID) ?? null;
   }
@@ -83,24 +89,34 @@ export class EditorStates {
     this.listeners[event].add(listener);
   }
 
+  /**
+   * @example
+   * shared.awareness.off("change", showUsers);
+   */
   off(event: StatesEvent, listener: StatesListener): void {
     this.listeners[event].delete(listener);
   }
 
+  /** @internal */
   encode(clients: readonly number[]): Uint8Array {
     return this.known.encode(clients);
   }
 
+  /** @internal */
   receive(update: Uint8Array, origin: unknown): void {
     this.emit(this.known.apply(update, now()), origin);
   }
 
-  /** Removes the states of all others, which are not known without a connection. */
+  /**
+   * Removes the states of all others, which are not known without a connection.
+   * @internal
+   */
   forgetOthers(origin: unknown): void {
     const others = [...this.states.keys()].filter((client) => client !== this.clientID);
     this.emit(this.known.remove(others, now()), origin);
   }
 
+  /** @internal */
   close(): void {
     clearInterval(this.ticking);
     this.setLocalState(null);

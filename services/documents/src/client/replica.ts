@@ -1,6 +1,10 @@
 /** The copy of a document that a program edits: a `Doc` of `@quorate/crdt/document`, or one of Yjs. */
 
-/** A `Doc` of `@quorate/crdt/document` has this interface. */
+/**
+ * A `Doc` of `@quorate/crdt/document` has this interface.
+ * @example
+ * b.apply(a.encode(b.stateVector()), "a"); // b gets what it lacks of a
+ */
 export interface Replica {
   /** Identifies this copy among all that ever write to the document. */
   readonly client: number;

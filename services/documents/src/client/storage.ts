@@ -5,12 +5,29 @@
 
 import { mergeUpdates } from "@quorate/crdt/document";
 
-/** Where a program keeps its copies between two runs. */
+/**
+ * Where a program keeps its copies between two runs.
+ * @example
+ * const storage = { open: async (name) => copyInFile(`${name}.bin`) };
+ */
 export interface Storage {
   /** Opens the copy of a document. */
   open(name: string): Promise<StoredCopy>;
 }
 
+/**
+ * The updates of one document in a {@link Storage}.
+ * @example
+ * const copyInFile = (file) => ({
+ *   load: async () => (existsSync(file) ? readFileSync(file) : undefined),
+ *   add: async (update) => {
+ *     const all = existsSync(file) ? Y.mergeUpdates([readFileSync(file), update]) : update;
+ *     writeFileSync(`${file}.new`, all);
+ *     renameSync(`${file}.new`, file);
+ *   },
+ *   close: () => {},
+ * });
+ */
 export interface StoredCopy {
   /** Everything that is stored, as one update; undefined if there is nothing. */
   load(): Promise<Uint8Array | undefined>;

@@ -26,7 +26,10 @@ export class TransactionAborted extends QuorateError {
   /** Whether the same work may commit in another attempt. */
   readonly isTemporary: boolean;
 
-  /** @param by - The participant or key space that caused it, if there is one. */
+  /**
+   * @param by - The participant or key space that caused it, if there is one.
+   * @internal
+   */
   constructor(tx: TxId, reason: string, by: string) {
     super("aborted", `nothing was committed: ${REASONS[reason]?.(by) ?? reason}`);
     this.tx = tx;

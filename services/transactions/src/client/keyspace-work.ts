@@ -33,6 +33,7 @@ export class KeyspaceWork {
   private readonly writes = new Map<string, Write>();
   private isClosed = false;
 
+  /** @internal */
   constructor(readRange: (range: KeyRange) => Promise<KeyAnswer>) {
     this.readRange = readRange;
   }
@@ -82,7 +83,10 @@ export class KeyspaceWork {
     return this.write(key, { value: undefined, lease: "" });
   }
 
-  /** For the client: rejects later writes, which would be lost. */
+  /**
+   * For the client: rejects later writes, which would be lost.
+   * @internal
+   */
   close(): void {
     this.isClosed = true;
   }

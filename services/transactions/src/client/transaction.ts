@@ -21,7 +21,11 @@ export type PostgresWork = Pick<PostgresBranch, "query">;
 export type MariaDbWork = Pick<MariaDbBranch, "query">;
 
 export interface HttpWork {
-  /** Adds a JSON value that the service applies if the transaction commits. */
+  /**
+   * Adds a JSON value that the service applies if the transaction commits.
+   * @example
+   * await tx.http("billing").add({ invoice: 7 });
+   */
   add(work: unknown): Promise<void>;
 }
 
@@ -51,6 +55,7 @@ export class Transaction {
   /** The database that decides; undefined for the ledger. */
   private readonly decider: string | undefined;
 
+  /** @internal */
   constructor({ id, participants, limits, readKeys, decider }: TransactionOptions) {
     this.id = id;
     this.participants = participants;
@@ -114,7 +119,10 @@ export class Transaction {
     return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
   }
 
-  /** For the client: whether the work has used a name that was neither registered nor one of these key spaces. */
+  /**
+   * For the client: whether the work has used a name that was neither registered nor one of these key spaces.
+   * @internal
+   */
   hasUnknownName(keyspaces: readonly string[]): boolean {
     return (
       this.missing.length > 0 || [...this.spaces.keys()].some((name) => !keyspaces.includes(name))
@@ -130,14 +138,20 @@ export class Transaction {
     );
   }
 
-  /** For the client: encodes the work in key spaces for the commit request. */
+  /**
+   * For the client: encodes the work in key spaces for the commit request.
+   * @internal
+   */
   keyWork(): Readonly<Record<string, KeyWorkRequest>> {
     const works: [string, KeyWorkRequest][] = [];
     for (const [name, work] of this.spaces) if (!work.isEmpty) works.push([name, work.request]);
     return Object.fromEntries(works);
   }
 
-  /** For the client: ends the work. @throws Error if a query is running, since the commit would ignore its failure */
+  /**
+   * For the client: ends the work. @throws Error if a query is running, since the commit would ignore its failure
+   * @internal
+   */
   endWork(): void {
     this.close();
     for (const [name, work] of this.remoteSpaces) {
@@ -150,7 +164,10 @@ export class Transaction {
     );
   }
 
-  /** For the client: rejects further work. */
+  /**
+   * For the client: rejects further work.
+   * @internal
+   */
   close(): void {
     this.isClosed = true;
     for (const work of this.spaces.values()) work.close();

@@ -50,6 +50,8 @@ export class MariaDbBranch implements Branch {
    * Resolves to rows and columns, as the driver does.
    * @param query - The text, or the driver's options with the text.
    * @throws the driver's error
+   * @example
+   * await tx.mariadb("stock").query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]);
    */
   async query<Result extends QueryResult>(
     query: string | QueryOptions,

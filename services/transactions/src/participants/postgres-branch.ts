@@ -51,6 +51,8 @@ export class PostgresBranch implements Branch {
   /**
    * @param query - The text, or the driver's options with the text.
    * @throws the driver's error, or ParticipantError if the query would commit without the other branches
+   * @example
+   * await tx.postgres("orders").query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]);
    */
   query<Row extends pg.QueryResultRow>(
     query: string | pg.QueryConfig | pg.QueryArrayConfig,
