@@ -71,7 +71,7 @@ function pair(key, value) {
 /** An expression for a module that also works in a user's bundle. */
 function load(name) {
   // A bundle that is an ES module has no `require` for them.
-  if (isBuiltin(name)) return `process.getBuiltinModule("${name}")`;
+  if (isBuiltin(name)) return `globalThis.process.getBuiltinModule("${name}")`;
   if (name.startsWith(".")) return `require("${name}")`;
   // An optional peer. Bundlers accept its absence within `try`. The code of the error is that of `import`.
   const rethrow = 'if(e.code==="MODULE_NOT_FOUND")e.code="ERR_MODULE_NOT_FOUND";throw e';
