@@ -6,7 +6,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import http from "node:http";
-import { json } from "node:stream/consumers";
+import { createInterface } from "node:readline";
+import { json, text } from "node:stream/consumers";
 
 async function alert(request, response) {
   const { event, members } = await json(request);
@@ -24,10 +25,12 @@ await once(webhook.listen(0, "127.0.0.1"), "listening");
 async function startAgent(name, ...flags) {
   const local = ["-bind", "127.0.0.1:0", "-rpc-addr", "127.0.0.1:0", "-profile", "local"];
   const agent = spawn("node_modules/.bin/quorate", ["agent", "-node", name, ...local, ...flags]);
-  for (let output = ""; ; output += await once(agent.stdout, "data")) {
-    const address = /Bind addr: '(.+)'/.exec(output)?.[1];
+  const log = text(agent.stderr);
+  for await (const line of createInterface(agent.stdout)) {
+    const address = /Bind addr: '(.+)'/.exec(line)?.[1];
     if (address) return { address, kill: () => agent.kill("SIGKILL") };
   }
+  throw new Error(await log);
 }
 
 const handler = `member-join,member-failed=http://127.0.0.1:${webhook.address().port}`;

@@ -7,7 +7,7 @@ import { after, before, describe, test, type TestContext } from "node:test";
 
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { run } from "@quorate/testkit/programs";
+import { Program } from "@quorate/testkit/programs";
 
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -29,7 +29,9 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       fs.writeFileSync(path.join(folder, file), text);
       for (const name of packages) provide(name, folder);
       const script = `cd "$0" && ${await withDatabases(t, command)}`;
-      const ran = await run("sh", ["-c", script, folder], "", COMMAND_MS);
+      const program = new Program("sh", ["-c", script, folder]);
+      atEnd(t, () => program.kill());
+      const ran = await program.complete("", COMMAND_MS);
       assert.deepEqual([ran.status, ran.stdout], [0, output], ran.stderr);
     });
   }
