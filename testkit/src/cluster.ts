@@ -172,17 +172,8 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
 
   /** Starts a second process for a node. */
   launchAside(name: NodeName, flags: Flags = {}): NodeProcess {
-    const address = (each: NodeName): string =>
-      (each === name ? undefined : this.proxies?.address(name, each)) ?? this.peer(each);
-    const cluster = this.names.map((each) => `${each}=${address(each)}`).join(",");
-    const settings: Flags = {
-      "--cluster": cluster,
-      // Otherwise the other nodes derive this URL from the address of a proxy.
-      "--etcd-advertise-urls":
-        this.proxies && `${this.security ? "https" : "http"}://${this.etcd(name)}`,
-      ...flags,
-    };
-    return this.serve(name, settings, this.flags);
+    const cluster = this.names.map((each) => `${each}=${this.peer(each)}`).join(",");
+    return this.serve(name, { "--cluster": cluster, ...flags }, this.flags);
   }
 
   /** Starts a node that is no founder, with default settings. With `contact`, the peer address of a member, it joins. */
@@ -273,7 +264,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   }
 
   private serve(name: NodeName, settings: Flags, more: readonly string[]): NodeProcess {
-    const { program, security } = this;
+    const { program, security, proxies } = this;
     const own = { "--name": name, "--data-dir": this.dataDir(name), "--host": this.host };
     const given = argumentsOf({ ...own, ...security?.nodeFlags(name), ...settings });
     const secure = security === undefined ? [] : ["--client-cert-auth"];
@@ -282,6 +273,11 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
       arguments: [...more, ...given, ...secure],
       log: this.logFile(name),
       clockFile: this.clockFiles.get(name),
+      redirects:
+        proxies &&
+        Object.fromEntries(
+          this.others(name).map((to) => [this.peer(to), proxies.address(name, to)]),
+        ),
     });
   }
 }

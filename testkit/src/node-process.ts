@@ -28,9 +28,9 @@ export interface NodeProcessOptions {
   readonly log: string;
   /** File with the milliseconds by which the node's clock is ahead. Default: the clock is that of the machine. */
   readonly clockFile?: string | undefined;
+  /** Where connections of the node go instead: `host:port` → `host:port`. */
+  readonly redirects?: Readonly<Record<string, string>> | undefined;
 }
-
-const WRONG_CLOCK = new URL("wrong-clock.js", import.meta.url).href;
 
 /** What a node sends to its parent process. */
 interface Message {
@@ -42,13 +42,21 @@ interface Message {
 export class NodeProcess extends Program {
   private addresses: Message["addresses"] | undefined;
 
-  constructor({ program = COMMAND, arguments: args, log, clockFile }: NodeProcessOptions) {
-    const preload = clockFile === undefined ? [] : ["--import", WRONG_CLOCK];
+  constructor({
+    program = COMMAND,
+    arguments: args,
+    log,
+    clockFile,
+    redirects,
+  }: NodeProcessOptions) {
+    const preload = [clockFile && "wrong-clock.js", redirects && "redirect.js"].flatMap((file) => {
+      return file ? ["--import", new URL(file, import.meta.url).href] : [];
+    });
     // The node stops when the IPC channel closes, so it does not outlive a test that is killed.
     super(
       process.execPath,
       [...preload, program, "serve", ...args],
-      { WRONG_CLOCK_FILE: clockFile },
+      { WRONG_CLOCK_FILE: clockFile, REDIRECTS: JSON.stringify(redirects) },
       { stdio: ["ignore", "ignore", "pipe", "ipc"] },
     );
     this.child.on("message", ({ type, addresses }: Message) => {

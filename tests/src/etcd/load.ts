@@ -18,7 +18,6 @@ import { until } from "@quorate/testkit/wait";
 
 const KEYS = ["a", "b", "c", "d", "e"] as const;
 const CLIENTS_PER_NODE = 2;
-/** Pause between two requests of a client, which limits the length of the history. */
 const THINK_MS = 10;
 /** Pause after an error, so that a failed node does not fill the history with attempts. */
 const RECOVER_MS = 60;
@@ -30,8 +29,18 @@ function now(): number {
 
 type Answer = Parameters<Recorder["complete"]>[2];
 
+export interface LoadOptions {
+  /** Of all keys. */
+  readonly prefix?: string;
+  /** Pause between two requests of a client, which limits the length of the history. */
+  readonly thinkMs?: number;
+}
+
 export class Load {
   private readonly cluster: Cluster;
+  private readonly prefix: string;
+  private readonly keys: readonly string[];
+  private readonly thinkMs: number;
   private readonly recorder = new Recorder();
   private readonly clients: Etcd3[] = [];
   private readonly loops: Promise<void>[] = [];
@@ -42,8 +51,11 @@ export class Load {
   private readonly acknowledged: string[] = [];
   private unexpected: unknown;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, { prefix = "", thinkMs = THINK_MS }: LoadOptions = {}) {
     this.cluster = cluster;
+    this.prefix = prefix;
+    this.keys = KEYS.map((key) => prefix + key);
+    this.thinkMs = thinkMs;
   }
 
   start(): void {
@@ -81,16 +93,21 @@ export class Load {
     for (const endpoint of endpoints) {
       const client = connect(endpoint);
       try {
-        const there = new Set(await client.getAll().prefix("ledger/").keys());
+        const there = new Set(await client.getAll().prefix(`${this.prefix}ledger/`).keys());
         const lost = this.acknowledged.filter((key) => !there.has(key));
         assert.deepEqual(lost, [], `${endpoint} shows every acknowledged write`);
-        for (const key of KEYS) await this.get(client, "last", key);
+        for (const key of this.keys) await this.get(client, "last", key);
       } finally {
         client.close();
       }
     }
+    return this.judge();
+  }
+
+  /** Asserts that the history so far is linearizable, without a request. */
+  judge(): string {
     const history = this.recorder.history();
-    fs.writeFileSync(path.join(this.cluster.directory, "history.jsonl"), this.recorder.text());
+    fs.writeFileSync(path.join(this.cluster.directory, "etcd.jsonl"), this.recorder.text());
     const verdict = judge(history);
     const { orders: _, ...shown } = { orders: undefined, ...verdict };
     assert.equal(verdict.verdict, "linearizable", JSON.stringify(shown));
@@ -101,7 +118,7 @@ export class Load {
   private run(endpoint: string, name: string): void {
     const client = this.connected(endpoint);
     this.loop(async () => {
-      const key = KEYS[Math.floor(Math.random() * KEYS.length)]!;
+      const key = this.keys[Math.floor(Math.random() * KEYS.length)]!;
       const draw = Math.random();
       if (draw < 0.5) return this.get(client, name, key);
       if (draw < 0.75) return this.put(client, name, key);
@@ -113,7 +130,7 @@ export class Load {
     const client = this.connected(endpoint);
     let number = 0;
     this.loop(async () => {
-      const key = `ledger/${name}/${number++}`;
+      const key = `${this.prefix}ledger/${name}/${number++}`;
       try {
         await client.put(key).value(key);
         this.acknowledged.push(key);
@@ -133,7 +150,7 @@ export class Load {
 
   private loop(step: () => Promise<boolean>): void {
     const loop = async (): Promise<void> => {
-      while (!this.stopping) await pause((await step()) ? THINK_MS : RECOVER_MS);
+      while (!this.stopping) await pause((await step()) ? this.thinkMs : this.thinkMs + RECOVER_MS);
     };
     this.loops.push(
       loop().catch((error: unknown) => {

@@ -2,22 +2,13 @@
 
 import { test } from "node:test";
 
-import { HDNodeWallet } from "ethers";
-import type { Hex } from "viem";
-
 import { withCluster } from "@quorate/testkit/cluster";
-import { ethersSession, pay, viemSession } from "./client-sessions.ts";
+import { ethersSession, keyOf, pay, viemSession } from "./client-sessions.ts";
 import { HardhatProject } from "./hardhat-project.ts";
 import { ObservedChain } from "./observed-chain.ts";
 
 /** Proof of stake needs more than two thirds of the validators, so that one of four may fail. */
 const NAMES = ["n1", "n2", "n3", "n4"] as const;
-/** Of the accounts that every chain without settings of its own funds. */
-const PHRASE = "test test test test test test test test test test test junk";
-
-function keyOf(account: number): Hex {
-  return HDNodeWallet.fromPhrase(PHRASE, "", `m/44'/60'/0'/0/${account}`).privateKey as Hex;
-}
 
 /** @param confirmations - After so many blocks, the engine seldom replaces a transaction. */
 export function testChain(kind: string, confirmations: number): void {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { ContractFactory, type EventLog, JsonRpcProvider, Wallet } from "ethers";
+import { ContractFactory, type EventLog, HDNodeWallet, JsonRpcProvider, Wallet } from "ethers";
 import { createWalletClient, defineChain, fallback, type Hex, http, publicActions } from "viem";
 import { privateKeyToAccount } from "viem/accounts";
 
@@ -28,7 +28,14 @@ const chain = defineChain({
   blockTime: 1000,
 });
 
-function connect({ urls, key }: Application) {
+/** Of the accounts that every chain without settings of its own funds. */
+const PHRASE = "test test test test test test test test test test test junk";
+
+export function keyOf(account: number): Hex {
+  return HDNodeWallet.fromPhrase(PHRASE, "", `m/44'/60'/0'/0/${account}`).privateKey as Hex;
+}
+
+function connect({ urls, key }: Pick<Application, "urls" | "key">) {
   const transport = fallback(urls.map((url) => http(url)));
   const account = privateKeyToAccount(key);
   return createWalletClient({ account, chain, transport }).extend(publicActions);
@@ -40,6 +47,14 @@ async function included(client: ReturnType<typeof connect>, hash: Hex, confirmat
   const receipt = await client.waitForTransactionReceipt(options);
   assert.deepEqual([receipt.status, receipt.transactionHash], ["success", hash]);
   return receipt;
+}
+
+/** Sends a transaction, by default a payment, and does not wait for its block. */
+export function send(
+  sender: Pick<Application, "urls" | "key">,
+  transaction: { readonly to: Hex; readonly data?: Hex; readonly gas?: bigint } = PAYMENT,
+): Promise<Hex> {
+  return connect(sender).sendTransaction(transaction);
 }
 
 /** A single payment by viem. */

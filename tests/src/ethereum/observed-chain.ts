@@ -58,19 +58,26 @@ export class ObservedChain {
     for (const name of names) {
       await until(`${name} has ${SETTLED} blocks`, () => this.observe(name), DEADLINE_MS);
     }
+    await this.keepsBlocks();
     const balances = new Set<bigint>();
-    for (const name of names) {
-      const client = this.client(name);
-      for (const [hash, blockNumber] of this.settled) {
-        const block = await client.getBlock({ blockNumber });
-        assert.equal(block.hash, hash, `block ${blockNumber} of ${name}`);
-      }
-      balances.add(await client.getBalance({ address: RECIPIENT }));
-    }
+    for (const name of names)
+      balances.add(await this.client(name).getBalance({ address: RECIPIENT }));
     assert.equal(balances.size, 1);
   }
 
-  private client(name: NodeName): PublicClient {
+  /** Asserts that each node has the blocks that must stay. Then it keeps only the last of them, which implies the others. */
+  async keepsBlocks(): Promise<void> {
+    const settled = [...this.settled].toSorted(([, a], [, b]) => Number(a - b));
+    for (const name of this.cluster.names) {
+      for (const [hash, blockNumber] of settled) {
+        const block = await this.client(name).getBlock({ blockNumber });
+        assert.equal(block.hash, hash, `block ${blockNumber} of ${name}`);
+      }
+    }
+    for (const [hash] of settled.slice(0, -1)) this.settled.delete(hash);
+  }
+
+  client(name: NodeName): PublicClient {
     return createPublicClient({ transport: http(this.url(name)) });
   }
 
@@ -87,12 +94,12 @@ export class ObservedChain {
   }
 
   /** Records blocks of a node that must stay. Resolves to whether there are any after the first. */
-  private async observe(name: NodeName): Promise<boolean> {
+  async observe(name: NodeName): Promise<boolean> {
     const client = this.client(name);
     const height = (await client.getBlockNumber()) - SETTLED;
     const blocks = [await client.getBlock({ blockTag: "finalized" })];
     if (height > 0n) blocks.push(await client.getBlock({ blockNumber: height }));
-    // `agrees` compares them with the blocks of all nodes.
+    // `keepsBlocks` compares them with the blocks of all nodes.
     for (const { number, hash } of blocks) this.settled.set(hash, number);
     return height > 0n;
   }

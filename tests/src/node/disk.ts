@@ -90,9 +90,13 @@ export class SmallDisk {
 }
 
 /** Mounts a separate file system; undefined without the permission to do so. */
-export function mountFreezable(image: string, directory: string): FreezableDisk | undefined {
+export function mountFreezable(
+  image: string,
+  directory: string,
+  bytes: number = 400 * 2 ** 20,
+): FreezableDisk | undefined {
   fs.writeFileSync(image, "");
-  fs.truncateSync(image, 400 << 20);
+  fs.truncateSync(image, bytes);
   const made = spawnSync("mkfs.ext4", ["-q", image], { stdio: "ignore" }).status === 0;
   return made && mount("-o", "loop", image, directory) ? new FreezableDisk(directory) : undefined;
 }

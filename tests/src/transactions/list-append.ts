@@ -26,10 +26,10 @@ export async function appendDuringKills(
   const transactions = new Transactions({
     endpoints: cluster.names.map((name) => cluster.http(name)),
   });
-  const history: Transaction[] = [];
+  const lists = new ListAppend(transactions, spaces);
   for (let kill = 0; kill < kills; kill++) {
-    const clients = Array.from({ length: CLIENTS }, (_, client) => {
-      return append(transactions, spaces, client, history);
+    const clients = Array.from({ length: CLIENTS }, async () => {
+      for (let i = 0; i < ROUND; i++) await lists.run();
     });
     await pause(randomInt(300));
     const [owner, victim] = await victimOf(kill);
@@ -38,8 +38,8 @@ export async function appendDuringKills(
     await Promise.all(clients);
   }
   await transactions.close();
-  const { verdict, anomalies } = judgeIsolation(history);
-  assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
+  lists.judge();
+  const { history } = lists;
   assert.ok(history.length > (CLIENTS * ROUND * kills) / 2, `${history.length} committed`);
 }
 
@@ -48,25 +48,36 @@ function now(): number {
   return Math.round(performance.now() * 1000);
 }
 
-/** Appends to lists in different key spaces and reads them, each client one transaction after the other. */
-async function append(
-  transactions: Transactions,
-  spaces: readonly string[],
-  client: number,
-  history: Transaction[],
-): Promise<void> {
-  for (let i = 0; i < ROUND; i++) {
+/** The history of transactions that append to lists in different key spaces and read them. */
+export class ListAppend {
+  /** Without the transactions that have committed nothing. */
+  readonly history: Transaction[] = [];
+  private readonly transactions: Transactions;
+  private readonly spaces: readonly string[];
+  private readonly prefix: string;
+  private elements = 0;
+
+  /** @param prefix - Of the keys of all lists. */
+  constructor(transactions: Transactions, spaces: readonly string[], prefix = "") {
+    this.transactions = transactions;
+    this.spaces = spaces;
+    this.prefix = prefix;
+  }
+
+  /** Runs one transaction. */
+  async run(): Promise<void> {
     const call = now();
-    const element = `${client}.${history.length}.${i}`;
-    const lists = spaces.filter(() => randomInt(3) > 0).map((space) => `${space}/${randomInt(3)}`);
+    const element = String(this.elements++);
+    const chosen = this.spaces.filter(() => randomInt(3) > 0);
+    const lists = chosen.map((space) => `${space}/${randomInt(3)}`);
     const writes = new Set(lists.filter(() => randomInt(2) > 0));
     let value: MicroOperation[] = [];
     try {
-      const { outcome } = await transactions.run(async (tx) => {
+      const { outcome } = await this.transactions.run(async (tx) => {
         value = [];
         for (const list of lists) {
-          const [space = "", key = ""] = list.split("/");
-          const keys = tx.keyspace(space);
+          const [space = "", number = ""] = list.split("/");
+          const [keys, key] = [tx.keyspace(space), this.prefix + number];
           const elements = JSON.parse(String((await keys.get(key)) ?? "[]")) as string[];
           value.push(["r", list, elements]);
           if (!writes.has(list)) continue;
@@ -75,10 +86,16 @@ async function append(
         }
       });
       const ret = now();
-      if (outcome === "committed") history.push({ type: "txn", value, call, ret });
-      else history.push({ type: "txn", value, call });
+      if (outcome === "committed") this.history.push({ type: "txn", value, call, ret });
+      else this.history.push({ type: "txn", value, call });
     } catch {
       // Nothing was committed.
     }
+  }
+
+  /** Asserts that the history is strictly serializable. */
+  judge(): void {
+    const { verdict, anomalies } = judgeIsolation(this.history);
+    assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
   }
 }

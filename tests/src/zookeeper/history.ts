@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import path from "node:path";
-import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { judge, Recorder, type Request } from "../../../lab/dist/judge/index.js";
@@ -14,6 +13,7 @@ import {
   ConnectionClosed,
   RawClient,
   type Reply,
+  type Scope,
 } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
 import { create, setData } from "../../../services/zookeeper/dist/state/requests.fixture.js";
 import { until } from "@quorate/testkit/wait";
@@ -33,9 +33,19 @@ type Answer = Parameters<Recorder["complete"]>[2];
 class Expired extends ConnectionClosed {}
 const EXPIRED = new Set([-112, -118]);
 
+type Servers = Pick<Ensemble, "host" | "port" | "directory">;
+
+interface HistoryOptions {
+  /** Of the names of the nodes. */
+  readonly suffix?: string;
+  readonly thinkMs?: number;
+}
+
 export class ZooKeeperHistory {
-  private readonly t: TestContext;
-  private readonly ensemble: Ensemble;
+  private readonly t: Scope;
+  private readonly ensemble: Servers;
+  private readonly nodes: readonly string[];
+  private readonly thinkMs: number;
   private readonly recorder = new Recorder();
   private readonly loops: Promise<void>[] = [];
   private written = 0;
@@ -43,14 +53,20 @@ export class ZooKeeperHistory {
   /** Number of acknowledged writes. */
   acknowledged = 0;
 
-  constructor(t: TestContext, ensemble: Ensemble) {
+  constructor(
+    t: Scope,
+    ensemble: Servers,
+    { suffix = "", thinkMs = THINK_MS }: HistoryOptions = {},
+  ) {
+    this.nodes = NODES.map((node) => node + suffix);
+    this.thinkMs = thinkMs;
     this.t = t;
     this.ensemble = ensemble;
   }
 
   async start(): Promise<void> {
     const client = await until("server 1 accepts a client", () => this.connect(1));
-    for (const node of NODES) {
+    for (const node of this.nodes) {
       const { op, record } = create(node, { data: "first" });
       await this.record("first", { type: "put", key: node, value: "first" }, async () => {
         const { code } = await send(client, op, record);
@@ -60,6 +76,8 @@ export class ZooKeeperHistory {
     }
     for (const id of [1, 2, 3])
       for (const name of [`${id}/a`, `${id}/b`]) this.loops.push(this.run(id, name));
+    // `check` reports their errors.
+    for (const loop of this.loops) loop.catch(() => {});
   }
 
   /** Stops the clients and asserts that the history is linearizable. Returns the number of operations. */
@@ -69,7 +87,7 @@ export class ZooKeeperHistory {
     const history = this.recorder.history();
     const verdict = judge(history);
     const shown = JSON.stringify(verdict).slice(0, 2000);
-    writeFileSync(path.join(this.ensemble.directory, "history.jsonl"), this.recorder.text());
+    writeFileSync(path.join(this.ensemble.directory, "zookeeper.jsonl"), this.recorder.text());
     assert.equal(verdict.verdict, "linearizable", shown);
     return history.length;
   }
@@ -80,7 +98,7 @@ export class ZooKeeperHistory {
         const client = await this.connect(id);
         while (this.isRunning()) {
           await this.step(client, name);
-          await pause(THINK_MS);
+          await pause(this.thinkMs);
         }
         client.end();
       } catch (error) {
@@ -95,7 +113,7 @@ export class ZooKeeperHistory {
   }
 
   private async step(client: RawClient, name: string): Promise<void> {
-    const key = NODES[Math.floor(Math.random() * NODES.length)]!;
+    const key = this.nodes[Math.floor(Math.random() * NODES.length)]!;
     const value = `v${this.written++}`;
     if (Math.random() < 0.4) {
       const { op, record } = setData(key, value);

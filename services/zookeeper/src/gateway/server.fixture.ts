@@ -32,6 +32,11 @@ export async function serve(
   return { server, store, group, port };
 }
 
+/** A test, or anything else that closes what was opened for it. */
+export interface Scope {
+  after(close: () => void): void;
+}
+
 export interface Reply {
   readonly xid: number;
   readonly zxid: number;
@@ -70,7 +75,7 @@ export class RawClient {
   private xid = 0;
 
   constructor(
-    t: TestContext,
+    t: Scope,
     port: number,
     host: string = "127.0.0.1",
     socket: net.Socket = net.connect(port, host),
@@ -89,7 +94,7 @@ export class RawClient {
   }
 
   /** @throws ConnectionClosed, as while the server has no leader */
-  static async connect(t: TestContext, port: number, options: Handshake = {}): Promise<RawClient> {
+  static async connect(t: Scope, port: number, options: Handshake = {}): Promise<RawClient> {
     const client = new RawClient(t, port, options.host, options.socket);
     client.send((out) => writeHandshake(out, options));
     const reply = new JuteReader(await client.next());

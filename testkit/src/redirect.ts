@@ -1,0 +1,19 @@
+/**
+ * Loaded before a program with `--import`: its connections to some addresses go to others, as by a NAT. `REDIRECTS` is a JSON
+ * object from `host:port` to `host:port`. So nodes behind proxies can have the same `--cluster`, on which etcd's ids depend.
+ */
+
+import { Socket, type TcpSocketConnectOpts } from "node:net";
+
+const redirects = JSON.parse(process.env["REDIRECTS"]!) as Partial<Record<string, string>>;
+// oxlint-disable-next-line typescript/unbound-method -- It is applied to a socket below.
+const { connect } = Socket.prototype;
+
+Socket.prototype.connect = function (this: Socket, ...args: unknown[]): Socket {
+  // `net.connect` passes its arguments as one array.
+  const list: unknown[] = Array.isArray(args[0]) ? args[0] : args;
+  const options = list[0] as TcpSocketConnectOpts;
+  const [host, port] = redirects[`${options.host}:${options.port}`]?.split(":") ?? [];
+  if (port !== undefined) list[0] = { ...options, host, port: Number(port) };
+  return Reflect.apply(connect, this, args) as Socket;
+};

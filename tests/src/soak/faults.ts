@@ -1,0 +1,141 @@
+/** The faults of a soak. Each has ended when its promise resolves. */
+
+import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
+
+import type { Hex } from "viem";
+import * as Y from "yjs";
+
+import { NAMES, type NodeName } from "@quorate/testkit/cluster";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { Program } from "@quorate/testkit/programs";
+import { connect } from "quorate";
+import { keyOf, send } from "../ethereum/client-sessions.ts";
+import type { ObservedChain } from "../ethereum/observed-chain.ts";
+import type { FreezableDisk } from "../node/disk.ts";
+import { operate } from "./documents.ts";
+import { PATIENCE_MS, patiently, type Round } from "./workload.ts";
+
+export interface Stage extends Round {
+  readonly chain: ObservedChain;
+  /** The disk of n3; undefined without the permission to mount one. */
+  readonly disk: FreezableDisk | undefined;
+  /** A node, chosen at random. */
+  readonly victim: NodeName;
+  /** Multiplies all durations and sizes. */
+  readonly scale: number;
+}
+
+/** Operations of one transaction of etcd, which the nodes must allow. */
+export const TXN_OPS = 1000;
+const HOUR_MS = 3_600_000;
+
+/** The contract that checks pairings on alt_bn128 (EIP-197), and the generators of both groups as its input. */
+const PAIRING = "0x0000000000000000000000000000000000000008";
+const PAIR = [
+  "1",
+  "2",
+  "198e9393920d483a7260bfb731fb5d25f1aa493335a9e71297e485b7aef312c2",
+  "1800deef121f1e76426a00665e5c4479674322d4f75edadd46debd5cd992f6ed",
+  "090689d0585ff075ec9e99ad690c3395bc4b313370b38ef355acdadcd122975b",
+  "12c85ea5db8c6deb4aab71808dcb408fe3d1e7690c43d37b4ce6cc0166fa7daa",
+]
+  .map((word) => word.padStart(64, "0"))
+  .join("");
+
+export const FAULTS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
+  async kill({ cluster, victim, scale }) {
+    await cluster.kill(victim);
+    await pause(8000 * scale);
+    cluster.launch(victim);
+  },
+
+  async "kill-all"({ cluster }) {
+    await cluster.killAll();
+    for (const name of NAMES) cluster.launch(name);
+  },
+
+  async "planned-stop"({ cluster, victim }) {
+    cluster.process(victim).signal("SIGTERM");
+    assert.equal(await cluster.process(victim).ended(PATIENCE_MS), 0, `exit status of ${victim}`);
+    cluster.launch(victim);
+  },
+
+  async partition({ cluster, victim, scale }) {
+    cluster.network.isolate(victim);
+    await pause(8000 * scale);
+    cluster.network.repair(randomInt(2) === 0 ? "late" : "lost");
+  },
+
+  async "slow-links"({ cluster, name, victim, scale, note }) {
+    cluster.network.throttle({ bitsPerSecond: 10e6, delayMs: 150 });
+    await using q = connect(cluster.etcd(victim));
+    for (let put = 0; put < 4; put++) {
+      const value = new Uint8Array(1e6 * scale);
+      await q.put(`${name}/large`, value).catch(() => note("large put failed"));
+    }
+    await pause(8000 * scale);
+    cluster.network.throttle({});
+  },
+
+  async "wrong-clock"({ cluster, victim, scale }) {
+    cluster.setClock(victim, randomInt(3) === 0 ? -HOUR_MS : HOUR_MS);
+    await pause(12_000 * scale);
+    cluster.setClock(victim, 0);
+  },
+
+  async "frozen-disk"({ disk, scale, note }) {
+    if (disk === undefined) return note("frozen-disk skipped: this user may not mount a disk");
+    disk.freeze();
+    await pause(20_000 * scale);
+    disk.thaw();
+  },
+
+  async "heavy-calls"({ chain, victim, scale, note }) {
+    const pairs = (count: number): Hex => `0x${PAIR.repeat(count * scale)}`;
+    const client = chain.client(victim);
+    await client.call({ to: PAIRING, data: pairs(100) }).catch(() => note("heavy call failed"));
+    const sender = { urls: [chain.url(victim)], key: keyOf(NAMES.length) };
+    await send(sender, { to: PAIRING, data: pairs(400), gas: 16_000_000n })
+      .then((hash) => client.waitForTransactionReceipt({ hash, pollingInterval: 500 }))
+      .catch(() => note("heavy transaction failed"));
+  },
+
+  async "large-document"({ cluster, name: round, scale, note }) {
+    const name = `${round}-large`;
+    const command = [COMMAND, "documents", "import", name, ...cluster.endpointsFor("documents")];
+    const program = new Program(process.execPath, command);
+    program.child.stdin!.end(await rowsOfNumbers(45_000 * scale));
+    if ((await program.ended(PATIENCE_MS)) !== 0) note(`import failed: ${program.stderr.trim()}`);
+    await operate(cluster, "/documents/delete", { name }).catch(() => note("deletion failed"));
+  },
+
+  async "large-deletion"({ cluster, victim, scale }) {
+    const call = async (method: string, body: object): Promise<void> => {
+      const request = { method: "POST", body: JSON.stringify(body) };
+      const response = await fetch(`http://${cluster.etcd(victim)}/v3/kv/${method}`, request);
+      const text = await response.text();
+      if (!response.ok) throw new Error(text);
+    };
+    for (let first = 0; first < 200_000 * scale; first += TXN_OPS) {
+      const success = Array.from({ length: TXN_OPS }, (_, at) => {
+        return { requestPut: { key: btoa(`many/${first + at}`) } };
+      });
+      await patiently("etcd takes many keys", () => call("txn", { success }));
+    }
+    const range = { key: btoa("many/"), range_end: btoa("many0") };
+    await patiently("etcd deletes them", () => call("deleterange", range));
+  },
+};
+
+/** An update for Yjs with so many maps of ten numbers. Built in steps, since the clients run in the same process. */
+async function rowsOfNumbers(count: number): Promise<Uint8Array> {
+  const doc = new Y.Doc();
+  const fields = Array.from({ length: 10 }, (_, at) => [`field${at}`, at] as const);
+  for (let row = 0; row < count; row += 500) {
+    doc.getArray("rows").push(Array.from({ length: 500 }, () => new Y.Map(fields)));
+    await pause(0);
+  }
+  return Y.encodeStateAsUpdate(doc);
+}

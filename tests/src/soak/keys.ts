@@ -1,0 +1,195 @@
+/** Workloads on etcd, ZooKeeper, Chubby and transactions. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+
+import { connect, type Lock, QuorateError } from "quorate";
+
+import { type Cluster, NAMES } from "@quorate/testkit/cluster";
+import { Transactions } from "@quorate/transactions/client";
+import { agree } from "../etcd/checks.ts";
+import { connect as connectTo } from "../etcd/client.ts";
+import { Load } from "../etcd/load.ts";
+import { ListAppend } from "../transactions/list-append.ts";
+import { ZooKeeperHistory } from "../zookeeper/history.ts";
+import { Clients, patiently, type Round, THINK_MS, type Workload } from "./workload.ts";
+
+export const KEYSPACES = ["left", "right"] as const;
+const LEASE_S = 2;
+
+const PORTS = { etcd: 2, zookeeper: 3, chubby: 0 } as const;
+
+function addressOf(cluster: Cluster, service: keyof typeof PORTS): string {
+  const nodes = NAMES.map((name) => `${cluster.host}:${cluster.base(name) + PORTS[service]}`);
+  return `${service === "etcd" ? "" : `${service}://`}${nodes.join(",")}`;
+}
+
+function save({ directory }: Cluster, name: string, history: readonly unknown[]): void {
+  const lines = history.map((each) => `${JSON.stringify(each)}\n`);
+  fs.writeFileSync(path.join(directory, `${name}.jsonl`), lines.join(""));
+}
+
+/** etcd is linearizable, keeps acknowledged writes, and is the same on all nodes. */
+export function registers({ cluster, name }: Round): Workload {
+  const load = new Load(cluster, { prefix: `${name}/`, thinkMs: THINK_MS });
+  load.start();
+  return {
+    progress: () => load.writes,
+    stop: () => load.stop().finally(() => load.judge()),
+    verify: () => load.check().then(() => agree(cluster)),
+  };
+}
+
+/** ZooKeeper's writes and synced reads are linearizable. */
+export async function znodes(round: Round): Promise<Workload> {
+  const { cluster, name } = round;
+  const { host, directory } = cluster;
+  const servers = {
+    host,
+    directory,
+    port: (id: number) => cluster.base(`n${id}`) + PORTS.zookeeper,
+  };
+  const history = new ZooKeeperHistory(round, servers, { suffix: name, thinkMs: THINK_MS });
+  await patiently("ZooKeeper creates nodes", () => history.start());
+  return { progress: () => history.acknowledged, stop: async () => void (await history.check()) };
+}
+
+/** Transactions across key spaces are strictly serializable, and their reported outcomes are true. */
+export function transactions({ cluster, name, after }: Round): Workload {
+  const client = new Transactions({ endpoints: NAMES.map((each) => cluster.http(each)) });
+  after(() => client.close());
+  const lists = new ListAppend(client, ["etcd", ...KEYSPACES], `${name}/list/`);
+  const clients = new Clients([() => lists.run(), () => lists.run()]);
+  return {
+    progress: () => lists.history.length,
+    async stop() {
+      await clients.stop();
+      save(cluster, "transactions", lists.history);
+      lists.judge();
+    },
+  };
+}
+
+/** A watch delivers each change once and in order. A write that is reported as never executed has no effect. */
+export async function watches({ cluster, name, after }: Round): Promise<Workload> {
+  const q = connect(addressOf(cluster, "etcd"));
+  after(() => q.close());
+  const prefix = `${name}/watched/`;
+  const changes = await patiently("a watch begins", () => q.watch({ prefix }));
+  const seen: (readonly [key: string, revision: number])[] = [];
+  let ended: unknown;
+  void (async () => {
+    for await (const { key, revision } of changes) seen.push([key, revision]);
+  })().catch((error: unknown) => (ended = error));
+  const outcomes = new Map<string, number | "never" | "unknown">();
+  const write = async (): Promise<void> => {
+    const key = `${prefix}${outcomes.size}`;
+    outcomes.set(key, await q.put(key, "").catch((error: QuorateError) => error.outcome));
+  };
+  const clients = new Clients([write]);
+  return {
+    progress() {
+      assert.equal(ended, undefined, `the watch goes on: ${String(ended)}`);
+      return seen.length;
+    },
+    stop: () => clients.stop().finally(() => save(cluster, "watches", [[...outcomes], seen])),
+    async verify() {
+      const last = await q.put(`${prefix}${outcomes.size}`, "");
+      await patiently("the watch reaches the last write", async () => {
+        if ((seen.at(-1)?.[1] ?? 0) < last) throw new Error(`it is at ${seen.at(-1)?.[1]}`);
+      });
+      const written = seen.filter(([key]) => outcomes.has(key));
+      const revisions = new Map(written);
+      assert.deepEqual(
+        written,
+        [...revisions].toSorted(([, a], [, b]) => a - b),
+        "once, in order",
+      );
+      for (const [key, outcome] of outcomes) {
+        if (outcome !== "unknown") assert.equal(revisions.get(key) ?? "never", outcome, key);
+      }
+    },
+  };
+}
+
+/** A lease of etcd does not expire early, and its keys end together. */
+export function leases({ cluster, name, after }: Round): Workload {
+  const steps = NAMES.map((node) => {
+    const client = connectTo(cluster.etcd(node));
+    after(() => client.close());
+    let granted = 0;
+    let lease: { readonly prefix: string; readonly sinceMs: number } | undefined;
+    return async (): Promise<void> => {
+      if (lease === undefined) {
+        const next = { prefix: `${name}/leased/${node}/${granted++}/`, sinceMs: performance.now() };
+        const { ID } = await client.leaseClient.leaseGrant({ TTL: LEASE_S });
+        const puts = ["a", "b"].map((key) => client.put(next.prefix + key).lease(ID));
+        await client
+          .if(next.prefix, "Create", "==", 0)
+          .then(...puts)
+          .commit();
+        lease = next;
+      }
+      const left = await client.getAll().prefix(lease.prefix).count();
+      if (left === 2) return;
+      assert.equal(left, 0, `the keys ${lease.prefix} end together`);
+      const livedMs = performance.now() - lease.sinceMs;
+      assert.ok(
+        livedMs >= LEASE_S * 1000,
+        `the lease of ${lease.prefix} ended after ${livedMs} ms`,
+      );
+      lease = undefined;
+    };
+  });
+  return new Clients(steps);
+}
+
+/**
+ * Two clients increment a counter under a lock. No two hold it at the same time, tokens increase, and former holders are fenced,
+ * so that no number is written twice.
+ */
+export function locks(service: keyof typeof PORTS): (round: Round) => Workload {
+  return ({ cluster, name, after, note }) => {
+    const key = `${name}/counter`;
+    const holders = new Set<Lock>();
+    const written: { readonly number: number; readonly token: number }[] = [];
+    let overlap: readonly number[] | undefined;
+    const steps = [0, 1].map(() => {
+      const q = connect(addressOf(cluster, service));
+      after(() => q.close());
+      const increment = async (lock: Lock): Promise<void> => {
+        const others = [...holders].filter(({ signal }) => !signal.aborted);
+        if (others.length > 0 && !lock.signal.aborted) overlap = [lock.token, others[0]!.token];
+        holders.add(lock);
+        try {
+          const number = Number((await q.get(key)) ?? 0) + 1;
+          await lock.put(key, String(number));
+          written.push({ number, token: lock.token });
+        } finally {
+          holders.delete(lock);
+        }
+      };
+      return async (): Promise<void> => {
+        const signal = AbortSignal.timeout(30_000);
+        await q.lock(`${name}-lock`, increment, { signal }).catch((error: unknown) => {
+          if (error instanceof QuorateError && error.code === "lost") note(`${service} lock lost`);
+        });
+      };
+    });
+    const clients = new Clients(steps, 2 * THINK_MS);
+    return {
+      progress: () => written.length,
+      async stop() {
+        await clients.stop();
+        save(cluster, `locks-${service}`, written);
+        assert.equal(overlap, undefined, "the lock has one holder at a time");
+        const byToken = written.toSorted((a, b) => a.token - b.token);
+        byToken.slice(1).forEach((next, at) => {
+          const { token, number } = byToken[at]!;
+          assert.ok(next.token > token && next.number > number, `the write after token ${token}`);
+        });
+      },
+    };
+  };
+}

@@ -1,0 +1,43 @@
+/** `npm run soak -- [--minutes 60] [--faults kill,wrong-clock]`. See tests/README.md. */
+
+import { parseArgs } from "node:util";
+
+import { FAULTS } from "./faults.ts";
+import { isUnavailability, soak } from "./soak.ts";
+
+const EXIT = { violation: 1, usage: 2, unavailable: 3 } as const;
+
+const known = Object.keys(FAULTS);
+const { values } = parseArgs({
+  options: {
+    minutes: { type: "string", default: "60" },
+    faults: { type: "string", default: known.join(",") },
+  },
+});
+const faults = values.faults.split(",");
+const durationMs = Number(values.minutes) * 60_000;
+if (!(durationMs >= 0) || faults.some((name) => !known.includes(name))) {
+  console.error(`--minutes takes a number, and --faults some of ${known.join(",")}`);
+  process.exit(EXIT.usage);
+}
+
+// An exit in the middle of a fault could leave a disk mounted and frozen.
+const stopping = new AbortController();
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopping.abort());
+
+try {
+  const summary = await soak({
+    durationMs,
+    faults,
+    scale: 1,
+    print: console.log,
+    signal: stopping.signal,
+  });
+  console.log(`PASSED: ${summary}`);
+} catch (error) {
+  const isSafe = isUnavailability(error);
+  console.error(isSafe ? "UNAVAILABLE, but no guarantee was violated:" : "VIOLATION:", error);
+  process.exitCode = isSafe ? EXIT.unavailable : EXIT.violation;
+}
+// Clients of a round that has failed may still retry.
+process.exit();

@@ -1,0 +1,262 @@
+/**
+ * Three processes with all services, under a light load and one fault after the other. A round has each fault once, and
+ * clients with data of their own. It is judged at its end and then forgotten, so memory does not grow with the duration.
+ */
+
+import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+
+import { connect } from "quorate";
+
+import { Cluster, NAMES, type NodeName } from "@quorate/testkit/cluster";
+import { withServers } from "@quorate/testkit/servers";
+import { within } from "@quorate/testkit/wait";
+import { ObservedChain } from "../ethereum/observed-chain.ts";
+import { type FreezableDisk, mountFreezable } from "../node/disk.ts";
+import { payments } from "./chain.ts";
+import { documents } from "./documents.ts";
+import { FAULTS, type Stage, TXN_OPS } from "./faults.ts";
+import { KEYSPACES, leases, locks, registers, transactions, watches, znodes } from "./keys.ts";
+import { PATIENCE_MS, patiently, type Round, type Workload } from "./workload.ts";
+
+export interface SoakOptions {
+  /** No fault begins after this time, except in the first round. */
+  readonly durationMs: number;
+  /** Names from {@link FAULTS}. */
+  readonly faults: readonly string[];
+  /** Multiplies the durations and sizes of faults. */
+  readonly scale: number;
+  readonly print: (line: string) => void;
+  /** Ends the run after the present fault. */
+  readonly signal?: AbortSignal;
+}
+
+/** The part of `/status` that the soak reads. */
+interface Report {
+  readonly healthy: boolean;
+  readonly reason: string;
+  readonly groups: readonly { readonly name: string; readonly term: number }[];
+  readonly differences: readonly string[];
+  /** By service. */
+  readonly failures: Readonly<Record<string, string>>;
+  readonly gossip: Readonly<Record<string, string>>;
+  readonly counters: { readonly residentBytes: number };
+}
+
+const FLAGS = [
+  ["--keyspaces", KEYSPACES.join(",")],
+  ["--chain", "proof-of-authority"],
+  ["--max-txn-ops", String(TXN_OPS)],
+  // Twice the defaults, so that a busy machine does not spend its time on elections.
+  ["--election-ms", "1000", "--heartbeat-ms", "200"],
+  ["--auto-compaction-retention", "5m"],
+].flat();
+const DISK_BYTES = 4 * 2 ** 30;
+
+/**
+ * Resolves to a summary if all guarantees have held. Otherwise the logs and the histories of the last round are kept.
+ *
+ * @throws Error "not within …" if the cluster has not recovered from a fault, but has violated nothing.
+ * @throws AssertionError for a violated guarantee, or a node that has ended by itself.
+ */
+export function soak(options: SoakOptions): Promise<string> {
+  const cluster = new Cluster({ services: "all", flags: FLAGS, proxied: true });
+  return withServers(cluster, async () => {
+    const { host, directory } = cluster;
+    await cluster.network.open((name) => ({ host, port: cluster.base(name) + 1 }));
+    fs.mkdirSync(cluster.dataDir("n3"), { mode: 0o700 });
+    const disk = mountFreezable(path.join(directory, "image"), cluster.dataDir("n3"), DISK_BYTES);
+    try {
+      for (const name of NAMES) {
+        cluster.setClock(name, 0);
+        cluster.launch(name);
+      }
+      return await new Soak(cluster, disk, options).run();
+    } finally {
+      disk?.thaw();
+      await cluster.killAll();
+      disk?.unmount();
+    }
+  });
+}
+
+class Soak {
+  private readonly cluster: Cluster;
+  private readonly disk: FreezableDisk | undefined;
+  private readonly options: SoakOptions;
+  private readonly chain: ObservedChain;
+  private readonly begunMs = performance.now();
+  /** Numbers of faults and other events. */
+  private readonly counts = new Map<string, number>();
+  /** By group, after the last fault. */
+  private terms = new Map<string, number>();
+
+  constructor(cluster: Cluster, disk: FreezableDisk | undefined, options: SoakOptions) {
+    this.cluster = cluster;
+    this.disk = disk;
+    this.options = options;
+    this.chain = new ObservedChain(cluster);
+  }
+
+  async run(): Promise<string> {
+    await this.recovers(new Map());
+    let rounds = 0;
+    do await this.round(++rounds);
+    while (!this.isOver(rounds + 1));
+    const counts = Array.from(this.counts, ([event, count]) => `${event}: ${count}`);
+    return [`rounds: ${rounds}`, ...counts].join(", ");
+  }
+
+  private isOver(round: number): boolean {
+    const { durationMs, signal } = this.options;
+    return signal?.aborted === true || (round > 1 && performance.now() - this.begunMs > durationMs);
+  }
+
+  private async round(number: number): Promise<void> {
+    const closers: (() => unknown)[] = [];
+    const round: Round = {
+      cluster: this.cluster,
+      name: `round-${number}`,
+      after: (close) => void closers.push(close),
+      note: (event) => {
+        this.count(event);
+        this.print(`  ${event}`);
+      },
+    };
+    const workloads = new Map<string, Workload>();
+    try {
+      try {
+        for (const [name, start] of this.workloads) workloads.set(name, await start(round));
+        await this.recovers(workloads);
+        const faults = this.options.faults.map((name) => ({ name, place: Math.random() }));
+        for (const { name } of faults.toSorted((a, b) => a.place - b.place)) {
+          if (!this.isOver(number)) await this.inflict(name, round, workloads);
+        }
+      } finally {
+        // Histories are judged even if the cluster has not recovered, and a violation replaces that error.
+        await stopAll(workloads);
+      }
+      for (const [name, { verify }] of workloads) {
+        if (verify !== undefined) await patiently(`the check of ${name}`, verify);
+      }
+      for (const name of NAMES) {
+        // A node repairs this by itself.
+        const [line] = /^.*the state differs.*$/m.exec(this.cluster.log(name)) ?? [];
+        assert.equal(line, undefined, `the digests of ${name} equal those of the others: ${line}`);
+      }
+      await using q = connect(this.cluster.endpoints());
+      await patiently("etcd deletes the round", () => q.delete({ prefix: `${round.name}/` }));
+      const sizes = Array.from(workloads, ([name, { progress }]) => `${name} ${progress()}`);
+      this.print(`${round.name} has passed: ${sizes.join(", ")}`);
+    } finally {
+      await Promise.allSettled(closers.map(async (close) => close()));
+    }
+  }
+
+  private get workloads(): readonly [string, (round: Round) => Workload | Promise<Workload>][] {
+    return Object.entries({
+      registers,
+      watches,
+      leases,
+      znodes,
+      "etcd-locks": locks("etcd"),
+      "zookeeper-locks": locks("zookeeper"),
+      "chubby-locks": locks("chubby"),
+      transactions,
+      documents,
+      blocks: () => payments(this.chain),
+    });
+  }
+
+  private async inflict(
+    fault: string,
+    round: Round,
+    workloads: ReadonlyMap<string, Workload>,
+  ): Promise<void> {
+    const { chain, disk, options } = this;
+    const victim = NAMES[randomInt(NAMES.length)]!;
+    const stage: Stage = { ...round, chain, disk, victim, scale: options.scale };
+    const begunMs = performance.now();
+    this.count(fault);
+    this.print(`${fault} (${victim})`);
+    await FAULTS[fault]!(stage);
+    const endedMs = performance.now();
+    const state = await this.recovers(workloads);
+    const [lasted, recovery] = [endedMs - begunMs, performance.now() - endedMs].map(seconds);
+    this.print(`  lasted ${lasted}, all served ${recovery} later; ${state}`);
+  }
+
+  /** Waits until all nodes are healthy and all clients go on. Resolves to a description of the nodes. */
+  private async recovers(workloads: ReadonlyMap<string, Workload>): Promise<string> {
+    const reports = await patiently("all nodes are healthy", () => {
+      return Promise.all(NAMES.map((name) => this.healthyReport(name)));
+    });
+    const before = new Map(Array.from(workloads, ([name, { progress }]) => [name, progress()]));
+    await patiently("all clients go on", async () => {
+      for (const name of NAMES) this.runs(name);
+      const stuck = [...workloads].filter(
+        ([name, { progress }]) => progress() === before.get(name),
+      );
+      if (stuck.length > 0) throw new Error(`stuck: ${stuck.map(([name]) => name).join(", ")}`);
+    });
+    const terms = new Map(reports[0]!.groups.map(({ name, term }) => [name, term]));
+    const elected = [...terms].filter(([name, term]) => term !== this.terms.get(name));
+    this.terms = terms;
+    const bytes = [
+      ...reports.map(({ counters }) => counters.residentBytes),
+      process.memoryUsage.rss(),
+    ];
+    const megabytes = bytes.map((each) => Math.round(each / 1e6)).join("/");
+    return `new terms: ${elected.map(([name]) => name).join(" ") || "none"}; MB of nodes and clients: ${megabytes}`;
+  }
+
+  private async healthyReport(name: NodeName): Promise<Report> {
+    this.runs(name);
+    const report = (await this.cluster.ask(this.cluster.http(name))) as Report;
+    assert.deepEqual(
+      [report.differences, report.failures],
+      [[], {}],
+      `the services of ${name} run`,
+    );
+    if (!report.healthy) throw new Error(`${name}: ${report.reason}`);
+    const missed = NAMES.find((member) => report.gossip[member] !== "alive");
+    if (missed !== undefined) throw new Error(`${name}: ${missed} is not alive by gossip`);
+    return report;
+  }
+
+  private runs(name: NodeName): void {
+    const { isEnded, stderr } = this.cluster.process(name);
+    assert.ok(!isEnded, `${name} has ended by itself:\n${stderr.slice(-2000)}`);
+  }
+
+  private count(event: string): void {
+    this.counts.set(event, (this.counts.get(event) ?? 0) + 1);
+  }
+
+  private print(line: string): void {
+    const [now, elapsed] = [new Date().toISOString(), seconds(performance.now() - this.begunMs)];
+    this.options.print(`${now.slice(11, 19)} ${elapsed.padStart(8)}  ${line}`);
+  }
+}
+
+/** @throws the first violation, or else any other error. */
+async function stopAll(workloads: ReadonlyMap<string, Workload>): Promise<void> {
+  const stops = Array.from(workloads, ([name, { stop }]) => {
+    return within(`the clients of ${name} stop`, stop(), PATIENCE_MS);
+  });
+  const errors = (await Promise.allSettled(stops)).flatMap((result) => {
+    return result.status === "rejected" ? [result.reason as Error] : [];
+  });
+  if (errors.length > 0) throw errors.find((error) => !isUnavailability(error)) ?? errors[0]!;
+}
+
+/** Whether an error only means that something has taken too long. */
+export function isUnavailability(error: unknown): boolean {
+  return error instanceof Error && error.message.startsWith("not within");
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}

@@ -1,0 +1,88 @@
+/** What the clients of all services have in common. */
+
+import { AssertionError } from "node:assert";
+import { setTimeout as pause } from "node:timers/promises";
+
+import type { Cluster } from "@quorate/testkit/cluster";
+import { within } from "@quorate/testkit/wait";
+
+/** Clients that work during one round, on data of their own. An `AssertionError` of theirs is a violated guarantee. */
+export interface Workload {
+  /** Number of operations that have succeeded. */
+  readonly progress: () => number;
+  /** Stops the clients and judges what they have seen. Needs no node. */
+  readonly stop: () => Promise<void>;
+  /** Compares that with the nodes. It is repeated after errors other than an `AssertionError`. */
+  readonly verify?: () => Promise<void>;
+}
+
+export interface Round {
+  readonly cluster: Cluster;
+  /** Differs from round to round: `round-1`. */
+  readonly name: string;
+  /** Closes something when the round has ended. */
+  readonly after: (close: () => unknown) => void;
+  /** Counts an event that is allowed, but worth knowing. */
+  readonly note: (event: string) => void;
+}
+
+/** Pause between two operations of a client, which keeps the load light. */
+export const THINK_MS = 1000;
+const RETRY_MS = 250;
+/** Time after which a cluster without faults counts as unavailable, also on an overloaded machine. */
+export const PATIENCE_MS = 180_000;
+
+/** Repeats `attempt` until it succeeds or an assertion fails. @throws Error "not within …" after {@link PATIENCE_MS}. */
+export async function patiently<T>(what: string, attempt: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + PATIENCE_MS;
+  for (;;) {
+    try {
+      return await within(what, attempt(), PATIENCE_MS);
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      if (performance.now() > deadline) {
+        throw new Error(`not within ${PATIENCE_MS} ms: ${what}: ${String(error)}`, {
+          cause: error,
+        });
+      }
+    }
+    await pause(RETRY_MS);
+  }
+}
+
+/** Clients that each repeat a step. A step may fail, since nodes do; a failed assertion ends its client. */
+export class Clients {
+  private succeeded = 0;
+  private isStopping = false;
+  private violation: AssertionError | undefined;
+  private readonly loops: readonly Promise<void>[];
+
+  constructor(steps: readonly (() => Promise<unknown>)[], thinkMs: number = THINK_MS) {
+    this.loops = steps.map((step) => this.repeat(step, thinkMs));
+  }
+
+  /** @throws AssertionError of a client */
+  readonly progress = (): number => {
+    if (this.violation !== undefined) throw this.violation;
+    return this.succeeded;
+  };
+
+  /** @throws AssertionError of a client */
+  readonly stop = async (): Promise<void> => {
+    this.isStopping = true;
+    await Promise.all(this.loops);
+    if (this.violation !== undefined) throw this.violation;
+  };
+
+  private async repeat(step: () => Promise<unknown>, thinkMs: number): Promise<void> {
+    while (!this.isStopping && this.violation === undefined) {
+      try {
+        await step();
+        this.succeeded++;
+      } catch (error) {
+        if (error instanceof AssertionError) this.violation = error;
+      }
+      await pause(thinkMs);
+    }
+  }
+}
