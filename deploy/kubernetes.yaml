@@ -94,6 +94,7 @@ spec:
             - name: QUORATE_CLUSTER
               value: quorate-0=quorate-0.quorate:7001,quorate-1=quorate-1.quorate:7001,quorate-2=quorate-2.quorate:7001
             - { name: QUORATE_SERVICES, value: etcd }
+            - { name: QUORATE_QUOTA_BYTES, value: "536870912" }
             - { name: QUORATE_REJOIN, value: "true" }
             - { name: QUORATE_INSECURE, value: "true" }
           ports:
@@ -114,7 +115,9 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 500m, memory: 512Mi }
+            # Three times the quota, plus 512 MiB.
+            requests: { cpu: 500m, memory: 2Gi }
+            limits: { memory: 2Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

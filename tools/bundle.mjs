@@ -1,6 +1,6 @@
 /**
- * Bundles the commands that run a node into one file, those for clusters into another, and the Ethereum service into a
- * third. The first two have V8's code cache of an earlier run. This halves the start-up time, most of which Node spends
+ * Bundles the commands that run a node into one file, those for clusters into another, and each service with a thread
+ * into one of its own. The first two have V8's code cache of an earlier run. This halves the start-up time, most of which Node spends
  * on finding and compiling several hundred modules. `apps/cli/bin/quorate.mjs` and the nodes of test clusters use the
  * bundles until the next build.
  */
@@ -17,6 +17,7 @@ import { workspaces } from "./workspaces.mjs";
 const DIRECTORY = "apps/cli/dist/bundle";
 const MAIN = 'export * from "./apps/cli/dist/main.js";';
 const TEST_NODE = 'export { runNode } from "./package/dist/testing/node-worker.js";';
+const THREAD = "apps/server/dist/threads/service-worker.js";
 /**
  * `included` matches the modules of each bundle that are imported on demand. Others, such as the lab's, stay separate files.
  * With `isEager` they are evaluated at the start: see {@link withStaticImports}.
@@ -25,7 +26,7 @@ const BUNDLES = {
   node: {
     contents: MAIN + TEST_NODE,
     included:
-      /^@quorate\/(?!ethereum)|\/(serve|(?<!ethereum\/dist\/)prepare|(agent|etcd)\/run|zookeeper\/commands)\.js$/,
+      /^@quorate\/(?!ethereum)|\/(serve|(?<!(ethereum|documents)\/dist\/)prepare|(agent|etcd)\/run|zookeeper\/commands)\.js$/,
     isEager: true,
   },
   commands: {
@@ -33,10 +34,8 @@ const BUNDLES = {
     included:
       /\/(up|status|completion|(members|consensus|kv|backup|tx|locks)\/commands|status\/members|locks\/(run|watchdog)|chubby\/(files|daemons)|maelstrom\/maelstrom)\.js$/,
   },
-  ethereum: {
-    contents: 'export * from "./services/ethereum/dist/prepare.js";',
-    included: /^$/,
-  },
+  ethereum: { entry: THREAD, included: /ethereum\/dist\/prepare\.js$/, isEager: true },
+  documents: { entry: THREAD, included: /documents\/dist\/prepare\.js$/, isEager: true },
 };
 /** The bundles that {@link saveCode} runs. */
 const CACHED = ["node", "commands"];
@@ -57,10 +56,10 @@ export async function bundle() {
   rmSync(DIRECTORY, { recursive: true, force: true });
   // Imported here because `setup.mjs` may have to install it first.
   const { build } = await import("esbuild");
-  for (const [name, { contents, included, isEager = false }] of Object.entries(BUNDLES)) {
+  for (const [name, { contents, entry, included, isEager = false }] of Object.entries(BUNDLES)) {
     const outfile = `${DIRECTORY}/${name}.cjs`;
     await build({
-      stdin: { contents, resolveDir: process.cwd() },
+      ...(entry ? { entryPoints: [entry] } : { stdin: { contents, resolveDir: process.cwd() } }),
       outfile,
       bundle: true,
       platform: "node",
@@ -101,8 +100,9 @@ function plugin({ onLoad, onResolve }, included, isEager) {
   onLoad({ filter: /@opentelemetry/ }, () => ({ contents: "" }));
   onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, ({ path: file }) => {
     const text = readFileSync(file, "utf8");
+    const bundled = text.replace('"./service-worker.js"', '"../../../cli/bin/service-worker.mjs"');
     const isStatic = (module) => isEager && isIncluded(module, path.dirname(file));
-    const contents = withOwnUrl(withStaticImports(text, isStatic), file);
+    const contents = withOwnUrl(withStaticImports(bundled, isStatic), file);
     return contents === text ? undefined : { contents, loader: "js" };
   });
 }

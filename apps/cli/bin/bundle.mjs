@@ -62,10 +62,6 @@ export function cacheOf(name) {
 
 /** Loads a module that is not in the bundle. Code from a cache cannot use `import()`. */
 async function importModule(specifier) {
-  const bundle = specifier.endsWith("/ethereum/dist/prepare.js")
-    ? loadBundle("ethereum")
-    : undefined;
-  if (bundle !== undefined) return bundle;
   const isLocal = specifier.startsWith(".");
   return import(isLocal ? new URL(specifier, pathToFileURL(`${directory}${path.sep}`)) : specifier);
 }

@@ -1,25 +1,14 @@
 /** How V8 collects garbage in the process of a node. */
 
 import { constants, PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
-
-/** Size of the space for new objects, which V8 doubles up to 32 MB. With less, each collection costs more than it frees. */
-const NEW_BYTES = 8 << 20;
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /**
  * For a node with documents. Lets a busy one take a fifth less memory, at the same CPU time. Most of a document is outside of V8's heap, and the
- * garbage of edits is collected young: so V8 needs neither much room for new objects, nor for old garbage. It reads both
- * flags after each collection.
+ * garbage of edits is collected young: so V8 needs little room for old garbage. It reads the flag after each collection.
  */
 export function collectSooner(): void {
   setFlagsFromString("--heap-growing-percent=30");
-  const observer = new PerformanceObserver(() => {
-    const space = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
-    if (space === undefined || space.space_size < NEW_BYTES) return;
-    setFlagsFromString("--semi-space-growth-factor=1");
-    observer.disconnect();
-  });
-  observer.observe({ entryTypes: ["gc"] });
 }
 
 /** Growth of a small heap and its buffers between two full collections: half of the buffers, within these limits. */

@@ -120,6 +120,9 @@ async function violationsOf(set: RouteSet): Promise<readonly string[]> {
 }
 
 async function walk(t: TestContext, running: string, declared: readonly Declared[]): Promise<void> {
+  // Its table lists the methods that the dispatcher has, which it can only see in this thread.
+  Object.assign(services.ethereum, { hasThread: false });
+  atEnd(t, () => void Object.assign(services.ethereum, { hasThread: true }));
   const file = filesOf(t);
   const tables = declared.map(({ table }) => table(t, file));
   const flags = Object.fromEntries(tables.flatMap((table) => Object.entries(table.flags ?? {})));

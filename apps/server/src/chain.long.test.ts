@@ -9,7 +9,7 @@ import { nodeSettings } from "./settings/node-settings.ts";
 
 test("a node fails its health check after a minute without a block", async (t) => {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-ethereum-"));
-  // The other validators never start, so the age of the chain is that of the process.
+  // The other validators never start, so the age of the chain is that of the service.
   const cluster = "n1=127.0.0.1:0,n2=127.0.0.1:1,n3=127.0.0.1:2";
   const chain = { services: "ethereum", chain: "proof-of-stake", logLevel: "error" };
   const node = new RunningNode({
@@ -21,12 +21,11 @@ test("a node fails its health check after a minute without a block", async (t) =
     await rm(dataDir, { recursive: true });
   });
   const { http } = await node.start();
-  let seconds = 60;
-  t.mock.method(process, "uptime", () => seconds);
   assert.equal((await fetch(`http://${http}/health`)).status, 200);
-  seconds++;
+  const laterMs = Date.now() + 61_000;
+  t.mock.method(Date, "now", () => laterMs);
   const stalled = await fetch(`http://${http}/health`);
   assert.equal(stalled.status, 503);
-  assert.match(await stalled.text(), /ethereum has had no new block for 61 s/);
+  assert.match(await stalled.text(), /ethereum has had no new block for \d+ s/);
   assert.equal((await fetch(`http://${http}/health?serializable=true`)).status, 200);
 });

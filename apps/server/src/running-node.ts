@@ -4,7 +4,7 @@
  */
 
 import { pause } from "@quorate/calls";
-import { type Group, type GroupOptions, mutualTls, Node } from "@quorate/host";
+import { type Group, type GroupOptions, mutualTls, Node, type NodeGroup } from "@quorate/host";
 import { HttpPort, upgradeRouter } from "@quorate/http";
 import {
   type Address,
@@ -37,6 +37,7 @@ import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
 import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
+import { prepareThread } from "./threads/service-thread.ts";
 import { clientCertificates, type ClientPortTls, portTls, requestTls } from "./tls.ts";
 import { version } from "./version.ts";
 
@@ -82,7 +83,7 @@ export class RunningNode {
   private readonly members: ClusterMembers;
   private readonly definitions: readonly Service[];
   private readonly supervisor: Supervisor;
-  private readonly watched = new WeakSet<Group<unknown>>();
+  private readonly watched = new WeakSet<NodeGroup>();
   private readonly bound = new Map<string, Address>();
   private readonly stopping = new AbortController();
   private readonly reporter: Reporter;
@@ -289,7 +290,10 @@ export class RunningNode {
     const { name, groupId, ports } = definition;
     const { electionMs, heartbeatMs, checkpointBytes, host, portOf } = settings;
     const byName = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
-    const { prepare } = await load(definition);
+    const prepare =
+      definition.hasThread === true
+        ? prepareThread.bind(undefined, definition)
+        : (await load(definition)).prepare;
     return prepare(
       {
         ...supervision,
@@ -363,7 +367,7 @@ export class RunningNode {
         reporter: this.reporter,
         history: this.history,
         view,
-        registry: this.node.metrics.registry,
+        registry: this.supervisor.registry,
         serviceChanges: () => this.supervisor.changes,
         operations,
         rules: this.rules,

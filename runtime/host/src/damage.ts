@@ -4,14 +4,10 @@ import { members } from "@quorate/consensus";
 import type { Logger } from "@quorate/net/logging";
 
 import { HostError } from "./errors.ts";
-import type { Group } from "./group.ts";
+import type { NodeGroup } from "./thread/group-copy.ts";
 
 /** Other members will resend lost entries. @throws HostError if there are none. */
-export function checkDamage(
-  records: number,
-  groups: readonly Group<unknown>[],
-  logger: Logger,
-): void {
+export function checkDamage(records: number, groups: readonly NodeGroup[], logger: Logger): void {
   if (records > 0) {
     logger.warn(
       { records },

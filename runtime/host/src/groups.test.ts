@@ -9,7 +9,7 @@ import { test, type TestContext } from "node:test";
 import { Journal } from "@quorate/consensus/conformance";
 import { type Address } from "@quorate/net";
 
-import { type Group } from "./group.ts";
+import { Group } from "./group.ts";
 import { Node } from "./node.ts";
 
 const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
@@ -64,7 +64,9 @@ test("a group is added on some of the running nodes, and removed again", async (
   await Promise.all([first.closeGroup(2), second.closeGroup(2)]);
   await assert.rejects(shard[0]!.execute(command("c")), /stopped/);
   assert.throws(() => host(first, 2), /exists, or existed before/);
-  assert.equal(await first.groups[0]!.execute(command("still here")), 0);
+  const [remaining] = first.groups;
+  assert.ok(remaining instanceof Group);
+  assert.equal(await remaining.execute(command("still here")), 0);
 });
 
 test("a restart restores the groups that are added again, and drops closed ones", async (t) => {

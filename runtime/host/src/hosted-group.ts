@@ -64,7 +64,7 @@ export interface Surroundings {
   readonly transport: SharedTransport;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly clock: TimeSource;
-  readonly metrics: NodeMetrics;
+  readonly metrics: Pick<NodeMetrics, "noted">;
   readonly logger: Logger;
   readonly onEvent: (event: NodeEvent) => void;
   /** The members of the group have changed. */

@@ -5,6 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 import { type Address, parseAddress } from "@quorate/net";
 
 import type { Group } from "./group.ts";
+import type { NodeGroup } from "./thread/group-copy.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import type { Departure } from "./transport/handshake.ts";
 import { isUnstartedMember } from "./unstarted-member.ts";
@@ -80,7 +81,7 @@ export function departureOf(node: NodeId, groups: readonly Configured[]): Depart
 }
 
 /** The engines with which the groups were founded. A node that joins has none yet, and later ones follow from the log. */
-export function foundingEngines(groups: readonly Group<unknown>[]): readonly SharedSetting[] {
+export function foundingEngines(groups: readonly NodeGroup[]): readonly SharedSetting[] {
   return groups
     .filter((group) => group.generation.number === 1 && group.members.length > 0)
     .map(({ name, generation }) => {

@@ -6,8 +6,9 @@ import type { Wal, WalStatistics } from "@quorate/storage";
 import { collectDefaultMetrics, Counter, Registry } from "prom-client";
 
 import type { ClusterClock } from "./cluster-clock.ts";
-import type { Group, GroupStatus } from "./group.ts";
+import type { GroupStatus } from "./group.ts";
 import type { Probes } from "./probes.ts";
+import type { NodeGroup } from "./thread/group-copy.ts";
 import type { Transport } from "./transport/transport.ts";
 
 const LOG_COUNTERS = [
@@ -176,7 +177,7 @@ export class NodeMetrics {
     );
   }
 
-  observeGroups(groups: () => readonly Group<unknown>[]): void {
+  observeGroups(groups: () => readonly NodeGroup[]): void {
     for (const [name, help, valueOf] of GROUP_GAUGES) {
       const read = (report: Report): void => {
         for (const group of groups()) report(valueOf(group.status()), { group: group.name });

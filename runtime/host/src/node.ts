@@ -27,6 +27,12 @@ import { Probes } from "./probes.ts";
 import { ProcessTable } from "./process-table.ts";
 import { QuietGroups } from "./quiet-groups.ts";
 import { Refusals } from "./refusals.ts";
+import type { NodeGroup } from "./thread/group-copy.ts";
+import {
+  type ThreadOptions,
+  ThreadProcesses,
+  type ThreadSurroundings,
+} from "./thread/thread-processes.ts";
 import type { Refused } from "./transport/handshake.ts";
 import type { PeerTls } from "./transport/certificates.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
@@ -77,14 +83,14 @@ export class Node {
   private starting: Promise<unknown> | undefined;
   private readonly refusals = new Refusals();
   /** Groups are created before the log is open. */
-  private readonly log: SharedLog = {
+  private readonly log: SharedLog & ThreadSurroundings["log"] = {
     append: (group, record, placeholder) => {
       const place = this.openLog().append(group, record, placeholder);
       this.health.written(place);
       return place;
     },
     flush: () => this.openLog().flush(),
-    checkpoint: (group, records) => {
+    checkpoint: (group: number, records: Parameters<Wal["checkpoint"]>[1]) => {
       this.openLog().checkpoint(group, records);
       this.quiet.shortenLog(this.openLog(), this.processes.groups, group);
     },
@@ -123,7 +129,7 @@ export class Node {
     this.metrics.observeWarnings(this.warnings);
   }
 
-  get groups(): readonly Group<unknown>[] {
+  get groups(): readonly NodeGroup[] {
     return [...this.processes.groups.values()];
   }
 
@@ -149,12 +155,12 @@ export class Node {
   }
 
   /** The local reason why this node cannot serve a group; "" if there is none. */
-  faultOf(group: Group<unknown>): string {
+  faultOf(group: NodeGroup): string {
     return faultOf(this.view, group);
   }
 
   /** The same, confirmed by the leader of the group. */
-  confirmedFaultOf(group: Group<unknown>): Promise<string> {
+  confirmedFaultOf(group: NodeGroup): Promise<string> {
     return confirmedFaultOf(this.view, group);
   }
 
@@ -228,6 +234,22 @@ export class Node {
     return hosted.driver;
   }
 
+  /** Hosts the processes that a `ThreadNode` at the other end of the channel adds. */
+  hostThread(options: ThreadOptions): ThreadProcesses {
+    const surroundings: ThreadSurroundings = {
+      node: this,
+      log: this.log,
+      transport: this.sender,
+      add: (id, hosted, group) => {
+        this.checkId(id);
+        this.add(id, hosted, group);
+      },
+      onEvent: (event) => this.options.onEvent?.(event),
+      onMembers: (committed) => this.onMembers(committed),
+    };
+    return new ThreadProcesses(surroundings, options);
+  }
+
   /** @throws HostError */
   private checkId(id: number): void {
     const isReady = this.state === "new" || this.state === "running";
@@ -238,7 +260,7 @@ export class Node {
     throw new HostError({ code: "configuration", reason });
   }
 
-  private add(id: number, hosted: Hosted, group?: Group<unknown>): void {
+  private add(id: number, hosted: Hosted, group?: NodeGroup): void {
     const canStart = this.processes.add(id, hosted, group);
     if (this.state !== "running") return;
     this.transport?.register(id, hosted);

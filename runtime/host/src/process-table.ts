@@ -6,14 +6,14 @@
 import type { Logger } from "@quorate/net/logging";
 import type { Wal } from "@quorate/storage";
 
-import type { Group } from "./group.ts";
 import type { Hosted } from "./hosted-process.ts";
 import { UnusedGroups } from "./quiet-groups.ts";
+import type { NodeGroup } from "./thread/group-copy.ts";
 
 export class ProcessTable {
   readonly hosted: Map<number, Hosted> = new Map();
   /** A suspended group stays until it is replaced, since it lists the members. */
-  readonly groups: Map<number, Group<unknown>> = new Map();
+  readonly groups: Map<number, NodeGroup> = new Map();
   /** Ids that cannot be used: those of closed groups, and of groups in the log that were not added before the start. */
   private readonly taken = new Set<number>();
   private readonly suspended = new Set<number>();
@@ -24,7 +24,7 @@ export class ProcessTable {
   }
 
   /** Returns whether the process can start, which one in place of a suspended process cannot before {@link resume}. */
-  add(id: number, hosted: Hosted, group: Group<unknown> | undefined): boolean {
+  add(id: number, hosted: Hosted, group: NodeGroup | undefined): boolean {
     this.hosted.set(id, hosted);
     if (group !== undefined) this.groups.set(id, group);
     return !this.suspended.has(id);

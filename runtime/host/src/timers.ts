@@ -4,6 +4,11 @@
  * checks when it fires.
  */
 
+/** A timer that is later than this has waited for a long task, and so may have messages that would reset it. */
+const LATE_MS = 50;
+/** Number of turns for which a late timer lets such input go first. */
+const MAX_DEFERRALS = 3;
+
 interface Armed {
   deadline: number;
   handle: NodeJS.Timeout;
@@ -44,14 +49,22 @@ export class Timers<Name extends string> {
     this.armed.clear();
   }
 
-  private wake(name: Name): void {
+  private wake(name: Name, deferrals: number = 0): void {
     const armed = this.armed.get(name);
     if (armed === undefined) return;
-    const left = armed.deadline - performance.now();
+    const now = performance.now();
+    const left = armed.deadline - now;
     // Node's timers may fire a fraction of a millisecond early.
     if (left >= 1) {
       armed.wakesAt = armed.deadline;
       armed.handle = setTimeout(() => this.wake(name), left);
+      return;
+    }
+    if (now - armed.wakesAt > LATE_MS && deferrals < MAX_DEFERRALS) {
+      armed.wakesAt = now;
+      setImmediate(() => {
+        if (this.armed.get(name) === armed) this.wake(name, deferrals + 1);
+      });
       return;
     }
     this.armed.delete(name);

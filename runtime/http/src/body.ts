@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 
-import { hasMoreValues, SharedBudget } from "@quorate/net";
+import { budgetBytes, hasMoreValues, SharedBudget } from "@quorate/net";
 
 import { type HttpResponse, json } from "./response.ts";
 
@@ -23,7 +23,7 @@ const SHORT_BYTES = 16 << 10;
 const LONG_MS = 10_000;
 
 /** Memory for the bodies that have arrived in part, at all ports of the process. */
-const partial = new SharedBudget(256 << 20);
+const partial = new SharedBudget(budgetBytes(256 << 20));
 
 /** Reads a body of `application/json`. */
 export async function readJson(request: IncomingMessage, maxBytes: number): Promise<Body<unknown>> {

@@ -3,7 +3,7 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
-import { SharedBudget } from "@quorate/net";
+import { budgetBytes, SharedBudget } from "@quorate/net";
 
 type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: () => void): void };
 
@@ -11,7 +11,7 @@ type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: (
 export const SHORT_BYTES: number = 64 << 10;
 /** Time for which a client of HTTP may read nothing of a response. */
 const STALLED_MS = 30_000;
-const TOTAL_BYTES = 512 << 20;
+const TOTAL_BYTES = budgetBytes(512 << 20);
 
 /** The responses of one port. */
 export class UnreadResponses {

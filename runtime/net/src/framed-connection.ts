@@ -9,6 +9,7 @@
 
 import { TLSSocket } from "node:tls";
 
+import { budgetBytes } from "./memory.ts";
 import { MalformedInput, Reader, Writer } from "@quorate/kernel";
 
 import type { PeerWarnings } from "./peer-warnings.ts";
@@ -63,7 +64,7 @@ const SMALL_BYTES = 2048;
 /** Time for the client to read the last responses after {@link FramedConnection.close}. */
 const LINGER_MS = 5000;
 
-const sharedIncomplete = new SharedBudget(256 << 20);
+const sharedIncomplete = new SharedBudget(budgetBytes(256 << 20));
 const defaultTurn = new Turn();
 
 export class FramedConnection<Frame> {

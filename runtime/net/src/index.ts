@@ -30,6 +30,7 @@ export {
 } from "./port.ts";
 export { type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
+export { budgetBytes, memoryBytes } from "./memory.ts";
 export { SharedBudget } from "./shared-budget.ts";
 export {
   CLOSED_WITHOUT_ANSWER,

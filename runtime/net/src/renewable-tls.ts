@@ -20,7 +20,7 @@ export class RenewableTls {
   }
 
   /** Options of node:tls. */
-  get options(): TlsOptions {
+  get options(): RenewableOptions {
     return this.current;
   }
 

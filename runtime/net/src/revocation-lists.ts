@@ -14,6 +14,8 @@ const BLOCK = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
 /** Revoked certificates by their serial numbers. */
 export class RevocationLists {
+  /** The text of the lists. */
+  readonly pem: string;
   private readonly serials: ReadonlySet<string>;
 
   /**
@@ -23,6 +25,7 @@ export class RevocationLists {
   constructor(pem: string) {
     const blocks = [...pem.matchAll(BLOCK)];
     if (blocks.length === 0) throw new MalformedInput("no revocation list in PEM");
+    this.pem = pem;
     this.serials = new Set(
       blocks.flatMap(([, base64 = ""]) => read(Buffer.from(base64, "base64"))),
     );

@@ -11,7 +11,14 @@ export {
 export { type HeldLock, LISTED_LOCKS, LockQueues } from "./lock-queues.ts";
 export { Quota } from "./quota.ts";
 export { done, type Operation, operation, type OperationOutcome, refused } from "./operation.ts";
-export type { Member, PreparedService, ServiceHost, StateSize } from "./service-host.ts";
+export type {
+  Member,
+  PreparedService,
+  ServiceHost,
+  StateSize,
+  ThreadHost,
+  ThreadService,
+} from "./service-host.ts";
 export type {
   ImportedSnapshot,
   NamedPort,

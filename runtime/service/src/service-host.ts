@@ -3,7 +3,7 @@
 import type { SecureContextOptions } from "node:tls";
 
 import type { MembershipChange } from "@quorate/consensus";
-import type { ChangeMembers, GroupOptions, Node } from "@quorate/host";
+import type { ChangeMembers, GroupOptions, Node, ServiceNode } from "@quorate/host";
 import type { AcceptUpgrade, Route } from "@quorate/http";
 import type { Address, OperatorDenial, PortTls } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
@@ -67,6 +67,28 @@ export interface ServiceHost {
   readonly fail: (error: unknown) => void;
 }
 
+/** What a service with a thread of its own has of its host. */
+export interface ThreadHost extends Pick<
+  ServiceHost,
+  | "logger"
+  | "listenAt"
+  | "tls"
+  | "founders"
+  | "clusterToken"
+  | "dataDir"
+  | "group"
+  | "version"
+  | "fail"
+> {
+  readonly node: ServiceNode;
+}
+
+/** What such a service can offer. Its operations have neither owners nor streams. */
+export type ThreadService = Pick<
+  PreparedService,
+  "listen" | "close" | "stats" | "stall" | "size" | "upgrades" | "operations"
+>;
+
 /** The memory that the state of a service takes on a node. Beyond the maximum, calls that add data are refused. */
 export interface StateSize {
   readonly bytes: number;
@@ -101,7 +123,7 @@ export interface PreparedService {
    * the node still votes, and they do not prevent changes of the members.
    */
   readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
-  readonly size?: () => StateSize;
+  readonly size?: () => StateSize | undefined;
   /** Some of the held locks. */
   readonly locks?: () => readonly HeldLock[];
   /** The members' states, if the service knows them: name → status. */

@@ -49,6 +49,11 @@ export interface Service<S = object> {
   readonly missingForExposure?: (settings: S) => string;
   /** The setting with a file that restricts clients. A node that has had it does not start without it. */
   readonly accessSetting?: string;
+  /**
+   * Whether it runs in a worker thread with a heap of its own: for work that cannot be cut into short steps. Its `prepare` takes a
+   * `ThreadHost` and returns a `ThreadService`.
+   */
+  readonly hasThread?: boolean;
   /** Optional packages that `load` needs; with versions, for messages. */
   readonly packages?: readonly string[];
   /** Whether the service, with these settings, runs on a single node only. */

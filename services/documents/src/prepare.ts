@@ -1,8 +1,9 @@
 /** Shared documents on a node: the replicated store, and WebSocket clients at the node's HTTP port. */
 
 import { readFileSync } from "node:fs";
+import { getHeapStatistics } from "node:v8";
 
-import type { PreparedService, ServiceHost } from "@quorate/service";
+import type { ThreadHost, ThreadService } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import { type Access, tokenAccess } from "./gateway/access.ts";
@@ -11,10 +12,13 @@ import { documentOperations } from "./operations.ts";
 import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
-export function prepare(host: ServiceHost, settings: DocumentsSettings): PreparedService {
+/** The part of the heap for open documents. Checking an edit or restoring a version makes copies of one. */
+const OPEN_SHARE = 1 / 3;
+
+export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadService {
   const { node, logger } = host;
   const { documentsKeyFile, documentsBytes } = settings;
-  const documents = new DocumentStore();
+  const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE);
   const group = node.replicate({ ...host.group, machine: documents, quotaBytes: documentsBytes });
   const server = new DocumentServer({
     node,

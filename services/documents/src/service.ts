@@ -12,6 +12,7 @@ export const documents: Service<DocumentsSettings> = {
   // Clients use the HTTP port of the node.
   ports: [],
   settings,
+  hasThread: true,
   accessSetting: "documentsKeyFile",
   load: () => import("./prepare.ts"),
 };

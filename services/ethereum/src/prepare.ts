@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 
 import { isLoopback } from "@quorate/net";
-import type { PreparedService, ServiceHost } from "@quorate/service";
+import type { ThreadHost, ThreadService } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { EngineKind } from "./consensus/engines.ts";
@@ -17,17 +17,17 @@ import { chainKindOf, type EthereumSettings, STALLED_SECONDS } from "./settings.
 import { LEAST_HISTORY } from "./storage/state-history.ts";
 
 export function prepare(
-  host: ServiceHost,
+  host: ThreadHost,
   settings: EthereumSettings,
-): PreparedService | Promise<PreparedService> {
+): ThreadService | Promise<ThreadService> {
   const kind = chainKindOf(settings, host.founders.length);
   return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
 }
 
 function prepareDevelopment(
-  { node, logger, tls, listenAt }: ServiceHost,
+  { node, logger, tls, listenAt }: ThreadHost,
   { chainId, ethereumOrigins: origins }: EthereumSettings,
-): PreparedService {
+): ThreadService {
   let chain: DevelopmentNode | undefined;
   return {
     listen: async () => {
@@ -48,10 +48,10 @@ function prepareDevelopment(
 }
 
 async function prepareNetwork(
-  host: ServiceHost,
+  host: ThreadHost,
   settings: EthereumSettings,
   kind: EngineKind,
-): Promise<PreparedService> {
+): Promise<ThreadService> {
   const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
   const { ethereumOrigins: origins, validators } = settings;
   const isDerived = validators.length === 0;

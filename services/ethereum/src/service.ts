@@ -13,6 +13,7 @@ export const ethereum: Service<EthereumSettings> = {
     { name: "ethereum", offset: 7, description: "Ethereum clients: JSON-RPC, HTTP and WebSocket" },
   ],
   settings,
+  hasThread: true,
   fixedSettings,
   packages: ["@ethereumjs/vm@10", "classic-level@3"],
   isForOneNode: ({ chain }) => chain === "dev",

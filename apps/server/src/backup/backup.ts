@@ -3,7 +3,7 @@
 import fs from "node:fs";
 
 import { type EngineName, isEngineName } from "@quorate/consensus";
-import { firstState, type GroupState, type OpenGroupState } from "@quorate/host";
+import { firstState, type GroupState, type SavedState } from "@quorate/host";
 import { type ImportedSnapshot, type Service } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
 import * as v from "valibot";
@@ -55,21 +55,21 @@ const groupSchema = v.object({
 });
 
 /** Encodes a backup. Releases the states at the end, and also if the reader ends early. */
-export function* writeBackup(
+export async function* writeBackup(
   cluster: SavedFrom,
-  groups: readonly OpenGroupState[],
-): Generator<Uint8Array, void> {
+  groups: readonly SavedState[],
+): AsyncGenerator<Uint8Array, void> {
   const writer = new FrameWriter();
   const text = (value: object): Uint8Array => Buffer.from(JSON.stringify(value));
   try {
     yield writer.write(FRAME.cluster, text(cluster));
     for (const { pieces, ...group } of groups) {
       yield writer.write(FRAME.group, text(group));
-      for (const piece of pieces) yield writer.write(FRAME.piece, piece);
+      for await (const piece of pieces) yield writer.write(FRAME.piece, piece);
     }
     yield writer.write(FRAME.end, text({ groups: groups.length }));
   } finally {
-    for (const { pieces } of groups) pieces.return?.();
+    for (const { pieces } of groups) await pieces.return?.();
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 
-import { type Group, type Node, type OpenGroupState, yieldToRequests } from "@quorate/host";
+import { type Node, type NodeGroup, type SavedState, yieldToRequests } from "@quorate/host";
 import { type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
@@ -16,10 +16,12 @@ export function backupOperation(
   { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
 ): Operation {
   let isRunning = false;
-  async function* inBackground(frames: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  async function* inBackground(
+    frames: AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array, void> {
     try {
       let startMs = performance.now();
-      for (const frame of frames) {
+      for await (const frame of frames) {
         const sliceMs = performance.now() - startMs;
         yield frame;
         await yieldToRequests(node.groups, sliceMs);
@@ -37,11 +39,11 @@ export function backupOperation(
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
       isRunning = true;
-      const states: OpenGroupState[] = [];
+      const states: SavedState[] = [];
       try {
         await openStates(node.groups, serializable ? "local" : "linearizable", states);
       } catch (error) {
-        for (const { pieces } of states) pieces.return?.();
+        for (const { pieces } of states) await pieces.return?.();
         isRunning = false;
         throw error;
       }
@@ -57,14 +59,13 @@ export function backupOperation(
 
 /** Contains every write that was acknowledged before the request. */
 async function openStates(
-  groups: readonly Group<unknown>[],
+  groups: readonly NodeGroup[],
   level: "linearizable" | "local",
-  states: OpenGroupState[],
+  states: SavedState[],
 ): Promise<void> {
-  const isLast = ({ name }: Group<unknown>): boolean =>
-    servicesNamed([name])[0]?.isSavedLast === true;
+  const isLast = ({ name }: NodeGroup): boolean => servicesNamed([name])[0]?.isSavedLast === true;
   for (const part of [groups.filter((group) => !isLast(group)), groups.filter(isLast)]) {
     await Promise.all(part.map((group) => group.read(level)));
-    for (const group of part) states.push(group.openState());
+    for (const group of part) states.push(await group.openState());
   }
 }

@@ -1,10 +1,10 @@
 /** The memory of a node: its last events, and stats of the last fifteen minutes, for the status page. */
 
 import type { Group, Node, NodeEvent } from "@quorate/host";
+import { memoryBytes } from "@quorate/net";
 import * as v from "valibot";
 
 import { describe } from "./events.ts";
-import { memoryBytes } from "./memory.ts";
 
 const INTERVAL_MS = 5000;
 /** Fifteen minutes. */

@@ -1,7 +1,7 @@
 /** The report of a node at `/status`, and the reason at `/health` while it cannot serve. */
 
-import type { Group, Node } from "@quorate/host";
-import { formatAddress } from "@quorate/net";
+import type { Node, NodeGroup } from "@quorate/host";
+import { formatAddress, memoryBytes } from "@quorate/net";
 import type { Member, PreparedService, Service } from "@quorate/service";
 
 import type { ClusterMembers } from "../members/cluster-members.ts";
@@ -9,7 +9,6 @@ import { HTTP, PEER } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
-import { memoryBytes } from "./memory.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
 
 export type Phase = "starting" | "serving" | "stopping" | "failed";
@@ -38,7 +37,7 @@ export class Reporter {
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly definitions: readonly Service[];
   private readonly services: ReadonlyMap<string, PreparedService>;
-  private readonly supervisor: Pick<Supervisor, "services" | "failures" | "ownerOf">;
+  private readonly supervisor: Pick<Supervisor, "services" | "failures" | "ownerOf" | "refresh">;
   private readonly startedMs = performance.now();
 
   constructor(
@@ -61,7 +60,7 @@ export class Reporter {
     return this.supervisor.failures;
   }
 
-  private get runningGroups(): readonly Group<unknown>[] {
+  private get runningGroups(): readonly NodeGroup[] {
     return this.node.groups.filter(({ id }) => this.supervisor.ownerOf(id)?.failure === undefined);
   }
 
@@ -80,6 +79,7 @@ export class Reporter {
     if (this.reason !== "") return this.reason;
     const groups = this.runningGroups;
     const faults = await Promise.all(groups.map((group) => this.node.confirmedFaultOf(group)));
+    await this.supervisor.refresh();
     const stalls = Array.from(this.services.values(), ({ stall }) => stall?.() ?? "");
     return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
   }
@@ -95,6 +95,7 @@ export class Reporter {
   }
 
   async report(): Promise<NodeReport> {
+    await this.supervisor.refresh();
     const { node, settings, members, reason } = this;
     return {
       name: node.name,

@@ -6,6 +6,7 @@ import { type Report, SampledMetrics } from "@quorate/net/metrics";
 import type { PreparedService, Service, ServiceHost } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
 
+import type { RunningService } from "../threads/service-thread.ts";
 import { SupervisedService } from "./supervised-service.ts";
 
 export type Supervision = Pick<ServiceHost, "uses" | "fail">;
@@ -26,7 +27,7 @@ const REASON_LENGTH = 900;
 
 export class Supervisor {
   /** The services that are prepared and have not failed since, by name. */
-  readonly services: Map<string, PreparedService> = new Map();
+  readonly services: Map<string, RunningService> = new Map();
   /** Increases with each change of {@link services}. */
   changes = 0;
   private readonly options: SupervisorOptions;
@@ -59,6 +60,22 @@ export class Supervisor {
       return failure ? [[name, reasonOf(failure.error).slice(0, REASON_LENGTH)] as const] : [];
     });
     return Object.fromEntries(pairs);
+  }
+
+  /** Updates the figures of the services in threads. Resolves to their metrics. */
+  async refresh(): Promise<string> {
+    const all = Array.from(this.services.values(), async ({ refresh }) => refresh?.() ?? "");
+    return (await Promise.all(all)).join("");
+  }
+
+  /** The metrics of the node and of all its services. */
+  get registry(): Pick<Node["metrics"]["registry"], "metrics" | "contentType"> {
+    const { registry } = this.options.node.metrics;
+    const metrics = async (): Promise<string> => {
+      const ofThreads = await this.refresh();
+      return (await registry.metrics()) + ofThreads;
+    };
+    return { contentType: registry.contentType, metrics };
   }
 
   /** The service that has the process with this id. */

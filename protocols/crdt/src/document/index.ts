@@ -37,6 +37,7 @@ export {
 export { revert } from "./history/revert.ts";
 export { erasureOf } from "./sync/erasure.ts";
 export { includes, isIncomplete } from "./sync/includes.ts";
+export { fitsInto, memoryOf } from "./sync/memory.ts";
 export { onSyncMessage, syncStep1, syncStep2, syncUpdate } from "./sync/sync.ts";
 export { UndoManager, type UndoOptions } from "./history/undo.ts";
 export { load } from "./wire/load.ts";

@@ -7,6 +7,7 @@
 
 import {
   type Address,
+  budgetBytes,
   type Incoming,
   type PeerWarnings,
   Port,
@@ -106,8 +107,8 @@ export class GrpcServer implements CallHost, ConnectionHost, PlainHost, Sniffed 
     this.options = options;
     this.limits = checkLimits({ ...defaultLimits, ...options.limits });
     this.maxMessageBytes = options.maxMessageBytes ?? 2 << 20;
-    this.partialMessages = new SharedBudget(options.maxPartialBytes ?? 256 << 20);
-    this.queuedResponses = new SharedBudget(options.maxQueuedBytes ?? 512 << 20);
+    this.partialMessages = new SharedBudget(options.maxPartialBytes ?? budgetBytes(256 << 20));
+    this.queuedResponses = new SharedBudget(options.maxQueuedBytes ?? budgetBytes(512 << 20));
     this.observer = options.observer;
     this.turn = new FlushQueue(options.turn ?? new Turn());
   }

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 
-import { SharedBudget } from "@quorate/net";
+import { budgetBytes, SharedBudget } from "@quorate/net";
 import { WebSocketServer } from "ws";
 
 import { type AllowedPages, pageRefusal } from "../allowed-pages.ts";
@@ -36,8 +36,8 @@ export class WebSocketPort {
     this.options = options;
     this.server = new WebSocketServer({ noServer: true, maxPayload: options.messageBytes });
     this.buffers = {
-      partial: new SharedBudget(options.partialBytes ?? 256 << 20),
-      unsent: options.unsent ?? new SharedBudget(2 ** 30),
+      partial: new SharedBudget(options.partialBytes ?? budgetBytes(256 << 20)),
+      unsent: options.unsent ?? new SharedBudget(budgetBytes(2 ** 30)),
       backlogBytes: options.backlogBytes ?? 16 << 20,
     };
   }

@@ -79,8 +79,8 @@ export class DocumentGateway {
   /** For the status of the node. */
   stats(): DocumentStats {
     const { rooms, bytes, connections, options } = this;
-    const documents = options.documents.size;
-    return { documents, bytes, open: rooms.size, connections: connections.size };
+    const { size: documents, openBytes: memory } = options.documents;
+    return { documents, bytes, memory, open: rooms.size, connections: connections.size };
   }
 
   /** Serves a client until {@link onClose}. The caller passes its messages to the result. */

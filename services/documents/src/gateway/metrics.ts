@@ -6,6 +6,7 @@ import type { Registry } from "prom-client";
 const HELP = {
   documents: "Documents that are stored.",
   bytes: "Bytes of all documents in memory, with their versions.",
+  memory: "Estimated bytes that the structures of open documents take besides.",
   open: "Documents that clients of this node have open.",
   connections: "Open WebSocket connections.",
 } as const;

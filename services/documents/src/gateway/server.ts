@@ -6,7 +6,7 @@
 import { randomInt } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 
-import type { Driver, Group, Node } from "@quorate/host";
+import type { Driver, Group, ServiceNode } from "@quorate/host";
 import type { AcceptUpgrade } from "@quorate/http";
 import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
@@ -25,7 +25,7 @@ import { DocumentMetrics, type DocumentStats } from "./metrics.ts";
 
 export interface DocumentServerOptions {
   readonly settings: DocumentsSettings;
-  readonly node: Node;
+  readonly node: ServiceNode;
   readonly group: Group<DocumentResult>;
   readonly documents: DocumentStore;
   /** Id of a process on the node, for awareness states. */

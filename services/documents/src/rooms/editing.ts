@@ -23,6 +23,8 @@ export type EditOutcome =
 const SHORT_BYTES = 8 << 20;
 /** Maximum size of a client's copy, in relation to the stored form. */
 const COPY_RATIO = 8;
+const TOO_LARGE =
+  "the document would not fit into the memory of the server: split it, or give the nodes more";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * Concurrent insertions that an edit may pass on its way to its place. Edits that might pass more are tried on a copy of
@@ -149,9 +151,10 @@ export class Editing {
     });
   }
 
-  /** Why an edit must not be in the log, where it takes its time on every node, and again after each restart. */
+  /** Why an edit must not be in the log, where it takes its time and memory on every node, and again after each restart. */
   private faultOf({ name, update }: Edit): string {
     try {
+      if (!this.documents.hasRoomFor(name, update)) return TOO_LARGE;
       checkCost(this.read(name), update, PASSES);
       return "";
     } catch (error) {

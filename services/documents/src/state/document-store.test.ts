@@ -213,7 +213,7 @@ test("a client is asked for missing edits only if its own edit waits for them", 
 });
 
 test("a log with edits of many documents opens only a part of them at a time", () => {
-  const store = new DocumentStore(10_000);
+  const store = new DocumentStore(100_000);
   const editors = Array.from({ length: 20 }, (_, i) => ({ name: `${i}`, doc: new Y.Doc() }));
   for (const word of ["x".repeat(2000), "and "]) {
     for (const { name, doc } of editors) {
@@ -229,6 +229,30 @@ test("a log with edits of many documents opens only a part of them at a time", (
   for (const { name, doc } of editors) {
     assert.deepEqual(store.read(name).encode(), Y.encodeStateAsUpdate(doc));
   }
+});
+
+test("open documents count by their structure, and one that could not be opened has no room", () => {
+  const maps = (count: number): Uint8Array => {
+    const doc = new Y.Doc();
+    const entries = Array.from({ length: 10 }, (_, key): [string, number] => [`${key}`, key]);
+    doc.getArray("rows").push(Array.from({ length: count }, () => new Y.Map(entries)));
+    return Y.encodeStateAsUpdate(doc);
+  };
+  // A hundred such maps have 14 kB, and take 450 kB when open.
+  const store = new DocumentStore(1_000_000);
+  const update = maps(100);
+  for (const name of ["a", "b", "c"]) {
+    assert.ok(store.hasRoomFor(name, update));
+    const command = { type: "edit", name, schema: 0, isFirst: false, update } as const;
+    store.apply(encode(commandCodec, command), { timeMs: 1 });
+  }
+  assert.deepEqual(
+    [...store.documents.values()].map(({ isOpen }) => isOpen),
+    [false, false, true],
+  );
+  assert.equal(store.hasRoomFor("c", maps(100)), false);
+  assert.ok(store.hasRoomFor("c", update), "a copy adds nothing");
+  assert.equal(store.hasRoomFor("d", maps(300)), false);
 });
 
 test("a replica that starts from a snapshot refuses the same restores", () => {

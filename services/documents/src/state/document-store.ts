@@ -15,7 +15,7 @@ import {
   type SnapshotSource,
   type StateMachine,
 } from "@quorate/consensus";
-import { type Doc, includes, isIncomplete } from "@quorate/crdt/document";
+import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
 
 import {
@@ -47,15 +47,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Open snapshots. */
   private readonly snapshots = new Set<DocumentRows>();
-  private readonly openBytes: number | undefined;
   private opened: OpenDocuments;
   private partial = new PartialCommands();
   /** The sum of the checksums of all documents, modulo 2^32. */
   private checksum = 0;
 
-  /** @param openBytes - Maximum size of open documents, in bytes of their stored forms. Default: 64 MiB. */
-  constructor(openBytes?: number) {
-    this.openBytes = openBytes;
+  /** @param openBytes - Memory for the open documents, and so for the largest one. */
+  constructor(openBytes: number = 2 ** 30) {
     this.opened = new OpenDocuments(openBytes);
   }
 
@@ -93,6 +91,18 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return document === undefined ? new StoredDocument(name).open() : this.opened.open(document);
   }
 
+  /** Estimated memory of the open documents. */
+  get openBytes(): number {
+    return this.opened.bytes;
+  }
+
+  /** Whether this node could still open the document after the update. @throws DocumentError if the update is invalid */
+  hasRoomFor(name: string, update: Uint8Array): boolean {
+    const doc = this.read(name);
+    const bytes = memoryOf(doc, this.documents.get(name)?.size ?? 0);
+    return fitsInto(doc, update, this.opened.limit - bytes);
+  }
+
   /** Keeps only the stored form of a document in memory. */
   close(document: StoredDocument): void {
     this.opened.close(document);
@@ -118,7 +128,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.checksum = 0;
     for (const each of this.documents.values())
       this.checksum = (this.checksum + checksumOf(each)) >>> 0;
-    this.opened = new OpenDocuments(this.openBytes);
+    this.opened = new OpenDocuments(this.opened.limit);
   }
 
   digest(): number {
@@ -156,7 +166,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.capture(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
     if (command.type === "keep") document.keep(command.label);
-    else this.onUpdate(command.name, document.delete(timeMs));
+    else {
+      this.onUpdate(command.name, document.delete(timeMs));
+      this.opened.close(document);
+    }
     return DONE;
   }
 
@@ -186,6 +199,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("schema", text);
     }
     this.capture(document);
+    // Also an edit that is refused opens it.
+    if (this.documents.has(name)) this.opened.open(document);
     document.beforeEdit(timeMs, isFirst);
     try {
       // A copy of deleted content does not create the document again.

@@ -1,14 +1,11 @@
 /**
- * The documents of which the structure is in memory, which takes about twenty times the bytes of the stored form. After
- * a restart, the log may have edits of more documents than fit into the memory when all are open.
+ * The documents of which the structure is in memory, which takes up to forty times the bytes of the stored form. Those that
+ * were not used for longest are closed when all together take too much.
  */
 
-import type { Doc } from "@quorate/crdt/document";
+import { type Doc, memoryOf } from "@quorate/crdt/document";
 
 import type { StoredDocument } from "./stored-document.ts";
-
-/** Stored forms of all open documents. */
-const OPEN_BYTES = 64 << 20;
 
 interface Use {
   bytes: number;
@@ -17,12 +14,14 @@ interface Use {
 }
 
 export class OpenDocuments {
-  private readonly limit: number;
+  /** Bytes of memory for all open documents. */
+  readonly limit: number;
   private readonly uses = new Map<StoredDocument, Use>();
   private count = 0;
-  private bytes = 0;
+  /** Their estimated memory. */
+  bytes = 0;
 
-  constructor(limit: number = OPEN_BYTES) {
+  constructor(limit: number) {
     this.limit = limit;
   }
 
@@ -31,8 +30,9 @@ export class OpenDocuments {
     const doc = document.open();
     let use = this.uses.get(document);
     if (use === undefined) this.uses.set(document, (use = { bytes: 0, at: 0 }));
-    this.bytes += document.size - use.bytes;
-    use.bytes = document.size;
+    const bytes = memoryOf(doc, document.size);
+    this.bytes += bytes - use.bytes;
+    use.bytes = bytes;
     use.at = ++this.count;
     if (this.bytes > this.limit) this.closeOthers(document);
     return doc;

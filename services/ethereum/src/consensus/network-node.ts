@@ -12,7 +12,7 @@ import {
   messageCodec,
   recordCodec,
 } from "@quorate/blockchain";
-import type { Driver, Node } from "@quorate/host";
+import type { Driver, ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
 import type { Codec, NodeId } from "@quorate/kernel";
 import type { Address, PortTls } from "@quorate/net";
@@ -38,7 +38,7 @@ import { gossipCodec, type GossipVocabulary, TransactionGossip } from "./transac
 
 export interface NetworkOptions {
   /** The node that runs the engine. The chain must be created before it starts. */
-  readonly node: Node;
+  readonly node: ServiceNode;
   /** Two ids for processes on the node. */
   readonly ids: readonly [engine: number, gossip: number];
   /** A directory of its own. */
@@ -96,6 +96,7 @@ export class NetworkNode {
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
   private readonly gossip: Driver<GossipVocabulary>;
+  private readonly createdMs: number;
   private isClosed = false;
   private readonly miner: Miner;
   private readonly link: ConsensusLink;
@@ -112,6 +113,7 @@ export class NetworkNode {
     const { node, ids, kind, validators, key, downtimeBlocks } = options;
     const chain = chainOf(options);
     this.options = { ...options, chain };
+    this.createdMs = node.clock.wallMs();
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const { engine, genesisHash, expelled } = createEngine({
       kind,
@@ -237,15 +239,15 @@ export class NetworkNode {
     if (this.open === undefined) return {};
     const { chain, pool } = this.open.client;
     const height = numberOf(chain.head);
-    const ageSeconds = Math.max(
-      0,
-      Math.floor(this.options.node.clock.wallMs() / 1000) -
-        Number(chain.head.block.header.timestamp),
-    );
+    // The genesis block has no time of its own.
+    const blockMs =
+      height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
     return {
       height,
-      // The genesis block has no time of its own.
-      secondsSinceBlock: height === 0 ? Math.floor(process.uptime()) : ageSeconds,
+      secondsSinceBlock: Math.max(
+        0,
+        Math.floor((this.options.node.clock.wallMs() - blockMs) / 1000),
+      ),
       finalized: numberOf(chain.finalized),
       transactionsWaiting: pool.size,
       validators: this.engine.validators.length,

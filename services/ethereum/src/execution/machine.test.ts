@@ -3,6 +3,7 @@ import { test } from "node:test";
 
 import { createAddressFromString, hexToBytes, KECCAK256_RLP } from "@ethereumjs/util";
 import { blake2b } from "@noble/hashes/blake2.js";
+import { PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
 
 import { MemoryStore } from "../storage/store.ts";
 import { TrieNodes } from "../storage/trie-nodes.ts";
@@ -25,6 +26,18 @@ test("calls without a loop are aborted at the time limit, too", async () => {
     return vm.evm.runCall({ to, gasLimit: 50_000_000n });
   });
   await assert.rejects(run, ExecutionTimeout);
+});
+
+test("a call is aborted at the time limit inside a precompiled contract", async () => {
+  const pairings = createAddressFromString(PAIRING_CONTRACT);
+  const call = (machine: Machine, count: number) =>
+    machine.run(base, false, (vm) => {
+      const data = hexToBytes(pairingInput(count));
+      return vm.evm.runCall({ to: pairings, data, gasLimit: 50_000_000n });
+    });
+  await assert.rejects(call(create({ limitMs: 50 }), 1200), ExecutionTimeout);
+  const { execResult } = await call(create({ limitMs: 600_000 }), 6);
+  assert.deepEqual([execResult.exceptionError, execResult.returnValue.length], [undefined, 32]);
 });
 
 test("other events run between calls of slow precompiled contracts", async () => {

@@ -18,6 +18,7 @@ import { OneAtATime } from "@quorate/kernel";
 
 import type { TrieNodes } from "../storage/trie-nodes.ts";
 import { limitRounds } from "./blake2.ts";
+import { interruptPrecompiles } from "./interruption.ts";
 import { Precompiles } from "./overrides.ts";
 import type { Hex } from "./transactions.ts";
 
@@ -26,7 +27,7 @@ export interface MachineOptions {
   readonly nodes: TrieNodes;
   /** The hash of the ancestor at a height, `descendant` included. */
   readonly ancestorOf: (descendant: Hex, number: number) => Promise<Hex | undefined>;
-  /** Maximum duration of one piece of work, without its pauses. Default: unlimited. */
+  /** Maximum duration of one piece of work, without its pauses. It also ends precompiled contracts. Default: unlimited. */
   readonly limitMs?: number;
   /** Resolves when a long execution may continue. Default: after other events. */
   readonly pause?: () => Promise<unknown>;
@@ -84,7 +85,7 @@ export class Machine {
    * @param keep - Whether the changes are written to the trie. `work` has computed its new root then.
    * Otherwise they are reverted. If such work computes a root, the machine must not be used again: the caches of
    * EthereumJS 10.1.3 keep the reverted values (findings/ethereumjs-reverted-write-still-read.sh).
-   * @param limitMs - As in the options.
+   * @param limitMs - As in the options, but a precompiled contract that has begun runs to its end.
    */
   run<T>(
     base: Base,
@@ -156,6 +157,9 @@ export class Machine {
       void Promise.resolve(this.count(units)).then(resolve);
     });
     limitRounds(vm);
+    const { limitMs = Infinity } = this.options;
+    const leftMs = (): number => limitMs - this.work.spentMs - this.work.sliceMs;
+    interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
     return { vm, state, caches, precompiles: new Precompiles(vm), root: undefined };
   }
 

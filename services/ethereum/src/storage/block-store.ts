@@ -1,5 +1,6 @@
 /** Executed blocks on disk, and the indexes of the canonical chain by number and by transaction. */
 
+import { budgetBytes } from "@quorate/net";
 import { LRUCache } from "lru-cache";
 
 import {
@@ -12,7 +13,7 @@ import type { Rules } from "../execution/rules.ts";
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import { type Change, readFrom, type Store } from "./store.ts";
 
-const CACHE_BYTES = 32 << 20;
+const CACHE_BYTES = budgetBytes(32 << 20);
 /** Estimated memory of a block and of each transaction besides their bytes, which exist twice. */
 const BLOCK_BYTES = 8192;
 const TRANSACTION_BYTES = 2500;

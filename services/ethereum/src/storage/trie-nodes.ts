@@ -6,12 +6,13 @@
  * unused nodes. New nodes are written together with the block that created them.
  */
 
+import { budgetBytes } from "@quorate/net";
 import type { BatchDBOp, DB } from "@ethereumjs/util";
 import { LRUCache } from "lru-cache";
 
 import { type Change, readFrom, type Store } from "./store.ts";
 
-const CACHE_BYTES = 64 << 20;
+const CACHE_BYTES = budgetBytes(64 << 20);
 /** Estimated memory of a cached node besides its value. */
 const OVERHEAD_BYTES = 450;
 /** Blocks that are being built or validated have fewer nodes. */

@@ -1,0 +1,208 @@
+/**
+ * A service in a worker thread, as its node sees it. However long it computes, the node's event loop goes on. When it throws or
+ * exceeds its heap, only the thread ends.
+ */
+
+import { getHeapStatistics } from "node:v8";
+import { Worker } from "node:worker_threads";
+
+import { pause } from "@quorate/calls";
+import { Channel, type Far, HostError, type ThreadProcesses } from "@quorate/host";
+import type { AcceptUpgrade } from "@quorate/http";
+import { memoryBytes, RenewableTls } from "@quorate/net";
+import type { LogLevel } from "@quorate/net/logging";
+import {
+  type Operation,
+  type PreparedService,
+  refused,
+  type Service,
+  type ServiceHost,
+} from "@quorate/service";
+
+import {
+  ERRORS,
+  type Figures,
+  type PlainTls,
+  type ServiceMethods,
+  type ThreadPlan,
+} from "./messages.ts";
+import { Tunnel } from "./tunnel.ts";
+
+/** The part of the memory of the process that the heap of one thread may take. */
+const HEAP_SHARE = 1 / 4;
+/** With more room for new objects a busy thread takes more memory, but no less processor time. */
+const YOUNG_MB = 24;
+/** Time for a busy thread to send its figures; then the last ones are used. */
+const FIGURES_MS = 250;
+/** Time for a busy thread to close its service, besides that for running calls. */
+const CLOSE_MS = 3000;
+/** A thread that has not answered for this long fails `/health`. */
+const STALLED_MS = 30_000;
+
+/** A service with figures that are not at hand. */
+export interface RunningService extends PreparedService {
+  /** Updates what `stats`, `stall`, `size` and the group of the service return. Resolves to its metrics, in the format of Prometheus. */
+  readonly refresh?: () => Promise<string>;
+}
+
+/** @throws what `prepare` of the service throws */
+export function prepareThread(
+  definition: Service,
+  host: ServiceHost,
+  settings: object,
+): Promise<RunningService> {
+  return new ServiceThread(definition, host, settings).prepare();
+}
+
+class ServiceThread {
+  private readonly name: string;
+  private readonly worker: Worker;
+  private readonly far: Far<ServiceMethods>;
+  private readonly processes: ThreadProcesses;
+  private readonly tunnel: Tunnel;
+  private figures: Figures = { stats: {}, stall: "", size: undefined, metrics: "" };
+  private refreshing: Promise<unknown> | undefined;
+  private closing: Promise<void> | undefined;
+  private isPrepared = false;
+  private isClosed = false;
+  private streams = 0;
+
+  constructor(definition: Service, host: ServiceHost, settings: object) {
+    const { node, tls, fail } = host;
+    const heapBytes = Math.min(getHeapStatistics().heap_size_limit, memoryBytes() * HEAP_SHARE);
+    this.name = definition.name;
+    this.worker = new Worker(new URL("./service-worker.js", import.meta.url), {
+      workerData: planOf(definition, host, settings),
+      // Options of the program, such as loaders, are not for the service.
+      execArgv: [],
+      resourceLimits: {
+        maxOldGenerationSizeMb: heapBytes / 2 ** 20,
+        maxYoungGenerationSizeMb: YOUNG_MB,
+      },
+    });
+    const channel = new Channel({ port: this.worker, errors: ERRORS, onError: fail });
+    this.far = channel.far();
+    this.tunnel = new Tunnel(channel);
+    this.processes = node.hostThread({
+      channel,
+      onFailure: fail,
+      onStopped: () => void this.end(),
+    });
+    const stopRenewing =
+      tls instanceof RenewableTls
+        ? tls.onRenewed(() => this.far.tell("renewTls", plainTls(tls)))
+        : undefined;
+    let cause: Error = new HostError({ code: "stopped" });
+    this.worker.on("error", (error: Error) => (cause = explained(error)));
+    this.worker.once("exit", () => {
+      if (this.isPrepared && !this.isClosed) fail(cause);
+      channel.close(cause);
+      this.processes.close();
+      this.tunnel.close();
+      stopRenewing?.();
+    });
+  }
+
+  async prepare(): Promise<RunningService> {
+    const { far, name, processes } = this;
+    const { operations, upgrades } = await far.call("prepare").catch(async (error: unknown) => {
+      this.isClosed = true;
+      await this.worker.terminate();
+      throw error;
+    });
+    this.isPrepared = true;
+    return {
+      listen: () => far.call("listen"),
+      close: (graceMs) => (this.closing ??= this.close(graceMs)),
+      refresh: () => this.refresh(),
+      stats: () => this.figures.stats,
+      size: () => this.figures.size,
+      stall: () => {
+        if (processes.busyMs < STALLED_MS) return this.figures.stall;
+        return `${name} has been busy with one task for ${Math.round(processes.busyMs / 1000)} s`;
+      },
+      operations: operations.map((each) => ({ ...each, run: this.operate(each.path) })),
+      upgrades: new Map(upgrades.map((path) => [path, this.upgrade(path)])),
+    };
+  }
+
+  private async refresh(): Promise<string> {
+    this.refreshing ??= Promise.all([this.processes.poll(), this.far.call("figures")])
+      .then(([, figures]) => (this.figures = figures))
+      .catch(() => {})
+      .finally(() => (this.refreshing = undefined));
+    await within(FIGURES_MS, this.refreshing);
+    return this.figures.metrics;
+  }
+
+  private operate(path: string): Operation["run"] {
+    return (body) => {
+      return this.far.call("operate", path, body).catch((error: unknown) => {
+        if (this.worker.threadId !== -1) throw error;
+        return refused(
+          504,
+          "stopped",
+          `${this.name} has stopped on this node; the outcome is unknown`,
+        );
+      });
+    };
+  }
+
+  private upgrade(path: string): AcceptUpgrade {
+    return ({ method, url, headers }, socket, head) => {
+      const id = ++this.streams;
+      const remote = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort };
+      const request = { method, url, headers };
+      this.far.tell("upgrade", { path, id, request, remote, head: new Uint8Array(head) });
+      this.tunnel.connect(id, socket);
+    };
+  }
+
+  private async close(graceMs: number): Promise<void> {
+    try {
+      await within(graceMs + CLOSE_MS, this.far.call("close", graceMs));
+    } catch (error) {
+      // A thread that has ended has closed everything.
+      if (this.worker.threadId !== -1) throw error;
+    } finally {
+      this.isClosed = true;
+      await this.end();
+    }
+  }
+
+  /** The thread outlives its service until the node has stopped its processes, which transfer their leadership first. */
+  private async end(): Promise<void> {
+    if (this.isClosed && this.processes.size === 0) await this.worker.terminate();
+  }
+}
+
+function planOf({ name, ports }: Service, host: ServiceHost, settings: object): ThreadPlan {
+  const { node, tls, founders, clusterToken, dataDir, group, version } = host;
+  return {
+    node: node.name,
+    // The logger was created with one of these levels.
+    logLevel: node.logger.level as LogLevel,
+    service: name,
+    settings,
+    ports: Object.fromEntries(ports.map((port) => [port.name, host.listenAt(port.name)])),
+    tls: tls instanceof RenewableTls ? plainTls(tls) : undefined,
+    host: { founders, clusterToken, dataDir, group, version },
+  };
+}
+
+function plainTls({ options: { revoked, ...options } }: RenewableTls): PlainTls {
+  return { options, revoked: revoked?.pem };
+}
+
+function explained(error: NodeJS.ErrnoException): Error {
+  if (error.code !== "ERR_WORKER_OUT_OF_MEMORY") return error;
+  const advice =
+    "give the process more memory, or a larger heap with NODE_OPTIONS=--max-old-space-size=MEGABYTES";
+  return new Error(`its heap is exhausted: ${advice}`, { cause: error });
+}
+
+/** Waits for `work`, but no longer than this. */
+async function within(ms: number, work: Promise<unknown>): Promise<void> {
+  const done = new AbortController();
+  await Promise.race([work, pause(ms, { signal: done.signal })]).finally(() => done.abort());
+}

@@ -1,0 +1,70 @@
+/** The thread of a service with `hasThread`. `service-thread.ts` is its other end. */
+
+import type { IncomingMessage } from "node:http";
+import { parentPort, workerData } from "node:worker_threads";
+
+import { Channel, ThreadNode } from "@quorate/host";
+import { type RenewableOptions, RenewableTls } from "@quorate/net";
+import { createLogger } from "@quorate/net/logging";
+import { RevocationLists } from "@quorate/net/revocation-lists";
+import type { ServiceHost, ThreadHost, ThreadService } from "@quorate/service";
+
+import { load, servicesNamed } from "../catalogue.ts";
+import { ERRORS, type PlainTls, type ServiceMethods, type ThreadPlan } from "./messages.ts";
+import { Tunnel } from "./tunnel.ts";
+
+// The node passes nothing else.
+const plan = workerData as ThreadPlan;
+const channel = new Channel({ port: parentPort!, errors: ERRORS, onError: (e) => node.fail(e) });
+const logger = createLogger(plan.node, plan.logLevel);
+const founders = plan.host.founders.map(({ name }) => name);
+const node: ThreadNode = new ThreadNode({ name: plan.node, founders, channel, logger });
+const tunnel = new Tunnel(channel);
+const tls = plan.tls && new RenewableTls(tlsOf(plan.tls));
+let service: ThreadService;
+
+channel.serve<ServiceMethods>({
+  prepare: async () => {
+    const host: ThreadHost = {
+      ...plan.host,
+      node,
+      logger: logger.child({ service: plan.service }),
+      listenAt: (port) => plan.ports[port]!,
+      tls,
+      fail: node.fail,
+    };
+    const { prepare } = await load(servicesNamed([plan.service])[0]!);
+    // A service with `hasThread` uses no more of its host.
+    service = await prepare(host as unknown as ServiceHost, plan.settings);
+    const { operations = [], upgrades } = service;
+    return {
+      operations: operations.map(({ path, isOpen = false }) => ({ path, isOpen })),
+      upgrades: [...(upgrades?.keys() ?? [])],
+    };
+  },
+  listen: () => service.listen(),
+  close: (graceMs) => service.close(graceMs),
+  figures: async () => ({
+    stats: service.stats(),
+    stall: service.stall?.() ?? "",
+    size: service.size?.(),
+    metrics: await node.metrics.registry.metrics(),
+  }),
+  operate: (path, body) => service.operations!.find((each) => each.path === path)!.run(body),
+  upgrade: ({ path, id, request, remote, head }) => {
+    const socket = tunnel.socket(id, remote);
+    try {
+      // WebSocket servers read no more of a request.
+      service.upgrades!.get(path)!(request as IncomingMessage, socket, Buffer.from(head));
+      socket.resume();
+    } catch (error) {
+      node.warnings.warn(remote.remoteAddress ?? "", "a request could not be handled", error);
+      socket.destroy();
+    }
+  },
+  renewTls: (renewed) => tls?.renew(tlsOf(renewed)),
+});
+
+function tlsOf({ options, revoked }: PlainTls): RenewableOptions {
+  return { ...options, revoked: revoked === undefined ? undefined : new RevocationLists(revoked) };
+}

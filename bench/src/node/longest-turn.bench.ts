@@ -1,0 +1,83 @@
+/**
+ * The longest turn of the event loop that runs consensus, and the elections, while other services of three nodes do work that
+ * cannot be cut into steps. A client asks each node for `/health` all the time; a turn is the processor time of the node's main
+ * thread between two answers. Needs Linux.
+ *
+ *     npm run bench -w bench -- longest-turn [--beside CHECKOUT]
+ */
+
+import { readFileSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { importDocument, manyMaps } from "@quorate/testkit/large-document";
+import { COMMAND, commandIn } from "@quorate/testkit/node-process";
+import { callPairings, PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
+import { HDNodeWallet, JsonRpcProvider } from "ethers";
+
+import { OTHER_CHECKOUT } from "../beside.ts";
+import { report, type Row } from "../report.ts";
+
+const PHRASE = `${"test ".repeat(11)}junk`;
+/** Time for the other members to do the same work. */
+const SETTLE_MS = 6000;
+const ASK_MS = 5;
+
+const document = manyMaps(45_000);
+const chainUrl = (cluster: Cluster): string => `http://${cluster.host}:${cluster.base("n1") + 7}`;
+
+const WORK: Readonly<Record<string, (cluster: Cluster) => Promise<unknown>>> = {
+  none: () => Promise.resolve(),
+  "transaction with 400 pairings": async (cluster) => {
+    const provider = new JsonRpcProvider(chainUrl(cluster));
+    const wallet = HDNodeWallet.fromPhrase(PHRASE).connect(provider);
+    const tx = { to: PAIRING_CONTRACT, data: pairingInput(400), gasLimit: 16_000_000 };
+    await (await wallet.sendTransaction(tx)).wait(1, 120_000);
+    provider.destroy();
+  },
+  "call with 1,200 pairings": (cluster) => callPairings(chainUrl(cluster), 1200),
+  "document with 45,000 maps": (cluster) => importDocument(cluster, "large", document),
+};
+
+/** The most processor time, in ms, that the main thread of a node takes between two answers. */
+async function longestTurnMs(cluster: Cluster, name: NodeName, end: AbortSignal): Promise<number> {
+  const { pid } = cluster.process(name).child;
+  const usedMs = (): number => parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1e6;
+  let longestMs = 0;
+  for (let lastMs = usedMs(); !end.aborted; await pause(ASK_MS)) {
+    // A node that was busy for long closes connections that it takes for idle.
+    await fetch(`http://${cluster.http(name)}/health?serializable=true`).then(
+      (response) => response.text(),
+      () => {},
+    );
+    longestMs = Math.max(longestMs, usedMs() - lastMs);
+    lastMs = usedMs();
+  }
+  return longestMs;
+}
+
+async function measure(checkout: string, cluster: Cluster): Promise<Row[]> {
+  const terms = async (): Promise<number> => {
+    await cluster.serving(...NAMES);
+    return (await cluster.status("n1")).groups.reduce((sum, { term }) => sum + term, 0);
+  };
+  const rows: Row[] = [];
+  for (const [work, run] of Object.entries(WORK)) {
+    const before = await terms();
+    const end = new AbortController();
+    const turns = Promise.all(NAMES.map((name) => longestTurnMs(cluster, name, end.signal)));
+    await run(cluster);
+    await pause(SETTLE_MS);
+    end.abort();
+    const longestMs = Math.round(Math.max(...(await turns)));
+    rows.push({ checkout, work, "longest turn, ms": longestMs, elections: (await terms()) - before });
+  }
+  return rows;
+}
+
+const programs = { this: COMMAND, ...(OTHER_CHECKOUT && { other: commandIn(OTHER_CHECKOUT) }) };
+const rows: Row[] = [];
+for (const [checkout, program] of Object.entries(programs)) {
+  rows.push(...(await withCluster({ services: "all", program }, (each) => measure(checkout, each))));
+}
+report("The longest turn of the main thread", rows);

@@ -1,0 +1,46 @@
+/**
+ * Estimates the memory of an open document. It depends on the structure more than on the stored bytes: a text takes about as
+ * many, and small maps forty times as many. The constants were measured with V8 on 64 bits, and err upwards.
+ */
+
+import { type Doc } from "../core/doc.ts";
+import { clocksOf } from "../wire/encode.ts";
+import { type Bytes } from "../wire/input.ts";
+import { idsIn } from "../wire/updates.ts";
+
+const ITEM_BYTES = 144;
+/** Each key of a map has a list. */
+const LIST_BYTES = 320;
+/** Memory for one byte of content: decoded JSON takes the most. */
+const CONTENT_RATIO = 10;
+/** Of an encoded struct, at least. */
+const STRUCT_BYTES = 2;
+
+/** @param storedBytes - Length of the document's stored form, and of the updates since. */
+export function memoryOf({ store }: Doc, storedBytes: number): number {
+  return (
+    store.used * ITEM_BYTES + store.sequences.length * LIST_BYTES + storedBytes * CONTENT_RATIO
+  );
+}
+
+/**
+ * Whether an update adds no more than `roomBytes` to {@link memoryOf}. Known structs and deletions add nothing.
+ * @throws DocumentError `malformed` or `too-large`.
+ */
+export function fitsInto(doc: Doc, update: Bytes, roomBytes: number): boolean {
+  const costOf = (structs: number, bytes: number): number => {
+    return structs * (ITEM_BYTES + LIST_BYTES) + bytes * CONTENT_RATIO;
+  };
+  const { byteLength } = update;
+  if (costOf(byteLength / STRUCT_BYTES, byteLength) <= roomBytes) return true;
+  const clocks = clocksOf(doc.store);
+  let [all, added] = [0, 0];
+  for (const [client, ranges] of idsIn([update]).structs) {
+    const known = clocks.get(client) ?? 0;
+    for (let at = 0; at < ranges.length; at += 2) {
+      all++;
+      if (ranges[at]! + ranges[at + 1]! > known) added++;
+    }
+  }
+  return added === 0 || costOf(added, (byteLength * added) / all) <= roomBytes;
+}

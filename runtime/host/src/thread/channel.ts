@@ -1,0 +1,144 @@
+/**
+ * Calls between two threads. They arrive in the order in which they were made, and those of one task travel together.
+ * Arguments and results are copied, so they must be plain data. An error keeps its class if that is listed.
+ */
+
+import type { MessagePort } from "node:worker_threads";
+
+type Methods<T> = { readonly [Name in keyof T]: (...parameters: never[]) => unknown };
+
+/** The methods that the other thread serves. */
+export interface Far<T extends Methods<T>> {
+  /** Calls a method without waiting for it. */
+  tell<Name extends keyof T & string>(name: Name, ...parameters: Parameters<T[Name]>): void;
+  /** Rejects with the method's error, or with that of {@link Channel.close}. */
+  call<Name extends keyof T & string>(
+    name: Name,
+    ...parameters: Parameters<T[Name]>
+  ): Promise<Awaited<ReturnType<T[Name]>>>;
+}
+
+/** A call, with the id 0 if it gets no response, or a response. */
+type Message =
+  | readonly [type: "call", id: number, name: string, parameters: readonly unknown[]]
+  | readonly [type: "result", id: number, value: unknown]
+  | readonly [type: "error", id: number, error: PlainError];
+
+export interface PlainError {
+  /** Index of its class in {@link ChannelOptions.errors}; -1 for others. */
+  readonly kind: number;
+  readonly fields: object;
+}
+
+/** The properties of an error that the other thread gets. */
+const ERROR_FIELDS = [
+  "name",
+  "message",
+  "stack",
+  "code",
+  "data",
+  "isPermanent",
+  "address",
+  "inUse",
+];
+
+export interface ChannelOptions {
+  readonly port: Pick<MessagePort, "postMessage"> & {
+    on(event: "message", listener: (messages: readonly Message[]) => void): unknown;
+  };
+  /** The same list in both threads. */
+  readonly errors: readonly (new (...parameters: never[]) => Error)[];
+  /** A method that was called by `tell` has thrown. */
+  readonly onError: (error: unknown) => void;
+}
+
+export class Channel {
+  private readonly options: ChannelOptions;
+  private readonly methods = new Map<string, (...parameters: readonly unknown[]) => unknown>();
+  private readonly calls = new Map<number, Record<"resolve" | "reject", (value: never) => void>>();
+  private lastId = 0;
+  private queue: Message[] = [];
+  private closedBy: Error | undefined;
+
+  constructor(options: ChannelOptions) {
+    this.options = options;
+    options.port.on("message", (messages) => {
+      for (const message of messages) if (this.closedBy === undefined) this.receive(message);
+    });
+  }
+
+  /** Adds methods for the other thread. Their names must differ from those of earlier ones. */
+  serve<T extends Methods<T>>(methods: T): void {
+    // `Far` checks the parameters of each call.
+    for (const [name, method] of Object.entries(methods)) this.methods.set(name, method as never);
+  }
+
+  far<T extends Methods<T>>(): Far<T> {
+    return {
+      tell: (name, ...parameters) => this.send(["call", 0, name, parameters]),
+      call: (name, ...parameters) => {
+        if (this.closedBy !== undefined) return Promise.reject(this.closedBy);
+        return new Promise((resolve, reject) => {
+          this.calls.set(++this.lastId, { resolve, reject });
+          this.send(["call", this.lastId, name, parameters]);
+        });
+      },
+    };
+  }
+
+  /** Rejects all pending and later calls, and ignores further messages. */
+  close(error: Error): void {
+    this.closedBy ??= error;
+    for (const { reject } of this.calls.values()) reject(error as never);
+    this.calls.clear();
+  }
+
+  /** An error as a parameter of a call. */
+  plain(thrown: unknown): PlainError {
+    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    const names = ERROR_FIELDS.filter((name) => name in error);
+    const fields = Object.fromEntries(
+      names.map((name) => [name, Reflect.get(error, name) as unknown]),
+    );
+    return { kind: this.options.errors.findIndex((each) => error instanceof each), fields };
+  }
+
+  /** The error that the other thread has passed to {@link plain}. */
+  errorOf({ kind, fields }: PlainError): Error {
+    const { prototype } = this.options.errors[kind] ?? Error;
+    // The constructors have parameters of their own.
+    return Object.setPrototypeOf(Object.assign(new Error(), fields), prototype as Error) as Error;
+  }
+
+  private send(message: Message): void {
+    if (this.closedBy !== undefined || this.queue.push(message) > 1) return;
+    queueMicrotask(() => {
+      const { queue } = this;
+      this.queue = [];
+      this.options.port.postMessage(queue, []);
+    });
+  }
+
+  private receive(message: Message): void {
+    if (message[0] === "call") return this.run(message[1], message[2], message[3]);
+    const call = this.calls.get(message[1]);
+    this.calls.delete(message[1]);
+    if (message[0] === "result") call?.resolve(message[2] as never);
+    else call?.reject(this.errorOf(message[2]) as never);
+  }
+
+  private run(id: number, name: string, parameters: readonly unknown[]): void {
+    const method = this.methods.get(name)!;
+    if (id !== 0) {
+      return void new Promise((resolve) => resolve(method(...parameters))).then(
+        (value) => this.send(["result", id, value]),
+        (error: unknown) => this.send(["error", id, this.plain(error)]),
+      );
+    }
+    try {
+      method(...parameters);
+    } catch (error) {
+      this.options.onError(error);
+    }
+  }
+}

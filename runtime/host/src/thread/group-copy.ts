@@ -1,0 +1,163 @@
+/** A group that runs in another thread, as the rest of the node sees it: a recent copy of its facts, and methods that ask it. */
+
+import type { ReplicaOutput } from "@quorate/consensus";
+
+import type { Group, GroupStatus } from "../group.ts";
+import type { GroupState } from "../group-state.ts";
+import { HostError } from "../errors.ts";
+import type { Far } from "./channel.ts";
+import type { ToThread } from "./messages.ts";
+
+/** Properties of a group that are copied. They must be plain data. */
+const FIELDS = [
+  "id",
+  "name",
+  "members",
+  "generation",
+  "appliedIndex",
+  "hasEnded",
+  "idleMs",
+] as const;
+const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex"] as const;
+/** Methods of a group that are called in its thread. */
+const METHODS = ["read", "transfer", "reconfigure", "move", "checkpoint", "refresh"] as const;
+/** Outputs that are passed to listeners, with the facts after them. */
+const OUTPUTS = ["role", "configuration", "fault"] as const;
+/** Deadline of a call that has none as its last parameter. */
+const CALL_MS = 15_000;
+const MAX_LATENCIES = 5000;
+
+export type GroupMethod = (typeof METHODS)[number] | "reportHealth";
+export type GroupOutput = Extract<ReplicaOutput, { readonly type: (typeof OUTPUTS)[number] }>;
+
+type AnyGroup = Group<unknown>;
+
+interface Fields extends Pick<AnyGroup, (typeof FIELDS)[number]> {
+  readonly log: Pick<AnyGroup["log"], (typeof LOG_FIELDS)[number]> & {
+    readonly damaged?: { readonly size: number } | undefined;
+  };
+}
+
+export interface GroupFacts {
+  readonly fields: Fields;
+  readonly status: GroupStatus;
+  /** Since the last facts. */
+  readonly latencies: readonly number[];
+}
+
+/** The state of a group for a backup. Its pieces must be read to the end, or ended with `return`. */
+export interface SavedState extends GroupState {
+  readonly pieces: IterableIterator<Uint8Array> | AsyncIterableIterator<Uint8Array>;
+}
+
+/** What a node can do with each of its groups, in whichever thread it runs. */
+export interface NodeGroup
+  extends Fields, Pick<AnyGroup, GroupMethod | "status" | "isLeader" | "isStopped"> {
+  readonly latencies: Pick<AnyGroup["latencies"], "take">;
+  /** Only the outputs in {@link OUTPUTS} are certain to arrive. */
+  listen(listener: (output: ReplicaOutput) => void): () => void;
+  openState(): SavedState | Promise<SavedState>;
+}
+
+export function factsOf(group: AnyGroup): GroupFacts {
+  const { log } = group;
+  const damaged = { size: log.damaged?.size ?? 0 };
+  const fields = { ...pick(group, FIELDS), log: { ...pick(log, LOG_FIELDS), damaged } };
+  return { fields, status: group.status(), latencies: group.latencies.take() };
+}
+
+export function isGroupOutput(output: ReplicaOutput): output is GroupOutput {
+  return OUTPUTS.some((type) => type === output.type);
+}
+
+export class GroupCopy {
+  readonly group: NodeGroup;
+  private readonly far: Far<ToThread>;
+  private readonly listeners = new Set<(output: ReplicaOutput) => void>();
+  private readonly latencies: number[] = [];
+  private status: GroupStatus;
+
+  constructor({ fields, status }: GroupFacts, far: Far<ToThread>) {
+    const { id } = fields;
+    const { listeners, latencies } = this;
+    this.far = far;
+    this.status = status;
+    const methods = METHODS.map((name) => [name, (...all: unknown[]) => this.ask(name, all)]);
+    this.group = {
+      ...fields,
+      // Each has the parameters and the result of the group's method.
+      ...(Object.fromEntries(methods) as Pick<AnyGroup, (typeof METHODS)[number]>),
+      isStopped: false,
+      get isLeader() {
+        const { role, fault } = this.status();
+        return role === "leader" && fault === "";
+      },
+      latencies: { take: () => latencies.splice(0) },
+      status: () => {
+        if (!this.group.isStopped) return this.status;
+        return { ...this.status, role: "follower", leader: undefined };
+      },
+      reportHealth: (slow) => far.tell("askGroup", id, "reportHealth", [slow]),
+      listen: (listener) => {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
+      },
+      openState: async () => {
+        const { sequence, ...state } = await far.call("openState", id);
+        return { ...state, pieces: this.pieces(sequence) };
+      },
+    };
+  }
+
+  update({ fields, status, latencies }: GroupFacts, output?: GroupOutput): void {
+    Object.assign(this.group, fields);
+    this.status = status;
+    this.latencies.push(...latencies.slice(0, MAX_LATENCIES - this.latencies.length));
+    if (output !== undefined) for (const listener of this.listeners) listener(output);
+  }
+
+  /** The deadline of the method passes only when the thread has time for it, so this one has another. */
+  private ask(method: GroupMethod, parameters: readonly unknown[]): Promise<unknown> {
+    const { id, isStopped } = this.group;
+    if (isStopped) return Promise.reject(stopped(true));
+    const last = parameters.at(-1);
+    const afterMs = typeof last === "number" ? last : CALL_MS;
+    return new Promise((resolve, reject) => {
+      const expire = (): void => reject(new HostError({ code: "timeout", afterMs }));
+      const timer = setTimeout(expire, afterMs);
+      this.far
+        .call("askGroup", id, method, parameters)
+        .then(resolve, (error: unknown) =>
+          reject(error instanceof HostError ? error : stopped(false)),
+        )
+        .finally(() => clearTimeout(timer));
+    });
+  }
+
+  private pieces(sequence: number): AsyncIterableIterator<Uint8Array> {
+    const { far } = this;
+    async function* all(): AsyncGenerator<Uint8Array, void> {
+      for (let isLast = false; !isLast;) {
+        const slice = await far.call("nextSlice", sequence);
+        yield* slice.items;
+        ({ isLast } = slice);
+      }
+    }
+    // A generator that has not begun would not run a `finally` block.
+    return Object.assign(all(), {
+      return: () => {
+        far.tell("endSequence", sequence);
+        return Promise.resolve({ done: true, value: undefined } as const);
+      },
+    });
+  }
+}
+
+function stopped(definite: boolean): HostError {
+  return new HostError({ code: "rejected", reason: "stopped", definite });
+}
+
+function pick<T, Key extends keyof T>(from: T, keys: readonly Key[]): Pick<T, Key> {
+  // It has exactly these keys.
+  return Object.fromEntries(keys.map((key) => [key, from[key]])) as Pick<T, Key>;
+}

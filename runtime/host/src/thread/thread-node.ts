@@ -1,0 +1,226 @@
+/**
+ * The node as a service in a worker thread sees it. The service's processes run here, with their own drivers and timers. Their
+ * records and messages go to the log and the connections of the node, through `ThreadProcesses`.
+ */
+
+import { MalformedInput, type NodeId, Reader, type Vocabulary, Writer } from "@quorate/kernel";
+import { PeerWarnings, Turn } from "@quorate/net";
+import type { Logger } from "@quorate/net/logging";
+import { Registry } from "prom-client";
+
+import { CLOCK_TOLERANCE_MS } from "../cluster-clock.ts";
+import type { Driver, SharedLog, SharedTransport } from "../driver.ts";
+import type { Group } from "../group.ts";
+import { type GroupOptions, hostGroup } from "../hosted-group.ts";
+import { type Hosted, HostedProcess } from "../hosted-process.ts";
+import type { Node, ProcessOptions } from "../node.ts";
+import type { Channel, Far } from "./channel.ts";
+import { factsOf, isGroupOutput } from "./group-copy.ts";
+import {
+  type Environment,
+  type FromThread,
+  processMs,
+  type Slice,
+  type ToThread,
+} from "./messages.ts";
+
+/** What a service can use of its node in any thread. */
+export interface ServiceNode extends Pick<
+  Node,
+  "name" | "turn" | "logger" | "peers" | "replicate" | "host"
+> {
+  readonly warnings: PeerWarnings;
+  readonly clock: Pick<Node["clock"], "now" | "wallMs" | "isUnchecked">;
+  readonly metrics: Pick<Node["metrics"], "registry" | "noted">;
+}
+
+export interface ThreadNodeOptions {
+  readonly name: NodeId;
+  readonly founders: readonly NodeId[];
+  readonly channel: Channel;
+  readonly logger: Logger;
+}
+
+/** Limits of a slice of a sequence. */
+const SLICE_BYTES = 1 << 20;
+const SLICE_MS = 3;
+
+export class ThreadNode implements ServiceNode {
+  readonly name: NodeId;
+  readonly turn: Turn = new Turn();
+  readonly logger: Logger;
+  readonly warnings: PeerWarnings;
+  readonly clock: ServiceNode["clock"];
+  readonly metrics: ServiceNode["metrics"];
+  private readonly founders: readonly NodeId[];
+  private readonly channel: Channel;
+  private readonly far: Far<FromThread>;
+  private readonly hosted = new Map<number, Hosted>();
+  private readonly groups = new Map<number, Group<unknown>>();
+  private readonly sequences = new Map<number, Iterator<Uint8Array>>();
+  private lastSequence = 0;
+  /** The node sends the first one before anything else. */
+  private environment: Environment = { peers: new Map(), clockOffsetMs: 0, isClockUnchecked: true };
+  private readonly writer = new Writer();
+  private readonly transport: SharedTransport = {
+    send: (to, id, codec, message, isUrgent = false) => {
+      this.writer.length = 0;
+      codec.write(this.writer, message);
+      this.far.tell("send", id, to, new Uint8Array(this.writer.view()), isUrgent);
+    },
+  };
+
+  constructor({ name, founders, channel, logger }: ThreadNodeOptions) {
+    const far = channel.far<FromThread>();
+    this.name = name;
+    this.founders = founders.toSorted();
+    this.logger = logger;
+    this.channel = channel;
+    this.far = far;
+    this.warnings = new PeerWarnings((from, text, cause) => {
+      far.tell("warn", from, text, cause === undefined ? undefined : channel.plain(cause));
+    });
+    const environment = (): Environment => this.environment;
+    this.clock = {
+      now: () => performance.now(),
+      wallMs: () => {
+        const [ownMs, agreedMs] = [Date.now(), processMs() + environment().clockOffsetMs];
+        return Math.abs(agreedMs - ownMs) <= CLOCK_TOLERANCE_MS ? ownMs : Math.round(agreedMs);
+      },
+      get isUnchecked() {
+        return environment().isClockUnchecked;
+      },
+    };
+    this.metrics = {
+      registry: new Registry(),
+      noted: (group, type) => far.tell("noted", group, type),
+    };
+    channel.serve(this.methods());
+  }
+
+  get peers(): ReadonlyMap<NodeId, boolean> {
+    return this.environment.peers;
+  }
+
+  /** Stops all processes, and reports the error to the node. */
+  readonly fail = (error: unknown): void => {
+    this.far.tell("fail", this.channel.plain(error));
+    for (const each of this.hosted.values()) each.stop();
+  };
+
+  replicate<Result>(options: GroupOptions<Result>): Group<Result> {
+    const { far, name: self, founders, transport, turn, metrics, logger, clock } = this;
+    const { id } = options;
+    const { group, hosted } = hostGroup(options, {
+      self,
+      founders,
+      log: this.log(),
+      transport,
+      turn,
+      metrics,
+      logger,
+      clock,
+      onEvent: (event) => far.tell("event", event),
+      onMembers: (committed) => {
+        far.tell("facts", id, factsOf(group));
+        far.tell("members", committed);
+      },
+      onFatal: this.fail,
+    });
+    group.listen((output) => {
+      if (isGroupOutput(output)) far.tell("facts", id, factsOf(group), output);
+    });
+    this.hosted.set(id, hosted);
+    this.groups.set(id, group);
+    far.tell("add", id, factsOf(group));
+    return group;
+  }
+
+  host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V> {
+    const { name: self, transport, turn, fail: onFatal } = this;
+    const hosted = new HostedProcess<V>({
+      ...options,
+      self,
+      log: this.log(),
+      transport,
+      turn,
+      onFatal,
+    });
+    this.hosted.set(options.group, hosted);
+    this.far.tell("add", options.group, undefined);
+    return hosted.driver;
+  }
+
+  /** The log of one process. Its positions count the records of that process. */
+  private log(): SharedLog {
+    const { far } = this;
+    let count = 0;
+    return {
+      append: (id, record, placeholder) => {
+        far.tell("append", id, new Uint8Array(record), placeholder && new Uint8Array(placeholder));
+        return ++count;
+      },
+      flush: () => far.tell("flush"),
+      checkpoint: (id, records) => far.tell("checkpoint", id, this.open(records)),
+    };
+  }
+
+  private methods(): ToThread {
+    const { hosted, groups, far } = this;
+    const sendFacts = (id: number): void => far.tell("facts", id, factsOf(groups.get(id)!));
+    return {
+      recover: (id, record) => hosted.get(id)!.recover(record),
+      start: (id) => hosted.get(id)!.start(),
+      stop: (id) => hosted.get(id)!.stop(),
+      durable: (id, count) => hosted.get(id)!.onDurable(count),
+      unreachable: (id, peer) => hosted.get(id)!.unreachable(peer),
+      receive: (id, from, message) => {
+        try {
+          hosted.get(id)!.accept(from, new Reader(message));
+        } catch (error) {
+          if (!(error instanceof MalformedInput)) throw error;
+          this.warnings.warn(from, `a malformed message was dropped: ${error.message}`);
+        }
+      },
+      poll: (environment) => {
+        this.environment = environment;
+        for (const id of groups.keys()) sendFacts(id);
+      },
+      askGroup: async (id, method, parameters) => {
+        const group = groups.get(id)!;
+        try {
+          return (await Reflect.apply(group[method], group, parameters)) as unknown;
+        } finally {
+          sendFacts(id);
+        }
+      },
+      openState: (id) => {
+        const { pieces, ...state } = groups.get(id)!.openState();
+        return { ...state, sequence: this.open(pieces) };
+      },
+      nextSlice: (sequence) => sliceOf(this.sequences.get(sequence)!),
+      endSequence: (sequence) => {
+        this.sequences.get(sequence)?.return?.();
+        this.sequences.delete(sequence);
+      },
+    };
+  }
+
+  private open(items: Iterable<Uint8Array>): number {
+    this.sequences.set(++this.lastSequence, items[Symbol.iterator]());
+    return this.lastSequence;
+  }
+}
+
+function sliceOf(sequence: Iterator<Uint8Array>): Slice {
+  const items: Uint8Array[] = [];
+  const deadline = performance.now() + SLICE_MS;
+  for (let bytes = 0; bytes < SLICE_BYTES && (bytes === 0 || performance.now() < deadline);) {
+    const next = sequence.next();
+    if (next.done === true) return { items, isLast: true };
+    // The next item may overwrite these bytes.
+    items.push(new Uint8Array(next.value));
+    bytes += next.value.length;
+  }
+  return { items, isLast: false };
+}

@@ -1,0 +1,108 @@
+/** A service that computes for long, takes much memory or cannot start does not harm the others. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { importDocument, manyMaps } from "@quorate/testkit/large-document";
+import { quorate } from "@quorate/testkit/node-process";
+import { callPairings } from "@quorate/testkit/pairings";
+import { until } from "@quorate/testkit/wait";
+import { ObservedChain } from "../ethereum/observed-chain.ts";
+
+const ALONE = ["n1"] as const;
+
+async function put(cluster: Cluster, name: NodeName): Promise<void> {
+  const request = { method: "POST", body: '{"key":"aw=="}' };
+  assert.equal((await fetch(`http://${cluster.etcd(name)}/v3/kv/put`, request)).status, 200);
+}
+
+async function get(cluster: Cluster, name: NodeName, route: string): Promise<string> {
+  return (await fetch(`http://${cluster.http(name)}${route}`)).text();
+}
+
+/** For the nodes that start during the test. */
+function limitHeap(t: TestContext, megabytes: number): void {
+  process.env["NODE_OPTIONS"] = `--max-old-space-size=${megabytes}`;
+  t.after(() => delete process.env["NODE_OPTIONS"]);
+}
+
+test("etcd serves while a call checks pairings, which ends at its time limit", () =>
+  withCluster({ names: ALONE, services: "etcd,ethereum" }, async (cluster) => {
+    let answer: string | undefined;
+    // Some twelve seconds of work.
+    const call = callPairings(new ObservedChain(cluster).url("n1"), 1200);
+    void call.then((text) => (answer = text));
+    // Enough writes that the call has begun before the last one.
+    for (let count = 0; count < 50; count++) await put(cluster, "n1");
+    assert.match(await get(cluster, "n1", "/health"), /"true"/);
+    assert.equal(answer, undefined);
+    assert.match(await call, /execution aborted \(timeout = 5s\)/);
+  }));
+
+test("a large document causes no election, not even in its own group", () =>
+  withCluster({ services: "etcd,documents", flags: ["--election-ms", "1000"] }, async (cluster) => {
+    const update = manyMaps(30_000);
+    const groupsOf = async (name: NodeName) => (await cluster.status(name)).groups;
+    const terms = async () => (await groupsOf("n1")).map(({ term }) => term);
+    const before = await terms();
+    assert.equal(await importDocument(cluster, "large", update), "");
+    for (const name of NAMES) {
+      await until(async () => (await groupsOf(name))[1]!.stats["documents"] === 1);
+    }
+    assert.deepEqual(await terms(), before);
+  }));
+
+test("with a small heap, documents are closed or refused", (t) => {
+  limitHeap(t, 80);
+  return withCluster({ names: ALONE, services: "etcd,documents" }, async (cluster) => {
+    // Together they take more than the heap when open.
+    const update = manyMaps(4000);
+    for (let count = 0; count < 5; count++) {
+      assert.equal(await importDocument(cluster, `${count}`, update), "");
+    }
+    assert.match(await importDocument(cluster, "large", manyMaps(10_000)), /would not fit/);
+    assert.match(await get(cluster, "n1", "/metrics"), /failures_total\{service="documents"\} 0$/m);
+  });
+});
+
+test("a service that exceeds its heap is reported and restarted, and etcd serves", (t) =>
+  withCluster({ names: ALONE, services: "etcd,documents" }, async (cluster) => {
+    assert.equal(await importDocument(cluster, "large", manyMaps(8000)), "");
+    await cluster.kill("n1");
+    limitHeap(t, 32);
+    cluster.launch("n1");
+    const failure = /documents has failed and starts again in 500 ms: its heap is exhausted: give/;
+    await cluster.process("n1").until("it has failed twice", () => failure.test(cluster.log("n1")));
+    await put(cluster, "n1");
+  }));
+
+test("a chain that cannot be opened is reported with a remedy, and etcd serves", () =>
+  withCluster({ services: "etcd,ethereum" }, async (cluster) => {
+    const chain = new ObservedChain(cluster);
+    await chain.grows("n3", 2n);
+    await cluster.kill("n3");
+    const [own, other] = [cluster.dataDir("n3"), cluster.dataDir("n2")].map((directory) => {
+      return path.join(directory, "ethereum");
+    }) as [string, string];
+    const manifest = fs.readdirSync(own).find((file) => file.startsWith("MANIFEST"))!;
+    fs.truncateSync(path.join(own, manifest));
+    await cluster.start("n3");
+    await put(cluster, "n3");
+    assert.match(await get(cluster, "n3", "/health"), /"false".*ethereum has failed: the chain in/);
+    assert.match(await get(cluster, "n3", "/metrics"), /service_up\{service="ethereum"\} 0$/m);
+    const { stdout } = await quorate("status", ...cluster.endpointsFor("status"));
+    assert.match(stdout, /^etcd works: .* 3 of 3 voters/m);
+    assert.match(stdout, /^ethereum has failed on n3: .* a copy from another member/m);
+
+    await cluster.kill("n2");
+    fs.cpSync(other, `${own}.copy`, { recursive: true });
+    fs.renameSync(own, `${own}.damaged`);
+    fs.renameSync(`${own}.copy`, own);
+    await until("n3 serves the chain", async () =>
+      /"true"/.test(await get(cluster, "n3", "/health")),
+    );
+    await chain.grows("n3", 2n);
+  }));
