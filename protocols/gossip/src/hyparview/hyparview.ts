@@ -139,8 +139,8 @@ export class HyParView implements Process<ViewVocabulary> {
 
   private onNeighbourReply(ctx: Ctx, from: NodeId, accepted: boolean): void {
     if (this.requested?.node === from) this.requested = undefined;
-    if (accepted) return this.admit(ctx, from);
-    this.refill(ctx);
+    // After a rejection the next request waits for the keep-alive timer: all other views may be full.
+    if (accepted) this.admit(ctx, from);
   }
 
   private onShuffle(ctx: Ctx, from: NodeId, message: ViewMessage & { type: "shuffle" }): void {
@@ -170,6 +170,7 @@ export class HyParView implements Process<ViewVocabulary> {
   private onKeepAlive(ctx: Ctx): void {
     const { keepAliveMs } = this.config;
     ctx.setTimer("keepAlive", keepAliveMs);
+    const [known] = [...this.active.keys(), ...this.passive];
     const horizon = ctx.now - MISSED_INTERVALS * keepAliveMs;
     if (this.requested !== undefined && this.requested.at < horizon) {
       this.passive.delete(this.requested.node);
@@ -179,6 +180,8 @@ export class HyParView implements Process<ViewVocabulary> {
       if (receivedAt < horizon) this.drop(ctx, node);
       else ctx.sendEagerly(node, { type: "keepAlive" });
     }
+    // The last known node stays, since a node without any cannot return to the cluster.
+    if (known !== undefined && this.active.size + this.passive.size === 0) this.passive.add(known);
     this.refill(ctx);
   }
 

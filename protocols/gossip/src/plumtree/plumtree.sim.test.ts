@@ -83,6 +83,25 @@ test("links are symmetric, views are bounded, and the overlay is connected", () 
   assert.equal(reached.size, names.length);
 });
 
+test("a node with room for a neighbour does not ask without pause while all other views are full", () => {
+  let requests = 0;
+  const simulation = new Simulation<BroadcastVocabulary, Plumtree>({
+    seed: 1,
+    // Seven nodes cannot have five neighbours each.
+    nodes: ["a", "b", "c", "d", "e", "f", "g"],
+    create: () => new Plumtree(),
+    latencyMs: [1, 2],
+    observer: {
+      sent(_from, _to, message) {
+        if (message.type === "view" && message.message.type === "neighbour") requests++;
+      },
+    },
+  });
+  for (const node of "bcdefg") simulation.request(node, { type: "join", contact: "a" }, () => {});
+  simulation.runFor(60_000);
+  assert.ok(requests < 200, `${requests} requests`);
+});
+
 test("every node delivers every message once, and few payloads are soon received twice", () => {
   const overlay = grow(150, 2);
   for (let i = 0; i < 10; i++) assert.equal(broadcast(overlay, "n7", `warm ${i}`), 150);
