@@ -9,11 +9,11 @@ import type {
   SnapshotSource,
   StateMachine,
 } from "@quorate/consensus";
-import { type Codec, crc32c, text, utf8 } from "@quorate/kernel";
+import { type Codec, crc32c, jsonCopy, text, utf8 } from "@quorate/kernel";
 
 import { Draft } from "../node/draft.ts";
 import { JsonSink, JsonSource } from "../node/json-snapshot.ts";
-import { applyChanges, jsonCopy } from "../node/json.ts";
+import { applyChanges } from "../node/json.ts";
 
 /** What `apply` has returned, or the message of what it has thrown. */
 export type JsonResult<Result> = { readonly value: Result } | { readonly error: string };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Random } from "@quorate/kernel";
+import { Random, jsonCopy } from "@quorate/kernel";
 
 import { Draft } from "./draft.ts";
-import { applyChanges, type Change, jsonCopy } from "./json.ts";
+import { applyChanges, type Change } from "./json.ts";
 
 interface State {
   list: { n: number }[];

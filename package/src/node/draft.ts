@@ -3,7 +3,9 @@
  * Immer would: the cost of a command depends on what it reads and writes, not on the size of the state.
  */
 
-import { type Change, type Container, jsonCopy, type Path, propertyWith } from "./json.ts";
+import { jsonCopy } from "@quorate/kernel";
+
+import { type Change, type Container, type Path, propertyWith } from "./json.ts";
 
 /** The key under which a view returns its draft. */
 const DRAFT = Symbol("draft");

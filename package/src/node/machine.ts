@@ -1,9 +1,10 @@
 /** The state machine of an application, and how its functions are run. */
 
+import { jsonCopy } from "@quorate/kernel";
+
 import { types } from "node:util";
 
 import type { Root } from "./json-machine.ts";
-import { jsonCopy } from "./json.ts";
 
 /** State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. */
 export interface Machine<State, Command, Result> {

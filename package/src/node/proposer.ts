@@ -1,11 +1,13 @@
 /** Runs the commands of one node on a draft of the state, and proposes their changes: one batch at a time, in their order. */
 
+import { jsonCopy } from "@quorate/kernel";
+
 import { type CallOutcome, QuorateError } from "@quorate/client";
 import { type Group, HostError } from "@quorate/host";
 
 import { Draft } from "./draft.ts";
 import { type JsonMachine, type Root, TURN_MS } from "./json-machine.ts";
-import { applyChanges, type Change, jsonCopy } from "./json.ts";
+import { applyChanges, type Change } from "./json.ts";
 import { type Machine, resultCopy, upgraded } from "./machine.ts";
 
 /** Size of changes at which a batch is closed. */

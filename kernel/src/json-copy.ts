@@ -1,0 +1,43 @@
+/** Values that JSON preserves. */
+
+/** Far less than `JSON.stringify` can write. A cycle exceeds it. */
+const MAX_DEPTH = 500;
+
+/**
+ * A deep copy. Properties with the value `undefined` are left out.
+ *
+ * @param path - Of the value, for the error.
+ * @throws TypeError if JSON would change the value.
+ */
+export function jsonCopy<T>(value: T, path: readonly string[]): T {
+  // The copy has the same structure.
+  return value === undefined ? value : (copyAt(value, [...path]) as T);
+}
+
+function copyAt(value: unknown, path: string[]): unknown {
+  if (path.length > MAX_DEPTH)
+    throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
+  if (value === null || typeof value === "string" || typeof value === "boolean") return value;
+  if (Number.isFinite(value)) return value;
+  const child = (item: unknown, key: string | number): unknown => {
+    path.push(String(key));
+    const copy = copyAt(item, path);
+    path.pop();
+    return copy;
+  };
+  if (Array.isArray(value)) return Array.from(value, child);
+  if (!isPlain(value)) {
+    const what =
+      value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
+    throw new TypeError(`${path.join(".")} is ${what}, which JSON does not preserve`);
+  }
+  const entries = Object.entries(value).filter(([, item]) => item !== undefined);
+  return Object.fromEntries(entries.map(([key, item]) => [key, child(item, key)]));
+}
+
+/** Also for objects of another realm, as test runners create them. */
+function isPlain(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object") return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
