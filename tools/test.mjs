@@ -36,7 +36,10 @@ const SUITES = {
   // With QUORATE_SEEDS, the tests of faults take the engines in turn, not each test all three.
   long: {
     kind: "long",
-    sample: { env: FEW_SEEDS, except: ["lab-memory.", "partial-partitions.", "zookeeper/groups."] },
+    sample: {
+      env: FEW_SEEDS,
+      except: ["lab-memory.", "mesh/crowd.", "partial-partitions.", "zookeeper/groups."],
+    },
   },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
   // Each real application of the files that the sample omits is also used by another file.

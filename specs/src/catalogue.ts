@@ -11,6 +11,7 @@ import { twoPhase } from "./commit/two-phase.ts";
 import { crdt } from "./crdt/subject.ts";
 import { gossip } from "./gossip/subject.ts";
 import { chubby } from "./locks/subject.ts";
+import { mesh } from "./mesh/subject.ts";
 import { paxos } from "./paxos/subject.ts";
 import { raft } from "./raft/subject.ts";
 import { replica } from "./replica/subject.ts";
@@ -29,6 +30,7 @@ export const catalogue: readonly Subject[] = [
   proofOfWork,
   gossip,
   crdt,
+  mesh,
   chubby,
 ];
 

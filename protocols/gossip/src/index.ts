@@ -47,6 +47,7 @@ export {
   type MemberRecord,
   type MemberState,
   type Name,
+  VERSIONS,
   type Versions,
 } from "./swim/member.ts";
 export { MemberStates } from "./swim/member-state.ts";
@@ -69,5 +70,6 @@ export {
   type Suspect,
   type SwimVocabulary,
 } from "./swim/messages.ts";
+export { randomMembers } from "./swim/random-members.ts";
 export { Swim } from "./swim/swim.ts";
 export type { Wire } from "./wire.ts";

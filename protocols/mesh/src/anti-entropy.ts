@@ -1,0 +1,102 @@
+/**
+ * Repairs what the broadcast has lost (mesh-R3). Two members exchange digests of constant size; if these differ, their
+ * versions; then the missing changes, or the whole state if those are no longer kept. The digests also spread proposals.
+ */
+
+import type { NodeId } from "@quorate/kernel";
+
+import type { Pruning } from "./pruning.ts";
+import type { Replica } from "./replica.ts";
+import type { Ctx, Digest, MeshMessage } from "./vocabulary.ts";
+
+/** While changes are on their way, versions are exchanged after this number of different digests in a row. */
+const DIFFERENCES = 4;
+/** Intervals for which a member waits for a state before it pulls another one. */
+const PULL_INTERVALS = 10;
+
+export class AntiEntropy {
+  /** Whether this member has had all changes of another one since its start. */
+  hasCaughtUp = false;
+  private readonly intervalMs: number;
+  private changedAt = -Infinity;
+  private differences = 0;
+  private nextPullAt = -Infinity;
+
+  constructor(intervalMs: number) {
+    this.intervalMs = intervalMs;
+  }
+
+  /** The version has changed. */
+  onChange(ctx: Ctx): void {
+    this.changedAt = ctx.now;
+  }
+
+  sendDigest(ctx: Ctx, to: NodeId, replica: Replica, pruning: Pruning, isReply = false): void {
+    const { proposal, weight } = pruning;
+    ctx.sendEagerly(to, {
+      type: "digest",
+      isReply,
+      generation: replica.generation.id,
+      proposal: proposal.id,
+      round: proposal.round,
+      weight,
+      version: replica.digest,
+      isQuiet: this.isQuiet(ctx),
+    });
+  }
+
+  onDigest(ctx: Ctx, from: NodeId, theirs: Digest, replica: Replica, pruning: Pruning): void {
+    if (!theirs.isReply) this.sendDigest(ctx, from, replica, pruning, true);
+    if (theirs.generation !== replica.generation.id) {
+      // A member with this generation as its proposal is about to prune.
+      if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.pull(ctx, from);
+      return;
+    }
+    pruning.weight = Math.max(pruning.weight, theirs.weight);
+    if (pruning.outranks(theirs.round, theirs.proposal)) {
+      ctx.sendEagerly(from, { type: "proposal", proposal: pruning.proposal, ageMs: pruning.ageMs });
+    }
+    if (!theirs.isReply) return;
+    if (theirs.version === replica.digest) return this.onCaughtUp();
+    const isSettled = theirs.isQuiet && this.isQuiet(ctx);
+    if (this.hasCaughtUp && !isSettled && ++this.differences < DIFFERENCES) return;
+    this.sendVersion(ctx, from, replica, false);
+  }
+
+  onVersion(
+    ctx: Ctx,
+    from: NodeId,
+    { generation, version, isReply }: Extract<MeshMessage, { type: "version" }>,
+    replica: Replica,
+  ): void {
+    if (generation !== replica.generation.id) return;
+    const changes = replica.since(version);
+    ctx.sendEagerly(from, changes === undefined ? { type: "offer" } : { type: "changes", changes });
+    const lacks = version.actors.some((actor) => replica.counterOf(actor) < version.get(actor));
+    if (lacks && !isReply) this.sendVersion(ctx, from, replica, true);
+  }
+
+  pull(ctx: Ctx, from: NodeId): void {
+    if (ctx.now < this.nextPullAt) return;
+    this.nextPullAt = ctx.now + PULL_INTERVALS * this.intervalMs;
+    ctx.sendEagerly(from, { type: "pull" });
+  }
+
+  onState(): void {
+    this.nextPullAt = -Infinity;
+  }
+
+  onCaughtUp(): void {
+    this.hasCaughtUp = true;
+    this.differences = 0;
+  }
+
+  sendVersion(ctx: Ctx, to: NodeId, replica: Replica, isReply: boolean): void {
+    const { generation, version } = replica;
+    ctx.sendEagerly(to, { type: "version", isReply, generation: generation.id, version });
+  }
+
+  private isQuiet(ctx: Ctx): boolean {
+    return ctx.now - this.changedAt >= this.intervalMs;
+  }
+}

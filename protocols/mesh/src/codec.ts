@@ -1,0 +1,148 @@
+/** The encoding of messages and records. Of SWIM it has the messages that a mesh uses, without Serf's fields. */
+
+import { actorCodec, dotCodec, versionVectorCodec } from "@quorate/clocks";
+import {
+  type BroadcastVocabulary,
+  type MemberRecord,
+  type Part,
+  type Source,
+  type SwimVocabulary,
+  VERSIONS,
+} from "@quorate/gossip";
+import {
+  bool,
+  bytes,
+  type Codec,
+  type Fields,
+  list,
+  oneOf,
+  option,
+  struct,
+  text,
+  uint,
+  union,
+} from "@quorate/kernel";
+
+import type { Change, Entry } from "./change.ts";
+import { type Generation, keptOf } from "./generation.ts";
+import type { Snapshot } from "./replica.ts";
+import type { Total } from "./store.ts";
+import type { MeshMessage, MeshRecord } from "./vocabulary.ts";
+
+/** A field that always has this value, and takes no bytes. */
+function constant<T>(value: T): Codec<T> {
+  return { write: () => {}, read: () => value };
+}
+
+/** A value that is encoded as another one. */
+function via<T, U>(codec: Codec<U>, to: (value: T) => U, from: (value: U) => T): Codec<T> {
+  return {
+    write: (writer, value) => codec.write(writer, to(value)),
+    read: (reader) => from(codec.read(reader)),
+  };
+}
+
+const source = option(struct<Source>({ name: text, address: text }));
+const accusation = { node: text, incarnation: uint, from: text };
+const member = { address: text, incarnation: uint, meta: bytes, versions: constant(VERSIONS) };
+
+const part = union<Exclude<Part, { type: "user" }>>({
+  ping: [1, { seq: uint, node: text, source }],
+  indirectPing: [2, { seq: uint, node: text, target: text, nack: bool, source }],
+  ack: [3, { seq: uint, coordinate: constant(undefined) }],
+  nack: [4, { seq: uint }],
+  suspect: [5, accusation],
+  alive: [6, { node: text, ...member }],
+  dead: [7, accusation],
+});
+
+const record = struct<MemberRecord>({
+  name: text,
+  ...member,
+  state: oneOf(["alive", "suspect", "dead", "left"]),
+});
+
+const swim = union<Extract<SwimVocabulary["Message"], { type: "packet" | "pushPull" }>>({
+  packet: [1, { parts: list<Part>(part), checksum: constant(false) }],
+  pushPull: [
+    2,
+    { exchange: uint, reply: bool, join: bool, members: list(record), state: constant(undefined) },
+  ],
+});
+
+type TreeMessage = BroadcastVocabulary["Message"];
+
+const view = union<Extract<TreeMessage, { type: "view" }>["message"]>({
+  join: [1, {}],
+  forwardJoin: [2, { node: text, ttl: uint }],
+  neighbour: [3, { urgent: bool }],
+  neighbourReply: [4, { accepted: bool }],
+  disconnect: [5, {}],
+  shuffle: [6, { origin: text, nodes: list(text), ttl: uint }],
+  shuffleReply: [7, { nodes: list(text) }],
+  keepAlive: [8, {}],
+});
+
+const tree = union<TreeMessage>({
+  gossip: [1, { id: text, payload: bytes, hops: uint }],
+  iHave: [2, { messages: list(struct<{ id: string; hops: number }>({ id: text, hops: uint })) }],
+  graft: [3, { id: option(text) }],
+  prune: [4, {}],
+  view: [5, { message: view }],
+});
+
+const place = { dot: dotCodec, collection: text, key: text };
+const entries = list(struct<Entry>({ ...place, value: text }));
+
+export const changesCodec: Codec<readonly Change[]> = list(
+  struct<Change>({ ...place, value: option(text), removes: list(dotCodec) }),
+);
+
+const generation = struct<Generation>({
+  id: uint,
+  parent: uint,
+  round: uint,
+  horizonMs: uint,
+  kept: via<Generation["kept"], readonly string[]>(list(actorCodec), Object.keys, keptOf),
+  pruned: versionVectorCodec,
+});
+
+const state: Fields<Omit<Snapshot, "entries">> = {
+  generation,
+  version: versionVectorCodec,
+  // As text, since the sum of many safe integers need not be one.
+  totals: list(struct<Total>({ collection: text, total: via(text, String, Number) })),
+};
+
+export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
+  swim: [1, { message: swim }],
+  tree: [2, { message: tree }],
+  digest: [
+    3,
+    {
+      isReply: bool,
+      generation: uint,
+      proposal: uint,
+      round: uint,
+      weight: uint,
+      version: uint,
+      isQuiet: bool,
+    },
+  ],
+  proposal: [4, { proposal: generation, ageMs: uint }],
+  version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],
+  changes: [6, { changes: changesCodec }],
+  offer: [7, {}],
+  pull: [8, {}],
+  state: [9, { snapshot: struct<Snapshot>({ ...state, entries }), weight: uint }],
+  confirm: [10, { dot: dotCodec, isRetry: bool }],
+  confirmed: [11, { dot: dotCodec }],
+});
+
+export const meshRecordCodec: Codec<MeshRecord> = union<MeshRecord>({
+  changes: [1, { changes: changesCodec }],
+  state: [2, { count: uint, ...state }],
+  entries: [3, { entries }],
+  prune: [4, { generation }],
+  progress: [5, { actor: actorCodec, proposal: generation, ageMs: uint, weight: uint }],
+});

@@ -1,0 +1,99 @@
+/** Waits until a number of members have stored the changes of this one, and answers such requests of others (mesh-R8). */
+
+import type { Actor, Dot } from "@quorate/clocks";
+import type { NodeId, RequestId } from "@quorate/kernel";
+
+import type { Membership } from "./membership.ts";
+import type { Replica } from "./replica.ts";
+import type { Ctx } from "./vocabulary.ts";
+
+/** Time until other members are asked too. */
+const RETRY_MS = 200;
+
+interface Wait {
+  readonly id: RequestId;
+  readonly counter: number;
+  readonly replicas: number;
+  readonly deadline: number;
+}
+
+export class Confirmations {
+  private waits: Wait[] = [];
+  /** Why members are asked at the end of this turn. */
+  private due: "wait" | "retry" | undefined = undefined;
+  private isArmed = false;
+  /** The last change of this actor that each member has confirmed. */
+  private readonly confirmed: Map<NodeId, number> = new Map();
+  /** Requests of other members, each with the counter of the last answer. */
+  private readonly asked: Map<NodeId, { readonly dot: Dot; readonly answered: number }> = new Map();
+
+  wait(wait: Wait): void {
+    this.waits.push(wait);
+    this.due ??= "wait";
+  }
+
+  onConfirm(from: NodeId, dot: Dot): void {
+    this.asked.set(from, { dot, answered: 0 });
+  }
+
+  onConfirmed(from: NodeId, counter: number): void {
+    this.confirmed.set(from, Math.max(counter, this.confirmed.get(from) ?? 0));
+  }
+
+  onTimer(): void {
+    this.isArmed = false;
+    this.due = "retry";
+  }
+
+  onLeave(address: NodeId): void {
+    this.asked.delete(address);
+  }
+
+  /** The actor was pruned, so its changes may be lost. */
+  abort(ctx: Ctx): void {
+    for (const { id } of this.waits.splice(0)) ctx.replyEagerly(id, { type: "pruned" });
+    this.confirmed.clear();
+  }
+
+  /** Called after all changes are passed to the disk, for which answers and confirmations wait (K4). */
+  settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership): void {
+    for (const [from, { dot, answered }] of this.asked) {
+      const counter = this.storedOf(replica, dot);
+      if (counter <= answered) continue;
+      ctx.send(from, { type: "confirmed", dot: { actor: dot.actor, counter } });
+      if (counter >= dot.counter) this.asked.delete(from);
+      else this.asked.set(from, { dot, answered: counter });
+    }
+    if (this.waits.length > 0) this.waits = this.waits.filter((wait) => !this.answer(ctx, wait));
+    if (this.waits.length > 0) this.ask(ctx, actor, membership);
+    else if (this.confirmed.size > 0) this.confirmed.clear();
+    this.due = undefined;
+  }
+
+  protected storedOf(replica: Replica, dot: Dot): number {
+    return replica.counterOf(dot.actor);
+  }
+
+  /** Returns whether the wait has ended. */
+  private answer(ctx: Ctx, { id, counter, replicas, deadline }: Wait): boolean {
+    const reached = 1 + [...this.confirmed.values()].filter((each) => each >= counter).length;
+    if (reached >= replicas || counter === 0) ctx.reply(id, { type: "done" });
+    else if (ctx.now >= deadline) ctx.replyEagerly(id, { type: "timeout", replicas: reached });
+    else return false;
+    return true;
+  }
+
+  private ask(ctx: Ctx, actor: Actor, membership: Membership): void {
+    if (this.due === undefined) return;
+    const isRetry = this.due === "retry";
+    const { counter } = this.waits.at(-1)!;
+    const count = this.waits.reduce((most, { replicas }) => Math.max(most, replicas), 0);
+    const lacks = (address: NodeId): boolean => (this.confirmed.get(address) ?? 0) < counter;
+    // One more than necessary, so that a slow member causes no delay.
+    for (const address of membership.sample(ctx, count, lacks)) {
+      ctx.sendEagerly(address, { type: "confirm", dot: { actor, counter }, isRetry });
+    }
+    if (!this.isArmed) ctx.setTimer("confirm", RETRY_MS);
+    this.isArmed = true;
+  }
+}

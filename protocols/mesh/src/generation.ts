@@ -1,0 +1,81 @@
+/**
+ * Generations: which actors are pruned, in a size that does not grow with their number.
+ *
+ * An actor is one run of a process, and its name begins with its time of birth. A generation has a horizon: actors born
+ * up to it are pruned, except for those that it lists. Clocks need not agree, since all replicas compare the same names
+ * with the same horizon.
+ */
+
+import { type Actor, VersionVector } from "@quorate/clocks";
+import { fingerprint } from "@quorate/kernel";
+
+export interface Generation {
+  /** A hash of the other fields. */
+  readonly id: number;
+  /** The id of the generation before it. */
+  readonly parent: number;
+  /** Of two proposals with the same parent, the later round wins. */
+  readonly round: number;
+  readonly horizonMs: number;
+  /** Actors born up to the horizon that are not pruned. */
+  readonly kept: { readonly [actor: Actor]: true };
+  /** The actors that this generation prunes beyond its parent, each with the last change that counts. */
+  readonly pruned: VersionVector;
+}
+
+export const FIRST: Generation = Object.freeze({
+  id: 0,
+  parent: 0,
+  round: 0,
+  horizonMs: 0,
+  kept: keptOf([]),
+  pruned: VersionVector.empty,
+});
+
+export function actorBornAt(wallMs: number, nonce: number): Actor {
+  return `${Math.floor(wallMs).toString(36)}-${nonce.toString(36)}`;
+}
+
+export function bornMs(actor: Actor): number {
+  return Number.parseInt(actor, 36);
+}
+
+export function isPruned({ horizonMs, kept }: Generation, actor: Actor): boolean {
+  return bornMs(actor) <= horizonMs && kept[actor] !== true;
+}
+
+export function keptOf(actors: readonly Actor[]): Generation["kept"] {
+  return Object.freeze(Object.fromEntries(actors.map((actor) => [actor, true] as const)));
+}
+
+/** The generation after `parent` that prunes the actors of `pruned`, and none of the other `known` ones. */
+export function successor(
+  parent: Generation,
+  round: number,
+  pruned: VersionVector,
+  known: readonly Actor[],
+): Generation {
+  const horizonMs = pruned.actors.reduce(
+    (ms, actor) => Math.max(ms, bornMs(actor)),
+    parent.horizonMs,
+  );
+  const kept = keptOf(
+    known.filter(
+      (actor) => bornMs(actor) <= horizonMs && pruned.get(actor) === 0 && !isPruned(parent, actor),
+    ),
+  );
+  const id = fingerprint([parent.id, round, kept, pruned.actors, pruned.counters]);
+  return Object.freeze({ id, parent: parent.id, round, horizonMs, kept, pruned });
+}
+
+/** Whether `later` prunes all actors that `earlier` prunes, after the same changes. */
+export function follows(later: Generation, earlier: Generation): boolean {
+  return later.id !== earlier.id && (later.parent === earlier.id || earlier.id === FIRST.id);
+}
+
+/** Whether a generation keeps every change of a version. */
+export function keepsAll(generation: Generation, { actors, counters }: VersionVector): boolean {
+  return actors.every(
+    (actor, at) => !isPruned(generation, actor) || counters[at]! <= generation.pruned.get(actor),
+  );
+}

@@ -1,0 +1,26 @@
+export {
+  type Change,
+  type Collection,
+  collectionOf,
+  DATA_TYPES,
+  type DataType,
+  type Entry,
+  nameOf,
+  typeOf,
+} from "./change.ts";
+export { meshMessageCodec, meshRecordCodec } from "./codec.ts";
+export { Confirmations } from "./confirmations.ts";
+export { type Generation, isPruned } from "./generation.ts";
+export { MeshNode, type MeshParts } from "./mesh-node.ts";
+export { Pruning } from "./pruning.ts";
+export { Replica, type Snapshot } from "./replica.ts";
+export type {
+  Member,
+  MeshConfig,
+  MeshMessage,
+  MeshNote,
+  MeshOutput,
+  MeshRequest,
+  MeshResponse,
+  MeshVocabulary,
+} from "./vocabulary.ts";

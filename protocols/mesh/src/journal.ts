@@ -1,0 +1,76 @@
+/**
+ * The records of a replica. Each run is a new actor (mesh-R1), so no message has to wait for them, except for
+ * confirmations: a disk that loses its last records, or is restored from a backup, is only a replica that lags.
+ */
+
+import { batches, bytesOf, type Change, type Entry } from "./change.ts";
+import type { Replica, Snapshot } from "./replica.ts";
+import type { Ctx, MeshConfig, MeshRecord } from "./vocabulary.ts";
+
+type ProgressRecord = Extract<MeshRecord, { type: "progress" }>;
+
+export class Journal {
+  private readonly config: MeshConfig;
+  /** About the length of the records. */
+  private bytes = 0;
+  private progress: ProgressRecord | undefined = undefined;
+  /** In recovery: a state with the entries that have followed so far. A crash may have lost the others. */
+  private partial: (Snapshot & { readonly count: number; entries: Entry[] }) | undefined =
+    undefined;
+
+  constructor(config: MeshConfig) {
+    this.config = config;
+  }
+
+  recover(record: MeshRecord, replica: Replica): void {
+    this.bytes += recordBytes(record);
+    if (record.type === "changes") replica.receive(record.changes);
+    if (record.type === "prune") replica.prune(record.generation);
+    if (record.type === "state") this.partial = { ...record, entries: [] };
+    if (record.type === "entries")
+      for (const entry of record.entries) this.partial!.entries.push(entry);
+    if (this.partial === undefined || this.partial.entries.length < this.partial.count) return;
+    replica.restore(this.partial);
+    this.partial = undefined;
+  }
+
+  append(ctx: Ctx, record: MeshRecord): void {
+    if (!this.config.isDurable) return;
+    if (record.type === "progress") this.progress = Object.freeze(record);
+    this.bytes += recordBytes(record);
+    ctx.persist(record);
+  }
+
+  appendChanges(ctx: Ctx, changes: readonly Change[]): void {
+    if (!this.config.isDurable) return;
+    for (const batch of batches(changes, this.config.bufferBytes >> 2)) {
+      this.append(ctx, { type: "changes", changes: batch });
+    }
+  }
+
+  appendState(ctx: Ctx, replica: Replica): void {
+    if (!this.config.isDurable) return;
+    for (const record of this.recordsOf(replica)) this.append(ctx, record);
+  }
+
+  /** Replaces the records by a checkpoint if they are much longer than the state. */
+  shorten(ctx: Ctx, replica: Replica): void {
+    if (this.bytes < this.config.bufferBytes + 2 * replica.store.bytes) return;
+    this.bytes = replica.store.bytes;
+    ctx.checkpoint([...this.recordsOf(replica), ...(this.progress ? [this.progress] : [])]);
+  }
+
+  private *recordsOf(replica: Replica): Generator<MeshRecord> {
+    const { entries, ...rest } = replica.snapshot();
+    yield { type: "state", count: entries.length, ...rest };
+    for (const batch of batches(entries, this.config.bufferBytes >> 2)) {
+      yield { type: "entries", entries: batch };
+    }
+  }
+}
+
+function recordBytes(record: MeshRecord): number {
+  if (record.type !== "changes" && record.type !== "entries") return 200;
+  const writes = record.type === "changes" ? record.changes : record.entries;
+  return writes.reduce((sum, write) => sum + bytesOf(write), 0);
+}

@@ -1,0 +1,190 @@
+/**
+ * The members of the mesh, by SWIM. A member's name there is its actor, so a process that restarts is a new member at
+ * once, at any address. Seeds and failed members are contacted again and again, which heals partitions.
+ */
+
+import type { Actor } from "@quorate/clocks";
+import {
+  type JoinFailure,
+  lan,
+  type MemberRecord,
+  plainWire,
+  randomMembers,
+  Swim,
+  type SwimVocabulary,
+} from "@quorate/gossip";
+import { decode, Embedded, type Embedding, encode, type NodeId, text } from "@quorate/kernel";
+
+import { bornMs } from "./generation.ts";
+import type {
+  Ctx,
+  Member,
+  MeshConfig,
+  MeshMessage,
+  MeshNote,
+  MeshVocabulary,
+} from "./vocabulary.ts";
+
+/** The most addresses of failed members that are tried again. */
+const FAILED_MAX = 32;
+/** All members together try each absent address once in this number of intervals. */
+const RETRY_INTERVALS = 4;
+/** Numbers of the requests to SWIM. */
+const JOIN = 1;
+const RETRY = 2;
+const LEAVE = 3;
+
+export type MembershipEvent =
+  | { readonly type: "join" | "leave"; readonly actor: Actor; readonly member: Member }
+  /** All seeds have answered or failed. */
+  | { readonly type: "contacted"; readonly failures: readonly JoinFailure[] }
+  | { readonly type: "left" };
+
+export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
+  /** Members that are alive or suspect, this one included. */
+  readonly members: Map<Actor, Member> = new Map();
+  /** What has happened since the owner last emptied this list. */
+  readonly events: MembershipEvent[] = [];
+  private readonly config: MeshConfig;
+  private swim: Swim | undefined = undefined;
+  /** The member at each address. */
+  private readonly actors: Map<NodeId, Actor> = new Map();
+  private readonly failed: Set<NodeId> = new Set();
+
+  constructor(config: MeshConfig) {
+    this.config = config;
+  }
+
+  /** Begins as a new member. The members of an earlier actor stay until SWIM finds otherwise. */
+  start(ctx: Ctx, actor: Actor): void {
+    const { name, intervalMs } = this.config;
+    const earlier = this.swim?.states;
+    this.swim = new Swim(
+      lan({
+        name: actor,
+        wire: plainWire,
+        meta: encode(text, name),
+        probeIntervalMs: intervalMs,
+        probeTimeoutMs: intervalMs >> 1,
+        gossipIntervalMs: Math.ceil(intervalMs / 5),
+        leavePropagationMs: intervalMs >> 2,
+        pushPullMs: 30 * intervalMs,
+        // All messages travel over streams.
+        streamPings: false,
+      }),
+    );
+    const part = new Embedded(ctx, this);
+    if (earlier !== undefined) this.onLeave(earlier.self);
+    this.swim.onStart(part);
+    for (const record of earlier?.table.all() ?? []) {
+      if (this.members.has(record.name))
+        this.swim.states.onRecord(part, { ...record, state: "alive" });
+    }
+  }
+
+  join(ctx: Ctx): void {
+    this.request(ctx, JOIN, { type: "join", addresses: this.config.seeds, replay: false });
+  }
+
+  leave(ctx: Ctx): void {
+    this.request(ctx, LEAVE, { type: "leave" });
+  }
+
+  /** Called once per interval. */
+  reconnect(ctx: Ctx): void {
+    if (this.swim!.states.leaving) return;
+    const absent = [...this.config.seeds, ...this.failed].filter((at) => !this.actors.has(at));
+    const address =
+      absent[ctx.choose(Math.max(absent.length, RETRY_INTERVALS * this.members.size))];
+    if (address === undefined) return;
+    this.request(ctx, RETRY, { type: "join", addresses: [address], replay: false });
+  }
+
+  /** Addresses of up to `count` other members that are alive and match `filter`. */
+  sample(ctx: Ctx, count: number, filter = (_address: NodeId): boolean => true): readonly NodeId[] {
+    const matches = ({ state, address }: MemberRecord): boolean =>
+      state === "alive" && address !== ctx.self && filter(address);
+    return randomMembers(ctx, this.swim!.states, count, matches).map(({ address }) => address);
+  }
+
+  onMessage(ctx: Ctx, from: NodeId, message: SwimVocabulary["Message"]): void {
+    this.swim!.onMessage(new Embedded(ctx, this), from, message);
+  }
+
+  onTimer(ctx: Ctx, timer: SwimVocabulary["Timer"]): void {
+    this.swim!.onTimer(new Embedded(ctx, this), timer);
+  }
+
+  onUnreachable(ctx: Ctx, address: NodeId): void {
+    this.swim!.onUnreachable(new Embedded(ctx, this), address);
+  }
+
+  private request(ctx: Ctx, id: number, request: SwimVocabulary["Request"]): void {
+    this.swim!.onRequest(new Embedded(ctx, this), id, request);
+  }
+
+  private onJoin(ctx: Ctx, { name: actor, address, meta }: MemberRecord): void {
+    if (this.members.has(actor)) return;
+    // Of two runs at one address the earlier one has ended, so there is no need to wait for the failure detector.
+    const other = this.actors.get(address);
+    if (other !== undefined) {
+      const isLater = address !== ctx.self && bornMs(actor) > bornMs(other);
+      this.declareDead(ctx, isLater ? other : actor);
+      if (!isLater) return;
+    }
+    const member = Object.freeze({ name: decode(text, meta), address });
+    this.members.set(actor, member);
+    this.actors.set(address, actor);
+    this.failed.delete(address);
+    this.events.push({ type: "join", actor, member });
+  }
+
+  private onLeave({ name: actor, address, state }: MemberRecord): void {
+    const member = this.members.get(actor);
+    if (member === undefined) return;
+    this.members.delete(actor);
+    this.events.push({ type: "leave", actor, member });
+    this.actors.delete(address);
+    if (state === "dead") this.failed.add(address);
+    if (this.failed.size > FAILED_MAX) this.failed.delete([...this.failed][0]!);
+  }
+
+  private declareDead(ctx: Ctx, actor: Actor): void {
+    const { states } = this.swim!;
+    const incarnation = states.table.get(actor)?.incarnation ?? 0;
+    const from = states.self.name;
+    states.onDead(new Embedded(ctx, this), { type: "dead", node: actor, incarnation, from });
+  }
+
+  // SWIM's context (K8).
+
+  message(message: SwimVocabulary["Message"]): MeshMessage {
+    return { type: "swim", message };
+  }
+
+  timer(timer: SwimVocabulary["Timer"]): MeshVocabulary["Timer"] {
+    return `swim:${timer}`;
+  }
+
+  record(record: never): never {
+    return record;
+  }
+
+  note(note: SwimVocabulary["Note"]): MeshNote {
+    return { type: "swim", note };
+  }
+
+  checkpoint(): void {}
+
+  reply(_ctx: Ctx, id: number, response: SwimVocabulary["Response"]): void {
+    if (response.type === "left") this.events.push(response);
+    if (response.type !== "joined" || id !== JOIN) return;
+    this.events.push({ type: "contacted", failures: response.failures });
+  }
+
+  output(ctx: Ctx, output: SwimVocabulary["Output"]): void {
+    if (output.type !== "member") return;
+    if (output.change === "leave") this.onLeave(output.member);
+    else this.onJoin(ctx, output.member);
+  }
+}

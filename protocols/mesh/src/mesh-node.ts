@@ -1,0 +1,369 @@
+/**
+ * One member of the mesh: replicated data without a leader, as in Akka Distributed Data and Phoenix Presence.
+ *
+ * Writes change the local replica, and Plumtree broadcasts them. Anti-entropy repairs losses, SWIM lists the members,
+ * and pruning removes the metadata of those that stay absent. Rules are cited as in docs/internals/protocols/mesh.md.
+ */
+
+import type { Actor } from "@quorate/clocks";
+import type { BroadcastVocabulary, SwimVocabulary } from "@quorate/gossip";
+import { type NodeId, type Process, type RequestId, unreachable } from "@quorate/kernel";
+
+import { AntiEntropy } from "./anti-entropy.ts";
+import { Broadcast } from "./broadcast.ts";
+import type { Change, Entry, Write } from "./change.ts";
+import { Confirmations } from "./confirmations.ts";
+import { actorBornAt, bornMs, FIRST, type Generation, isPruned } from "./generation.ts";
+import { Journal } from "./journal.ts";
+import { Membership, type MembershipEvent } from "./membership.ts";
+import { Pruning } from "./pruning.ts";
+import { Replica, type Snapshot } from "./replica.ts";
+import type {
+  Ctx,
+  Member,
+  MeshConfig,
+  MeshMessage,
+  MeshRecord,
+  MeshRequest,
+  MeshResponse,
+  MeshVocabulary,
+} from "./vocabulary.ts";
+
+/** A join is answered after this time, even if the data has not arrived. */
+const JOIN_MS = 30_000;
+/** The progress of pruning is persisted this number of times per period. */
+const SAVES = 32;
+
+/** Tests pass variants with a bug. */
+export interface MeshParts {
+  readonly replica?: Replica;
+  readonly pruning?: Pruning;
+  readonly confirmations?: Confirmations;
+}
+
+export class MeshNode implements Process<MeshVocabulary> {
+  /** The writer of this member's changes, and its name in SWIM. */
+  actor: Actor = "";
+  readonly replica: Replica;
+  private readonly config: MeshConfig;
+  private readonly membership: Membership;
+  private readonly broadcast: Broadcast;
+  private readonly antiEntropy: AntiEntropy;
+  private readonly pruning: Pruning;
+  private readonly confirmations: Confirmations;
+  private readonly journal: Journal;
+  /** The actor of the last run on this disk. */
+  private previous: Actor | undefined = undefined;
+  private startedAt = 0;
+  private tickedAt = 0;
+  private savedAt = 0;
+  private joining: RequestId[] = [];
+  private leaving: RequestId[] = [];
+
+  constructor(config: MeshConfig, parts: MeshParts = {}) {
+    this.config = Object.freeze(config);
+    this.replica = parts.replica ?? new Replica(config.bufferBytes);
+    this.pruning = parts.pruning ?? new Pruning(config);
+    this.confirmations = parts.confirmations ?? new Confirmations();
+    this.membership = new Membership(config);
+    this.broadcast = new Broadcast(config);
+    this.antiEntropy = new AntiEntropy(config.intervalMs);
+    this.journal = new Journal(config);
+  }
+
+  /** The members by their actors, this one included. */
+  get members(): ReadonlyMap<Actor, Member> {
+    return this.membership.members;
+  }
+
+  recover(record: MeshRecord): void {
+    this.journal.recover(record, this.replica);
+    if (record.type !== "progress") return;
+    this.pruning.progress = record;
+    this.previous = record.actor;
+  }
+
+  onStart(ctx: Ctx): void {
+    this.startedAt = ctx.now;
+    this.tickedAt = ctx.now;
+    // A crash may have lost the record of the progress after that of a new generation.
+    if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
+    this.broadcast.start(ctx);
+    this.becomeNew(ctx);
+    ctx.setTimer("tick", 1, this.config.intervalMs);
+  }
+
+  onRequest(ctx: Ctx, id: RequestId, request: MeshRequest): void {
+    switch (request.type) {
+      case "join":
+        return this.onJoin(ctx, id);
+      case "write":
+        this.write(ctx, request, request);
+        return ctx.replyEagerly(id, { type: "done" });
+      case "increment": {
+        const { collection, amount } = request;
+        const own = this.replica.store
+          .at(collection, "")
+          .find(({ dot }) => dot.actor === this.actor);
+        const value = `${Number(own?.value ?? 0) + amount}`;
+        this.write(ctx, { collection, key: "", value }, request);
+        return ctx.replyEagerly(id, { type: "done" });
+      }
+      case "replicate": {
+        const { replicas, timeoutMs } = request;
+        const counter = this.replica.counterOf(this.actor);
+        return this.confirmations.wait({ id, counter, replicas, deadline: ctx.now + timeoutMs });
+      }
+      case "leave":
+        for (const entry of this.tracked()) this.write(ctx, { ...entry, value: undefined });
+        this.leaving.push(id);
+        return this.membership.leave(ctx);
+      default:
+        return unreachable(request);
+    }
+  }
+
+  onMessage(ctx: Ctx, from: NodeId, message: MeshMessage): void {
+    if (message.type === "swim") return this.membership.onMessage(ctx, from, message.message);
+    // A seed may be another name of this member's address.
+    if (from === ctx.self) return;
+    this.flush(ctx);
+    const { replica, pruning, antiEntropy } = this;
+    switch (message.type) {
+      case "tree":
+        return this.receive(ctx, this.broadcast.onMessage(ctx, from, message.message));
+      case "digest":
+        if (message.generation === pruning.proposal.id) this.prune(ctx);
+        return antiEntropy.onDigest(ctx, from, message, replica, pruning);
+      case "proposal":
+        return this.onProposal(message.proposal, message.ageMs);
+      case "version":
+        return antiEntropy.onVersion(ctx, from, message, replica);
+      case "changes":
+        antiEntropy.onCaughtUp();
+        return this.receive(ctx, message.changes);
+      case "offer":
+        return antiEntropy.pull(ctx, from);
+      case "pull":
+        return ctx.sendEagerly(from, {
+          type: "state",
+          snapshot: replica.snapshot(),
+          weight: pruning.weight,
+        });
+      case "state":
+        return this.onState(ctx, message.snapshot, message.weight);
+      case "confirm":
+        // The broadcast has had its time.
+        if (message.isRetry && replica.counterOf(message.dot.actor) < message.dot.counter) {
+          antiEntropy.sendVersion(ctx, from, replica, false);
+        }
+        return this.confirmations.onConfirm(from, message.dot);
+      case "confirmed":
+        if (message.dot.actor === this.actor)
+          this.confirmations.onConfirmed(from, message.dot.counter);
+        return;
+      default:
+        return unreachable(message);
+    }
+  }
+
+  onTimer(ctx: Ctx, timer: MeshVocabulary["Timer"]): void {
+    if (timer === "tick") return this.onTick(ctx);
+    if (timer === "join") return this.endJoin(ctx, { type: "done" });
+    if (timer === "confirm") return this.confirmations.onTimer();
+    // The rest of the name is that of the part's timer.
+    const name = timer.slice(timer.indexOf(":") + 1);
+    if (timer.startsWith("swim:")) this.membership.onTimer(ctx, name as SwimVocabulary["Timer"]);
+    else this.broadcast.onTimer(ctx, name as BroadcastVocabulary["Timer"]);
+  }
+
+  onUnreachable(ctx: Ctx, address: NodeId): void {
+    this.membership.onUnreachable(ctx, address);
+    this.broadcast.onUnreachable(ctx, address);
+  }
+
+  /** Sends the writes of this turn, and reports what has changed in it. */
+  onIdle(ctx: Ctx): void {
+    const { replica, membership } = this;
+    if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
+    this.flush(ctx);
+    this.confirmations.settle(ctx, this.actor, replica, membership);
+    if (this.antiEntropy.hasCaughtUp && this.members.size > 1) this.endJoin(ctx, { type: "done" });
+    for (const [collection, keys] of replica.store.takeChanged() ?? []) {
+      ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
+    }
+  }
+
+  // Members.
+
+  /** mesh-R1 */
+  protected newActor(ctx: Ctx): Actor {
+    const { horizonMs } = this.replica.generation;
+    const earliestMs = Math.max(horizonMs, bornMs(this.actor || (this.previous ?? "0"))) + 1;
+    return actorBornAt(Math.max(this.wallMs(ctx), earliestMs), ctx.choose(2 ** 32));
+  }
+
+  private becomeNew(ctx: Ctx): void {
+    this.actor = this.newActor(ctx);
+    this.membership.start(ctx, this.actor);
+    this.save(ctx);
+  }
+
+  private onJoin(ctx: Ctx, id: RequestId): void {
+    this.flush(ctx);
+    this.joining.push(id);
+    ctx.setTimer("join", JOIN_MS);
+    this.membership.join(ctx);
+    for (const seed of this.config.seeds) {
+      this.antiEntropy.sendDigest(ctx, seed, this.replica, this.pruning);
+    }
+  }
+
+  private endJoin(ctx: Ctx, response: MeshResponse): void {
+    if (this.joining.length === 0) return;
+    ctx.cancelTimer("join");
+    for (const id of this.joining.splice(0)) ctx.replyEagerly(id, response);
+  }
+
+  private onMembership(ctx: Ctx, events: readonly MembershipEvent[]): void {
+    const actors = new Set<Actor>();
+    for (const event of events) {
+      if (event.type === "contacted") {
+        if (this.members.size === 1) this.endJoin(ctx, { type: "alone", failures: event.failures });
+      } else if (event.type === "left") {
+        for (const id of this.leaving.splice(0)) ctx.replyEagerly(id, { type: "done" });
+      } else {
+        actors.add(event.actor);
+        this.onMember(ctx, event.type, event.member);
+      }
+    }
+    const { store } = this.replica;
+    for (const { dot, collection, key } of store.entries("presence")) {
+      if (actors.has(dot.actor)) store.touch(collection, key);
+    }
+  }
+
+  private onMember(ctx: Ctx, type: "join" | "leave", member: Member): void {
+    if (member.address === ctx.self) return;
+    ctx.outputEagerly({ type, member });
+    if (type === "leave") return this.confirmations.onLeave(member.address);
+    // About one member links to each new one. After a partition this joins the overlays of both sides.
+    if (ctx.choose(this.members.size) === 0) this.broadcast.link(ctx, member.address);
+  }
+
+  // Changes.
+
+  private write(ctx: Ctx, write: Write, request: MeshRequest = { ...write, type: "write" }): void {
+    const dot = this.replica.write(this.actor, write);
+    if (dot !== undefined) ctx.note({ type: "wrote", dot, request });
+  }
+
+  /** The presence entries of this member. */
+  private tracked(): readonly Entry[] {
+    return this.replica.store.entries("presence").filter(({ dot }) => dot.actor === this.actor);
+  }
+
+  private flush(ctx: Ctx): void {
+    const changes = this.replica.takeUnsent();
+    if (changes.length === 0) return;
+    this.applied(ctx, changes);
+    const [contact] = this.broadcast.hasNeighbours ? [] : this.membership.sample(ctx, 1);
+    if (contact !== undefined) this.broadcast.link(ctx, contact);
+    this.broadcast.send(ctx, changes);
+  }
+
+  private receive(ctx: Ctx, changes: readonly Change[]): void {
+    const applied = this.replica.receive(changes);
+    if (applied.length > 0) this.applied(ctx, applied);
+  }
+
+  private applied(ctx: Ctx, changes: readonly Change[]): void {
+    this.journal.appendChanges(ctx, changes);
+    this.antiEntropy.onChange(ctx);
+  }
+
+  private onTick(ctx: Ctx): void {
+    const { replica, pruning, membership } = this;
+    const { intervalMs, pruneAfterMs } = this.config;
+    ctx.setTimer("tick", intervalMs);
+    this.flush(ctx);
+    // Time for which this process was stopped counts neither as absence of others nor as its own weight.
+    const elapsedMs = Math.round(Math.min(ctx.now - this.tickedAt, 2 * intervalMs));
+    this.tickedAt = ctx.now;
+    pruning.advance(elapsedMs, this.wallMs(ctx), replica, this.members);
+    if (pruning.isDue) {
+      this.previous = undefined;
+      this.prune(ctx);
+    }
+    if (ctx.now - this.savedAt >= pruneAfterMs / SAVES) this.save(ctx);
+    this.journal.shorten(ctx, replica);
+    membership.reconnect(ctx);
+    for (const partner of membership.sample(ctx, 1)) {
+      this.antiEntropy.sendDigest(ctx, partner, replica, pruning);
+      if (!this.broadcast.hasNeighbours) this.broadcast.link(ctx, partner);
+    }
+  }
+
+  // Pruning.
+
+  private onProposal(proposal: Generation, ageMs: number): void {
+    const { pruning } = this;
+    if (proposal.parent !== this.replica.generation.id || proposal.id === pruning.proposal.id)
+      return;
+    if (!pruning.outranks(proposal.round, proposal.id)) pruning.adopt(proposal, ageMs);
+  }
+
+  /** mesh-R5 */
+  private prune(ctx: Ctx): void {
+    const { proposal: generation } = this.pruning;
+    if (generation.pruned.size === 0 || !this.replica.canPrune(generation)) return;
+    const tracked = this.tracked();
+    this.replica.prune(generation);
+    this.journal.append(ctx, { type: "prune", generation });
+    ctx.note({ type: "prune", generation });
+    this.onGeneration(ctx, tracked, false);
+  }
+
+  private onState(ctx: Ctx, theirs: Snapshot, weight: number): void {
+    const { replica, pruning, antiEntropy } = this;
+    const decision = pruning.decide(replica, theirs, weight);
+    antiEntropy.onState();
+    if (decision === "ignore") return antiEntropy.onCaughtUp();
+    const tracked = this.tracked();
+    const { generation } = theirs;
+    const isNew = generation.id !== replica.generation.id;
+    replica[decision](theirs);
+    ctx.note({ type: decision, generation });
+    this.journal.appendState(ctx, replica);
+    // Each member that changes sides adds to the lead of the winner, so that equal sides do not alternate.
+    const lead = decision === "rebase" ? this.config.pruneAfterMs : 0;
+    pruning.weight = Math.max(pruning.weight, weight + lead);
+    if (isNew) this.onGeneration(ctx, tracked, decision === "rebase");
+    antiEntropy.onCaughtUp();
+  }
+
+  /** A member that was pruned, or has discarded changes, continues as a new one. */
+  private onGeneration(ctx: Ctx, tracked: readonly Entry[], hasDiscarded: boolean): void {
+    const { generation } = this.replica;
+    this.pruning.adopt(FIRST, 0);
+    const previous = this.antiEntropy.hasCaughtUp ? undefined : this.previous;
+    const actors = [this.actor, previous ?? this.actor];
+    if (!hasDiscarded && !actors.some((actor) => isPruned(generation, actor)))
+      return this.save(ctx);
+    this.previous = undefined;
+    this.confirmations.abort(ctx);
+    ctx.outputEagerly({ type: "pruned" });
+    if (this.leaving.length > 0) return;
+    this.becomeNew(ctx);
+    for (const entry of tracked) this.write(ctx, entry);
+  }
+
+  private save(ctx: Ctx): void {
+    this.savedAt = ctx.now;
+    this.journal.append(ctx, { type: "progress", actor: this.actor, ...this.pruning.progress });
+  }
+
+  private wallMs(ctx: Ctx): number {
+    return this.config.wallMs + ctx.now - this.startedAt;
+  }
+}

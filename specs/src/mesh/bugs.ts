@@ -1,0 +1,114 @@
+/** The mesh with one bug at a time: the production classes with one method changed. */
+
+import type { Actor, Dot } from "@quorate/clocks";
+import type { Context } from "@quorate/kernel";
+import {
+  type Change,
+  Confirmations,
+  type Generation,
+  type MeshConfig,
+  MeshNode,
+  type MeshVocabulary,
+  Pruning,
+  Replica,
+} from "@quorate/mesh";
+
+import { type Planted, planted } from "../log/planted.ts";
+
+class KeepsItsActor extends MeshNode {
+  protected override newActor(ctx: Context<MeshVocabulary>): Actor {
+    return `1-${ctx.self}`;
+  }
+}
+
+class RemovesEarly extends Replica {
+  protected override isReady({ dot }: Change): boolean {
+    return dot.counter === this.counterOf(dot.actor) + 1;
+  }
+}
+
+class PrunesWhatItHas extends Replica {
+  override canPrune(_next: Generation): boolean {
+    return true;
+  }
+}
+
+class ForgetsPrunedActors extends Replica {
+  protected override hasSeen({ actor, counter }: Dot): boolean {
+    return counter <= this.counterOf(actor);
+  }
+}
+
+class JoinsAnyGeneration extends Pruning {
+  override decide(): "join" {
+    return "join";
+  }
+}
+
+class PrunesAtOnce extends Pruning {
+  override get isDue(): boolean {
+    return true;
+  }
+}
+
+class ConfirmsEverything extends Confirmations {
+  protected override storedOf(_replica: Replica, dot: Dot): number {
+    return dot.counter;
+  }
+}
+
+export const meshBugs: readonly Planted<MeshConfig, MeshNode>[] = [
+  planted(
+    "keeps-its-actor",
+    "each run of a process is a new actor (mesh-R1)",
+    ["mesh-I1"],
+    ["crash-unsynced"],
+    (config) => new KeepsItsActor(config),
+  ),
+  planted(
+    "removes-early",
+    "a change waits for the entries that it removes (mesh-R2)",
+    ["mesh-I1"],
+    ["partitions"],
+    (config) => new MeshNode(config, { replica: new RemovesEarly(config.bufferBytes) }),
+  ),
+  planted(
+    "prunes-at-once",
+    "a proposal stands for the whole period before it takes effect (mesh-R5)",
+    ["mesh-I3"],
+    ["partitions"],
+    (config) => new MeshNode(config, { pruning: new PrunesAtOnce(config) }),
+    { pruneAfterMs: 10_000 },
+  ),
+  planted(
+    "prunes-what-it-has",
+    "a replica prunes only if it has exactly the proposed changes (mesh-R5)",
+    ["mesh-I1", "mesh-I2"],
+    ["swarm"],
+    (config) => new MeshNode(config, { replica: new PrunesWhatItHas(config.bufferBytes) }),
+    { pruneAfterMs: 500 },
+  ),
+  planted(
+    "forgets-pruned-actors",
+    "all changes of a pruned actor count as seen (mesh-R6)",
+    ["mesh-I1", "mesh-I2"],
+    ["swarm"],
+    (config) => new MeshNode(config, { replica: new ForgetsPrunedActors(config.bufferBytes) }),
+    { pruneAfterMs: 500 },
+  ),
+  planted(
+    "joins-any-generation",
+    "states of conflicting generations are not joined (mesh-R7)",
+    ["mesh-I1", "mesh-I2"],
+    ["partitions"],
+    (config) => new MeshNode(config, { pruning: new JoinsAnyGeneration(config) }),
+    { pruneAfterMs: 500 },
+  ),
+  planted(
+    "confirms-everything",
+    "a member confirms only changes that it has stored (mesh-R8)",
+    ["mesh-I4"],
+    ["partitions"],
+    (config) => new MeshNode(config, { confirmations: new ConfirmsEverything() }),
+  ),
+];

@@ -1,0 +1,250 @@
+/** Writes to all four types at random, and compares each replica with the model and with its own past. */
+
+import type { Actor } from "@quorate/clocks";
+import type { Broken, Invariant, NodeId, Position, Random } from "@quorate/kernel";
+import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
+import {
+  collectionOf,
+  type DataType,
+  type MeshNode,
+  type MeshNote,
+  type MeshOutput,
+  type MeshRequest,
+  type MeshResponse,
+  type MeshVocabulary,
+} from "@quorate/mesh";
+
+import { type History, intersection, lacks, MeshModel, union } from "./model.ts";
+
+export const INVARIANTS: readonly Invariant<unknown>[] = [
+  {
+    name: "mesh-I1",
+    sentence:
+      "each value is the result of the replica's changes: none counts twice, nothing deleted returns",
+  },
+  { name: "mesh-I2", sentence: "a member that discards a change reports that it was pruned" },
+  {
+    name: "mesh-I3",
+    sentence: "no change is discarded while no replica lags by a third of the pruning period",
+  },
+  { name: "mesh-I4", sentence: "a write that n replicas have confirmed was on n disks" },
+  { name: "mesh-I5", sentence: "a member recovers the changes that were on its disk" },
+];
+
+export const MARKS: readonly Mark[] = [
+  { name: "prune", text: "a replica prunes absent actors" },
+  { name: "join", text: "a replica joins the state of another one" },
+  { name: "rebase", text: "a replica takes the state of a conflicting generation" },
+  { name: "pruned", text: "a pruned member returns as a new one" },
+  { name: "replicated", text: "other replicas confirm a write" },
+];
+
+const KEYS = ["a", "b", "c", "d"];
+/** Every 4,096 operations the names change, since the model has all writes of a name. */
+const NAME_BITS = 12;
+/** Values are compared after this number of changes, and whenever a replica joins a state or prunes. */
+const CHECK_EVERY = 16;
+/** Lag is sampled this number of times within its limit. */
+const SAMPLES = 8;
+
+/** What is known of a node. */
+interface Observed {
+  history: History;
+  digest: number;
+  changes: number;
+  /** The step has merged a state or changed the generation. */
+  isCheckDue: boolean;
+  hasReportedPruning: boolean;
+  /** The last record of the step. */
+  persisted: Position | undefined;
+  unsynced: { readonly position: Position; readonly history: History }[];
+  durable: History;
+  /** All changes that its disks have had. */
+  stored: History;
+}
+
+export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
+  private readonly run: RunView<MeshVocabulary, MeshNode>;
+  private readonly model: MeshModel = new MeshModel();
+  private readonly nodes: Map<NodeId, Observed> = new Map();
+  private readonly lagMs: number;
+  /** All changes at the last samples, oldest first. */
+  private readonly samples: History[] = [];
+  private hasLagged = false;
+  private broken: Broken | undefined;
+  /** The last write of the node before each request to replicate. */
+  private readonly waits: Map<
+    number,
+    { node: NodeId; actor: Actor; counter: number; replicas: number }
+  > = new Map();
+  /** When the faults had stopped: all changes, and the actors that no longer ran. */
+  private target: { readonly history: History; readonly ended: readonly Actor[] } | undefined;
+
+  constructor(run: RunView<MeshVocabulary, MeshNode>, pruneAfterMs: number) {
+    this.run = run;
+    this.lagMs = pruneAfterMs / 3;
+    this.sample();
+  }
+
+  started(node: NodeId, { replica }: MeshNode): void {
+    const before = this.nodes.get(node);
+    const history = this.model.historyOf(replica);
+    const actor = before && lacks(history, before.durable);
+    // A later record may have discarded it.
+    if (actor !== undefined && !this.hasLagged)
+      this.report("mesh-I5", `${node} lost changes of ${actor}`);
+    this.nodes.set(node, {
+      history,
+      digest: replica.digest,
+      changes: 0,
+      isCheckDue: true,
+      hasReportedPruning: false,
+      persisted: undefined,
+      unsynced: [],
+      durable: history,
+      stored: union([history, before?.stored ?? history]),
+    });
+    this.detectLag();
+  }
+
+  wiped(node: NodeId): void {
+    this.nodes.get(node)!.durable = new Map();
+  }
+
+  persisted(node: NodeId, _record: unknown, position: Position): void {
+    const observed = this.nodes.get(node);
+    if (observed !== undefined) observed.persisted = position;
+  }
+
+  durable(node: NodeId, upTo: Position): void {
+    const observed = this.nodes.get(node)!;
+    const synced = observed.unsynced
+      .filter(({ position }) => position <= upTo)
+      .map(({ history }) => history);
+    observed.unsynced = observed.unsynced.slice(synced.length);
+    observed.durable = synced.at(-1) ?? observed.durable;
+    observed.stored = union([observed.stored, ...synced]);
+  }
+
+  noted(node: NodeId, note: MeshNote): void {
+    if (note.type === "swim" || note.type === "tree") return;
+    if (note.type === "wrote")
+      return this.model.onWrite(this.run.process(node)!.replica, note.dot, note.request);
+    if (note.type === "prune") this.model.onPrune(note.generation);
+    this.nodes.get(node)!.isCheckDue = true;
+    this.run.mark(note.type);
+  }
+
+  output(node: NodeId, { type }: MeshOutput): void {
+    if (type !== "pruned") return;
+    this.nodes.get(node)!.hasReportedPruning = true;
+    this.run.mark(type);
+  }
+
+  stepped(node: NodeId, { replica }: MeshNode): Broken | undefined {
+    const observed = this.nodes.get(node)!;
+    const hasChanged = observed.digest !== replica.digest;
+    if (hasChanged || observed.isCheckDue) {
+      const history = this.model.historyOf(replica);
+      const actor = lacks(history, observed.history);
+      const discards = `${node} discards changes of ${actor}`;
+      if (actor !== undefined && !observed.hasReportedPruning) this.report("mesh-I2", discards);
+      if (actor !== undefined && !this.hasLagged) this.report("mesh-I3", discards);
+      const isDue = observed.isCheckDue || ++observed.changes % CHECK_EVERY === 0;
+      const difference = isDue ? this.model.difference(replica) : undefined;
+      if (difference !== undefined) this.report("mesh-I1", `at ${node}, ${difference}`);
+      Object.assign(observed, {
+        history,
+        digest: replica.digest,
+        isCheckDue: false,
+        hasReportedPruning: false,
+      });
+    }
+    const { persisted: position, history } = observed;
+    if (position !== undefined) observed.unsynced.push({ position, history });
+    observed.persisted = undefined;
+    return this.broken;
+  }
+
+  ask(op: number, random: Random, node: NodeId): MeshRequest {
+    const key = KEYS[random.below(KEYS.length)]!;
+    const value = random.chance(2, 5) ? undefined : `${op}`;
+    const kind = random.below(8);
+    const named = (type: DataType, name = ""): string =>
+      collectionOf(type, `${name}${op >> NAME_BITS}`);
+    if (kind < 2)
+      return { type: "increment", collection: named("counter"), amount: random.below(7) - 2 };
+    if (kind < 5) return { type: "write", collection: named("set"), key, value };
+    if (kind < 6) return { type: "write", collection: named("register", key), key: "", value };
+    if (kind < 7) return { type: "write", collection: named("presence"), key, value };
+    const replicas = 1 + random.below(3);
+    const process = this.run.process(node);
+    const actor = process?.actor ?? "";
+    this.waits.set(op, { node, actor, counter: process?.replica.counterOf(actor) ?? 0, replicas });
+    return { type: "replicate", replicas, timeoutMs: 500 };
+  }
+
+  abandoned(op: number): void {
+    this.waits.delete(op);
+  }
+
+  answered(op: number, { type }: MeshResponse): Settled {
+    const wait = this.waits.get(op);
+    this.waits.delete(op);
+    if (type !== "done") return { type: "refused", elsewhere: undefined };
+    if (wait === undefined || this.run.process(wait.node)?.actor !== wait.actor)
+      return { type: "served" };
+    const { actor, counter, replicas } = wait;
+    if (counter > 0 && replicas > 1) this.run.mark("replicated");
+    const disks = [...this.nodes.values()].filter(
+      ({ stored }) => (stored.get(actor) ?? 0) >= counter,
+    );
+    if (counter === 0 || disks.length >= replicas) return { type: "served" };
+    const text = `${replicas} replicas have confirmed ${actor}.${counter}, which ${disks.length} have stored`;
+    return { type: "broken", broken: { invariant: "mesh-I4", text } };
+  }
+
+  /** All members know each other, have the earlier changes, and have pruned the actors that ended. */
+  missing(core: readonly NodeId[]): string | undefined {
+    const processes = core.map((node) => this.run.process(node)!);
+    const actors = processes.map(({ actor }) => actor);
+    const all = union(core.map((node) => this.nodes.get(node)!.history));
+    this.target ??= {
+      history: all,
+      ended: [...all.keys()].filter((actor) => !actors.includes(actor)),
+    };
+    const target = intersection(this.target.history, all);
+    for (const [at, { members, replica }] of processes.entries()) {
+      const node = core[at]!;
+      if (members.size !== core.length || !actors.every((actor) => members.has(actor))) {
+        return `${node} has other members`;
+      }
+      if (replica.generation.id !== processes[0]!.replica.generation.id)
+        return "generations differ";
+      if (lacks(this.nodes.get(node)!.history, target) !== undefined)
+        return `${node} lacks changes`;
+      const actor = this.target.ended.find((ended) => replica.counterOf(ended) > 0);
+      if (actor !== undefined) return `${node} has not pruned ${actor}`;
+    }
+    return undefined;
+  }
+
+  private sample(): void {
+    this.samples.push(union([...this.nodes.values()].map(({ history }) => history)));
+    if (this.samples.length > SAMPLES) this.samples.shift();
+    this.detectLag();
+    if (!this.hasLagged) this.run.after(Math.ceil(this.lagMs / SAMPLES), () => this.sample());
+  }
+
+  /** A running replica lags if another one has a change that it lacks, and that is as old as the oldest sample. */
+  private detectLag(): void {
+    const running = [...this.nodes].filter(([node]) => this.run.process(node) !== undefined);
+    const histories = running.map(([, { history }]) => history);
+    const old = intersection(this.samples[0]!, union(histories));
+    this.hasLagged ||= histories.some((history) => lacks(history, old) !== undefined);
+  }
+
+  private report(invariant: string, text: string): void {
+    this.broken ??= { invariant, text };
+  }
+}
