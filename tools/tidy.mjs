@@ -33,6 +33,7 @@ const LAYERS = {
   "protocols/clocks": ["kernel"],
   "protocols/crdt": ["kernel", "protocols/clocks"],
   "protocols/gossip": ["kernel"],
+  "protocols/mesh": ["kernel", "protocols/clocks", "protocols/gossip"],
   "protocols/locks": ["kernel", "protocols/consensus"],
   lab: ["kernel"],
   specs: [
@@ -44,6 +45,7 @@ const LAYERS = {
     "protocols/crdt",
     "protocols/gossip",
     "protocols/locks",
+    "protocols/mesh",
     "lab",
   ],
   "runtime/storage": ["kernel"],
@@ -51,6 +53,7 @@ const LAYERS = {
   "runtime/client": ["runtime/net"],
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
+  "runtime/mesh": ["kernel", "protocols/mesh", "runtime/net", "runtime/storage", "runtime/host"],
   "runtime/service": ["protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
   "runtime/simulation": [
     "kernel",
@@ -113,6 +116,7 @@ const LAYERS = {
     "runtime/storage",
     "runtime/net",
     "runtime/host",
+    "runtime/mesh",
     "services/chubby",
     "services/documents",
     "services/transactions",

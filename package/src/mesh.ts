@@ -1,0 +1,17 @@
+/** Replicated counters, sets, registers and presence in the processes of an application, without a leader or a server. */
+
+export {
+  type Json,
+  type Member,
+  Mesh,
+  type MeshChange,
+  type MeshCounter,
+  MeshError,
+  type MeshErrorCode,
+  type MeshEvents,
+  type MeshOptions,
+  type MeshPresence,
+  type MeshRegister,
+  type MeshSet,
+  type Tracked,
+} from "@quorate/mesh-host";

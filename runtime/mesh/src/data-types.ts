@@ -1,0 +1,259 @@
+/** The replicated values as an application uses them. Reads and writes are local and synchronous. */
+
+import { jsonCopy } from "@quorate/kernel";
+import {
+  type Collection,
+  collectionOf,
+  DATA_TYPES,
+  type Entry,
+  nameOf,
+  typeOf,
+} from "@quorate/mesh";
+
+import { MeshError } from "./errors.ts";
+import type { LocalMember } from "./local-member.ts";
+
+export type Json =
+  | null
+  | boolean
+  | number
+  | string
+  | readonly Json[]
+  | { readonly [key: string]: Json };
+
+const KEY_BYTES = 1024;
+const VALUE_BYTES = 64 << 10;
+
+/** A name or a key. @throws TypeError, or MeshError `tooLarge`. */
+export function checkKey(what: string, key: string): string {
+  if (typeof key !== "string" || /\p{Surrogate}/u.test(key)) {
+    throw new TypeError(`${what} must be a string without unpaired surrogates`);
+  }
+  return checkSize(what, key, KEY_BYTES);
+}
+
+function checkSize(what: string, text: string, limit: number): string {
+  const bytes = Buffer.byteLength(text);
+  if (bytes <= limit) return text;
+  throw new MeshError("tooLarge", `${what} has ${bytes} bytes, and the limit is ${limit}`);
+}
+
+/** One named value at the local member. */
+export class Place {
+  readonly member: LocalMember;
+  readonly collection: Collection;
+
+  constructor(member: LocalMember, collection: Collection) {
+    this.member = member;
+    this.collection = collection;
+  }
+
+  get keys(): ReadonlyMap<string, readonly Entry[]> {
+    return this.member.node.replica.store.keys(this.collection);
+  }
+
+  /** The error if the name has data of another type. */
+  conflict(): MeshError | undefined {
+    const [type, name] = [typeOf(this.collection), nameOf(this.collection)];
+    const { store } = this.member.node.replica;
+    const other = DATA_TYPES.find((each) => each !== type && store.has(collectionOf(each, name)));
+    if (other === undefined) return undefined;
+    return new MeshError(
+      "wrongType",
+      `"${name}" is a ${other} and is used as a ${type}: choose another name`,
+    );
+  }
+
+  /** If members have created two types concurrently, both stay usable. @throws MeshError `wrongType` */
+  checkType(): void {
+    const conflict = this.member.node.replica.store.has(this.collection)
+      ? undefined
+      : this.conflict();
+    if (conflict !== undefined) throw conflict;
+  }
+
+  write(key: string, value: string | undefined): void {
+    this.checkType();
+    this.member.write({ type: "write", collection: this.collection, key, value });
+  }
+
+  encode(value: unknown): string {
+    const name = nameOf(this.collection);
+    if (value === undefined) throw new TypeError(`the value of "${name}" is undefined`);
+    return checkSize(
+      `the value of "${name}"`,
+      JSON.stringify(jsonCopy(value, [name])),
+      VALUE_BYTES,
+    );
+  }
+}
+
+/** A sum to which all members add. */
+export class MeshCounter {
+  private readonly place: Place;
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+
+  /** The sum of the increments that have reached this member; 0 at first. */
+  get value(): number {
+    return this.place.member.node.replica.store.count(this.place.collection);
+  }
+
+  /**
+   * Adds an integer, which may be negative.
+   *
+   * @throws RangeError for a fraction, or a sum beyond 2^53.
+   * @example
+   * mesh.counter("stock").increment(-3);
+   */
+  increment(amount: number = 1): void {
+    if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(this.value + amount)) {
+      throw new RangeError(`a counter takes integers with a sum below 2^53, not ${String(amount)}`);
+    }
+    this.place.checkType();
+    this.place.member.write({ type: "increment", collection: this.place.collection, amount });
+  }
+}
+
+/** A set of strings of up to 1 KiB each. An add wins over a concurrent delete. */
+export class MeshSet {
+  private readonly place: Place;
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+
+  get size(): number {
+    return this.place.keys.size;
+  }
+
+  /** The elements, sorted. */
+  get values(): string[] {
+    return [...this.place.keys.keys()].toSorted();
+  }
+
+  /**
+   * @example
+   * if (mesh.set("beta-users").has("u7")) showNewEditor();
+   */
+  has(element: string): boolean {
+    return this.place.keys.has(element);
+  }
+
+  /**
+   * @throws MeshError `tooLarge`
+   * @example
+   * mesh.set("beta-users").add("u7");
+   */
+  add(element: string): void {
+    this.place.write(checkKey("an element", element), "");
+  }
+
+  /**
+   * Undoes the adds that have reached this member. Returns whether the element was there.
+   *
+   * @example
+   * mesh.set("beta-users").delete("u7");
+   */
+  delete(element: string): boolean {
+    const wasThere = this.has(element);
+    this.place.write(element, undefined);
+    return wasThere;
+  }
+}
+
+/** A JSON value of up to 64 KiB. Concurrent writes stay as siblings until a later write replaces them. */
+export class MeshRegister<T = Json> {
+  private readonly place: Place;
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+
+  /** Copies of the siblings, in the same order at all members: none before the first write, several after a conflict. */
+  get values(): T[] {
+    return sorted(this.place.keys.get("") ?? []).map(({ value }) => JSON.parse(value) as T);
+  }
+
+  /**
+   * Replaces the siblings that this member has now. To resolve a conflict, read and write without an `await` between.
+   *
+   * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
+   * @example
+   * const cart = mesh.register("cart/7");
+   * cart.set(Object.assign({}, ...cart.values, { pens: 3 }));
+   */
+  set(value: T): void {
+    this.place.write("", this.place.encode(value));
+  }
+
+  /**
+   * Removes the siblings that this member has now. Nothing of them stays in memory.
+   *
+   * @example
+   * mesh.register("cart/7").delete();
+   */
+  delete(): void {
+    this.place.write("", undefined);
+  }
+}
+
+/** A key that a member tracks. */
+export interface Tracked<T = Json> {
+  readonly key: string;
+  readonly value: T;
+  /** The name of the member. */
+  readonly member: string;
+}
+
+/** Keys that are listed while the process that tracks them is a member, such as the users in a room. */
+export class MeshPresence<T = Json> {
+  private readonly place: Place;
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+
+  /** Sorted by key. A key that several members track is listed once for each. */
+  get list(): Tracked<T>[] {
+    const { members } = this.place.member.node;
+    return sorted([...this.place.keys.values()].flat()).flatMap(({ key, value, dot }) => {
+      const member = members.get(dot.actor)?.name;
+      return member === undefined ? [] : [{ key, value: JSON.parse(value) as T, member }];
+    });
+  }
+
+  /**
+   * Lists a key with a JSON value of up to 64 KiB, or replaces this member's value for it.
+   *
+   * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
+   * @example
+   * mesh.presence("room/1").track("u7", { typing: false });
+   */
+  track(key: string, value: T): void {
+    this.place.write(checkKey("a key", key), this.place.encode(value));
+  }
+
+  /**
+   * Removes this member's entry for a key. Those of other members stay.
+   *
+   * @example
+   * socket.on("close", () => mesh.presence("room/1").untrack("u7"));
+   */
+  untrack(key: string): void {
+    this.place.write(key, undefined);
+  }
+}
+
+function sorted(entries: readonly Entry[]): readonly Entry[] {
+  return entries.toSorted(
+    (a, b) =>
+      compare(a.key, b.key) || compare(a.dot.actor, b.dot.actor) || a.dot.counter - b.dot.counter,
+  );
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}

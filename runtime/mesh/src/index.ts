@@ -1,0 +1,12 @@
+export type {
+  Json,
+  MeshCounter,
+  MeshPresence,
+  MeshRegister,
+  MeshSet,
+  Tracked,
+} from "./data-types.ts";
+export { MeshError, type MeshErrorCode } from "./errors.ts";
+export { Mesh, type MeshChange, type MeshEvents } from "./mesh.ts";
+export type { MeshOptions } from "./options.ts";
+export type { Member } from "@quorate/mesh";

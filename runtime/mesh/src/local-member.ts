@@ -1,0 +1,131 @@
+/** The member in this process: a {@link MeshNode} on the production driver, with its connections and its disk. */
+
+import { Driver } from "@quorate/host/driver";
+import { decode } from "@quorate/kernel";
+import {
+  meshMessageCodec,
+  MeshNode,
+  type MeshOutput,
+  meshRecordCodec,
+  type MeshRequest,
+  type MeshResponse,
+  type MeshVocabulary,
+} from "@quorate/mesh";
+import { Turn } from "@quorate/net";
+import { DataDirectory, type Wal } from "@quorate/storage";
+
+import { MeshError } from "./errors.ts";
+import type { MeshSettings } from "./options.ts";
+import { keyOf, Transport } from "./transport.ts";
+
+export interface MemberEvents {
+  onOutput(output: MeshOutput): void;
+  onWarning(warning: MeshError): void;
+  /** The member has stopped. */
+  onFailure(error: MeshError): void;
+}
+
+const BUFFER_BYTES = 4 << 20;
+/** The only process in the log. */
+const GROUP = 1;
+
+export class LocalMember {
+  readonly node: MeshNode;
+  /** Why the member accepts no more writes. */
+  closed: MeshError | undefined;
+  private readonly settings: MeshSettings;
+  private readonly events: MemberEvents;
+  private directory: DataDirectory | undefined;
+  private transport: Transport | undefined;
+  private driver: Driver<MeshVocabulary> | undefined;
+  private stopping: Promise<void> | undefined;
+
+  constructor(settings: MeshSettings, events: MemberEvents) {
+    const { name, seeds, pruneAfterMs, dataDir } = settings;
+    this.settings = settings;
+    this.events = events;
+    this.node = new MeshNode({
+      name,
+      seeds,
+      wallMs: Date.now(),
+      pruneAfterMs,
+      intervalMs: Math.min(1000, Math.floor(pruneAfterMs / 20)),
+      bufferBytes: BUFFER_BYTES,
+      isDurable: dataDir !== undefined,
+    });
+  }
+
+  get address(): string {
+    return this.transport!.address;
+  }
+
+  /** Recovers, listens and starts. After an error, {@link stop} releases what was opened. */
+  async start(): Promise<void> {
+    const { settings, events } = this;
+    const [key, turn] = [await keyOf(settings.secret), new Turn()];
+    const log = settings.dataDir === undefined ? undefined : await this.recover(settings.dataDir);
+    const transport = new Transport(key, turn, {
+      onMessage: (from, message) => this.driver?.receive(from, message),
+      onUnreachable: (address) => this.driver?.unreachable(address),
+      onWarning: (warning) => events.onWarning(warning),
+    });
+    this.transport = transport;
+    await transport.listen(settings.listen, settings.advertise);
+    this.driver = new Driver<MeshVocabulary>({
+      self: transport.address,
+      group: GROUP,
+      process: this.node,
+      messages: meshMessageCodec,
+      records: meshRecordCodec,
+      // Without a directory the process persists nothing.
+      log: log ?? { append: () => 0, flush: () => {}, checkpoint: () => {} },
+      transport,
+      turn,
+      onOutput: (output) => events.onOutput(output),
+      onNote: () => {},
+      onError: (error) => this.fail(error),
+      onFatal: (error) => this.fail(error),
+      stopped: { type: "stopped" },
+    });
+    this.driver.start();
+  }
+
+  /** Takes effect before it returns. @throws MeshError `closed` */
+  write(request: MeshRequest): void {
+    if (this.closed !== undefined) throw this.closed;
+    this.driver!.request(request, ignore);
+  }
+
+  request(request: MeshRequest): Promise<MeshResponse> {
+    return new Promise((resolve) => this.driver!.request(request, resolve));
+  }
+
+  stop(): Promise<void> {
+    this.driver?.stop();
+    return (this.stopping ??= Promise.all([this.transport?.close(), this.directory?.close()]).then(
+      ignore,
+    ));
+  }
+
+  private async recover(path: string): Promise<Wal> {
+    // Any name may use the data, since each run is a new actor.
+    this.directory = await DataDirectory.open({ path, clusterId: "mesh", nodeId: "member" });
+    return this.directory.openWal(
+      {
+        onDurable: (position) => this.driver?.onDurable(position),
+        onFailure: (error) => this.fail(error),
+      },
+      (_group, record) => this.node.recover(decode(meshRecordCodec, record)),
+    );
+  }
+
+  private fail(cause: unknown): void {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    this.closed = new MeshError("closed", `this member has stopped: ${reason}`, { cause });
+    // The first failure is the one that is reported.
+    this.stop().catch(ignore);
+    this.events.onFailure(this.closed);
+  }
+}
+
+function ignore(): void {}

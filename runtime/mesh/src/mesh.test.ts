@@ -1,0 +1,176 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { test } from "node:test";
+
+import { parseAddress } from "@quorate/net";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import type { MeshError } from "./errors.ts";
+import { member } from "./mesh.fixture.ts";
+import { Mesh, type MeshChange } from "./mesh.ts";
+
+test("a member has the data when its join resolves, and observes changes and members", async (t) => {
+  const a = await member(t, "a");
+  a.counter("visits").increment(2);
+  a.set("users").add("u7");
+  a.register("cart").set({ pens: 3 });
+  a.presence("room").track("u7", { typing: true });
+  const b = await member(t, "b", { seeds: [a.address] });
+  assert.equal(b.counter("visits").value, 2);
+  assert.deepEqual(b.set("users").values, ["u7"]);
+  assert.deepEqual(b.register("cart").values, [{ pens: 3 }]);
+  assert.deepEqual(b.presence("room").list, [{ key: "u7", value: { typing: true }, member: "a" }]);
+
+  const events: (MeshChange | string)[] = [];
+  await once(b, "join");
+  await new Promise(setImmediate);
+  b.on("change", (change) => events.push(change));
+  b.on("leave", ({ name }) => events.push(`${name} has left`));
+  assert.equal(a.set("users").delete("u7"), true);
+  await a.replicated(2);
+  assert.equal(b.set("users").has("u7"), false);
+  await a.leave();
+  await until("a has left", () => events.includes("a has left"));
+  assert.deepEqual(events[0], { type: "set", name: "users", keys: ["u7"] });
+  assert.ok(events.some((event) => typeof event === "object" && event.name === "room"));
+  assert.deepEqual(b.presence("room").list, []);
+  assert.deepEqual(b.members, [{ name: "b", address: b.address }]);
+  assert.throws(() => a.counter("visits").increment(), { code: "closed" });
+  await assert.rejects(a.replicated(1), { code: "closed" });
+});
+
+test("concurrent writes are siblings, and an add wins over a concurrent delete", async (t) => {
+  const a = await member(t, "a");
+  a.set("users").add("u7");
+  const b = await member(t, "b", { seeds: [a.address] });
+  a.register("cart").set(1);
+  b.register("cart").set(2);
+  a.set("users").delete("u7");
+  b.set("users").add("u7");
+  await Promise.all([a.replicated(2), b.replicated(2)]);
+  for (const mesh of [a, b]) {
+    assert.deepEqual(mesh.register("cart").values, [1, 2]);
+    assert.ok(mesh.set("users").has("u7"));
+  }
+  b.register("cart").set(3);
+  await b.replicated(2);
+  assert.deepEqual(a.register("cart").values, [3]);
+});
+
+test("a listener reads its own writes", async (t) => {
+  const a = await member(t, "a");
+  a.counter("first").increment();
+  const value = await new Promise((resolve) => {
+    a.once("change", () => {
+      a.counter("second").increment();
+      resolve(a.counter("second").value);
+    });
+  });
+  assert.equal(value, 1);
+});
+
+test("the data survives a restart of all members", async (t) => {
+  const dataDir = temporaryDirectory(t);
+  const first = await member(t, "a", { dataDir });
+  await assert.rejects(member(t, "b", { dataDir }), /in use|locked/);
+  first.counter("visits").increment(5);
+  first.presence("room").track("u7", {});
+  await first.leave();
+  const second = await member(t, "a", { dataDir });
+  second.counter("visits").increment();
+  assert.equal(second.counter("visits").value, 6);
+  assert.deepEqual(second.presence("room").list, []);
+  await second.leave();
+});
+
+test("a wait for more replicas than there are ends with the number reached", async (t) => {
+  const a = await member(t, "a");
+  a.counter("visits").increment();
+  await assert.rejects(a.replicated(2, { timeoutMs: 1 }), { code: "timeout", message: /1 of 2/ });
+});
+
+test("a wrong or missing secret is an error", async (t) => {
+  const a = await member(t, "a", { secret: "right", host: "127.0.0.1" });
+  const warned = once(a, "warning");
+  a.on("warning", () => {});
+  for (const secret of ["wrong", undefined]) {
+    await assert.rejects(member(t, "b", { secret, seeds: [a.address] }), { code: "wrongSecret" });
+  }
+  assert.equal(((await warned) as [MeshError])[0].code, "wrongSecret");
+  assert.equal(a.members.length, 1);
+});
+
+test("values are not readable on the wire", async (t) => {
+  const seen: Buffer[] = [];
+  let port = 0;
+  const tap = createServer((from) => {
+    const to = connect(port, "127.0.0.1");
+    from
+      .on("data", (chunk) => seen.push(chunk))
+      .pipe(to)
+      .pipe(from);
+    for (const socket of [from, to]) socket.on("error", () => [from.destroy(), to.destroy()]);
+  });
+  await once(tap.listen(0, "127.0.0.1"), "listening");
+  const a = await member(t, "a", { secret: "s", host: "127.0.0.1" });
+  port = parseAddress(a.address)!.port;
+  const seeds = [`127.0.0.1:${(tap.address() as { port: number }).port}`];
+  const b = await member(t, "name of b", { secret: "s", seeds });
+  t.after(() => tap.close());
+  assert.equal(b.members.length, 2);
+  assert.ok(seen.length > 0 && !Buffer.concat(seen).includes("name of b"));
+});
+
+test("a member without an answering seed works alone, with a warning", async (t) => {
+  const gone = await member(t, "gone");
+  await gone.leave();
+  const a = await member(t, "a", { seeds: [gone.address] });
+  const [warning] = (await once(a, "warning")) as [MeshError];
+  assert.equal(warning.code, "unreachable");
+  a.counter("visits").increment();
+  const b = await member(t, "b", { port: parseAddress(gone.address)!.port });
+  await until("the seed is found", () => b.counter("visits").value === 1);
+});
+
+test("one name with two types is an error, or a warning if both were created concurrently", async (t) => {
+  const a = await member(t, "a");
+  const b = await member(t, "b", { seeds: [a.address] });
+  const early = a.set("visits");
+  a.counter("visits").increment();
+  const wrongType = { code: "wrongType", message: /"visits" is a counter and is used as a set/ };
+  assert.throws(() => a.set("visits"), wrongType);
+  assert.throws(() => early.add("x"), wrongType);
+  b.set("visits").add("x");
+  const warnings = await Promise.all([a, b].map((mesh) => once(mesh, "warning")));
+  assert.deepEqual(
+    warnings.flat().map(({ code }: MeshError) => code),
+    ["wrongType", "wrongType"],
+  );
+  assert.deepEqual([b.counter("visits").value, a.set("visits").values], [1, ["x"]]);
+});
+
+test("invalid values are rejected and change nothing", async (t) => {
+  const a = await member(t, "a");
+  assert.throws(() => a.register("r").set("x".repeat(70_000)), {
+    code: "tooLarge",
+    message: /70002 bytes/,
+  });
+  assert.throws(() => a.set("s").add("x".repeat(1025)), { code: "tooLarge" });
+  assert.throws(() => a.set("s").add("\ud800"), TypeError);
+  assert.throws(() => a.register<unknown>("r").set({ at: new Date() }), /r.at is a Date/);
+  assert.throws(() => a.register<unknown>("r").set(undefined), TypeError);
+  assert.throws(() => a.counter("c").increment(0.5), RangeError);
+  assert.deepEqual([a.register("r").values, a.set("s").size, a.counter("c").value], [[], 0, 0]);
+});
+
+test("invalid options are rejected, and without a secret all addresses are on this machine", async () => {
+  for (const options of [{ host: "0.0.0.0" }, { seeds: ["10.0.0.2"] }, { advertise: "10.0.0.1" }]) {
+    await assert.rejects(Mesh.join({ name: "a", ...options }), /needs a secret/);
+  }
+  await assert.rejects(Mesh.join({ name: "" }), /name must be/);
+  await assert.rejects(Mesh.join({ name: "a", seeds: ["a:b"] }), /a seed must be host:port/);
+  const misspelled = { name: "a", seed: "x" };
+  await assert.rejects(Mesh.join(misspelled), /seed is not an option/);
+});

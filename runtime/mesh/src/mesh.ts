@@ -1,0 +1,247 @@
+import { EventEmitter } from "node:events";
+
+import {
+  collectionOf,
+  type DataType,
+  type Member,
+  type MeshOutput,
+  nameOf,
+  typeOf,
+} from "@quorate/mesh";
+
+import {
+  checkKey,
+  type Json,
+  MeshCounter,
+  MeshPresence,
+  MeshRegister,
+  MeshSet,
+  Place,
+} from "./data-types.ts";
+import { MeshError } from "./errors.ts";
+import { LocalMember } from "./local-member.ts";
+import { type MeshOptions, type MeshSettings, meshSettings } from "./options.ts";
+
+export interface MeshChange {
+  readonly type: DataType;
+  readonly name: string;
+  /** The elements of a set or the keys of a presence that may have changed; empty for the other types. */
+  readonly keys: readonly string[];
+}
+
+export interface MeshEvents {
+  /** A value was written, here or elsewhere. Writes in one turn of the event loop are one event. */
+  change: [change: MeshChange];
+  /** Another member has joined, or is reachable again. */
+  join: [member: Member];
+  /** Another member has left, has failed, or is unreachable. */
+  leave: [member: Member];
+  /**
+   * This member was absent for too long, and continues as a new one with the data of the others. Its writes that they had
+   * not seen are lost; its presence is tracked again.
+   */
+  pruned: [];
+  /** A problem with which the member continues. Without a listener it becomes a warning of the process. */
+  warning: [warning: MeshError];
+  /** The member has stopped, since its disk has failed. */
+  error: [error: MeshError];
+}
+
+const REPLICATE_MS = 10_000;
+/** Time for which a leaving member tries to hand over its writes. */
+const HANDOVER_MS = 5000;
+
+/**
+ * Replicated data without a leader or a server, in the processes of an application. Reads and writes are local and
+ * continue during a partition; replicas converge afterwards.
+ *
+ * @example
+ * const mesh = await Mesh.join({ name: "web-1", port: 7946, seeds: ["10.0.0.2:7946"], secret });
+ * mesh.counter("visits").increment();
+ * mesh.on("change", ({ name }) => console.log(`${name} has changed`));
+ * await mesh.leave();
+ */
+export class Mesh extends EventEmitter<MeshEvents> {
+  private readonly member: LocalMember;
+  /** Events wait here until the application has the mesh and can listen, so that it misses none. */
+  private backlog: (() => void)[] | undefined = [];
+  /** Names with two types, each reported once. */
+  private readonly conflicts = new Set<string>();
+  private wrongSecret: MeshError | undefined;
+  private leaving: Promise<void> | undefined;
+
+  private constructor(settings: MeshSettings) {
+    super();
+    this.member = new LocalMember(settings, {
+      onOutput: (output) => this.onOutput(output),
+      onWarning: (warning) => this.warn(warning),
+      onFailure: (error) => this.later(() => this.emit("error", error)),
+    });
+  }
+
+  /**
+   * Starts a member, and resolves when it has the data of another one, or after 30 seconds. If no seed answers, it
+   * begins alone with a warning, and keeps trying them.
+   *
+   * @throws TypeError for invalid options; MeshError `wrongSecret`; an error if the port or `dataDir` is in use.
+   * @example
+   * const first = await Mesh.join({ name: "a", port: 0 });
+   * const second = await Mesh.join({ name: "b", port: 0, seeds: [first.address] });
+   */
+  static async join(options: MeshOptions): Promise<Mesh> {
+    const mesh = new Mesh(meshSettings(options));
+    try {
+      await mesh.start();
+    } catch (error) {
+      await mesh.member.stop();
+      throw error;
+    }
+    setImmediate(() => {
+      for (const emit of mesh.backlog!) queueMicrotask(emit);
+      mesh.backlog = undefined;
+    });
+    return mesh;
+  }
+
+  /** Where other members reach this one, as `host:port`: a seed for them. */
+  get address(): string {
+    return this.member.address;
+  }
+
+  /** The reachable members, this one included, sorted by name. */
+  get members(): Member[] {
+    return [...this.member.node.members.values()].toSorted((a, b) => a.name.localeCompare(b.name));
+  }
+
+  /**
+   * The counter of this name.
+   *
+   * @throws MeshError `wrongType` if the name has data of another type, as do `set`, `register` and `presence`.
+   * @example
+   * mesh.counter("visits").increment();
+   */
+  counter(name: string): MeshCounter {
+    return new MeshCounter(this.place("counter", name));
+  }
+
+  /**
+   * The set of this name.
+   *
+   * @example
+   * mesh.set("beta-users").add("u7");
+   */
+  set(name: string): MeshSet {
+    return new MeshSet(this.place("set", name));
+  }
+
+  /**
+   * The register of this name.
+   *
+   * @example
+   * mesh.register("cart/7").set({ pens: 3 });
+   */
+  register<T = Json>(name: string): MeshRegister<T> {
+    return new MeshRegister(this.place("register", name));
+  }
+
+  /**
+   * The presence list of this name.
+   *
+   * @example
+   * mesh.presence("room/1").track("u7", {});
+   */
+  presence<T = Json>(name: string): MeshPresence<T> {
+    return new MeshPresence(this.place("presence", name));
+  }
+
+  /**
+   * Resolves when `replicas` members, this one included, have all earlier writes of this one: on disk, for those with a
+   * `dataDir`.
+   *
+   * @param options.timeoutMs - Default 10 seconds.
+   * @throws MeshError `timeout`, `pruned` or `closed`.
+   * @example
+   * mesh.set("revoked").add(token);
+   * await mesh.replicated(3);
+   */
+  async replicated(replicas: number, options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    const { timeoutMs = REPLICATE_MS } = options;
+    if (!Number.isSafeInteger(replicas) || replicas < 1 || !(timeoutMs > 0)) {
+      throw new RangeError("replicas must be a positive integer, and timeoutMs positive");
+    }
+    const response = await this.member.request({ type: "replicate", replicas, timeoutMs });
+    if (response.type === "stopped") throw this.member.closed!;
+    if (response.type === "pruned")
+      throw new MeshError("pruned", "this member was pruned: its writes may be lost");
+    if (response.type !== "timeout") return;
+    const reached = `${response.replicas} of ${replicas} replicas`;
+    throw new MeshError("timeout", `the writes have reached ${reached} within ${timeoutMs} ms`);
+  }
+
+  /**
+   * Hands over the last writes, ends this member's presence, and releases the port and the directory. Later writes throw.
+   *
+   * @example
+   * process.once("SIGTERM", () => mesh.leave());
+   */
+  leave(): Promise<void> {
+    return (this.leaving ??= this.handOver());
+  }
+
+  private async start(): Promise<void> {
+    await this.member.start();
+    const response = await this.member.request({ type: "join" });
+    if (response.type === "stopped") throw this.member.closed!;
+    if (response.type !== "alone" || response.failures.length === 0) return;
+    if (this.wrongSecret !== undefined) throw this.wrongSecret;
+    const seeds = response.failures
+      .map(({ address, reason }) => `${address}: ${reason}`)
+      .join(", ");
+    this.warn(
+      new MeshError(
+        "unreachable",
+        `no seed has answered (${seeds}); this member is alone until one does`,
+      ),
+    );
+  }
+
+  private async handOver(): Promise<void> {
+    const { member } = this;
+    member.closed ??= new MeshError("closed", "this member has left the mesh");
+    const replicas = Math.min(2, member.node.members.size);
+    const { type } = await member.request({ type: "replicate", replicas, timeoutMs: HANDOVER_MS });
+    if (type === "timeout")
+      this.warn(new MeshError("timeout", "no other member has confirmed the last writes"));
+    await member.request({ type: "leave" });
+    await member.stop();
+  }
+
+  private place(type: DataType, name: string): Place {
+    const place = new Place(this.member, collectionOf(type, checkKey("a name", name)));
+    place.checkType();
+    return place;
+  }
+
+  private onOutput(output: MeshOutput): void {
+    if (output.type === "pruned") return this.later(() => this.emit("pruned"));
+    if (output.type !== "change") return this.later(() => this.emit(output.type, output.member));
+    const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
+    const conflict = new Place(this.member, output.collection).conflict();
+    if (conflict !== undefined && !this.conflicts.has(name)) this.warn(conflict);
+    if (conflict === undefined) this.conflicts.delete(name);
+    else this.conflicts.add(name);
+    const keys = type === "set" || type === "presence" ? output.keys : [];
+    this.later(() => this.emit("change", { type, name, keys }));
+  }
+
+  private warn(warning: MeshError): void {
+    if (warning.code === "wrongSecret") this.wrongSecret = warning;
+    this.later(() => this.emit("warning", warning) || process.emitWarning(warning));
+  }
+
+  /** Listeners run between the steps of the process, so that they can write, and their errors do not end it. */
+  private later(emit: () => unknown): void {
+    if (this.backlog === undefined) queueMicrotask(emit);
+    else this.backlog.push(emit);
+  }
+}

@@ -1,0 +1,105 @@
+import { networkInterfaces } from "node:os";
+
+import { type Address, formatAddress, isLoopback, parseAddress } from "@quorate/net";
+
+export interface MeshOptions {
+  /** The name in the lists of members, such as the host name. */
+  readonly name: string;
+  /** The TCP port. Default 7946; 0 chooses a free one, which `address` shows. */
+  readonly port?: number;
+  /** Some members, as `host:port`; the port defaults to 7946. The list may contain this one. */
+  readonly seeds?: readonly string[];
+  /** The same for all members. Without it the mesh stays on this machine. */
+  readonly secret?: string | undefined;
+  /** The interface to listen on. Default: all of IPv4 with a secret, 127.0.0.1 without. */
+  readonly host?: string;
+  /**
+   * Where others reach this member, as `host` or `host:port`. Default: `host`; if that stands for all interfaces, the
+   * first external address, or 127.0.0.1 if all seeds are on this machine.
+   */
+  readonly advertise?: string;
+  /** A directory for this member alone, in which the data survives a restart. Default: only in memory. */
+  readonly dataDir?: string;
+  /**
+   * Time for which a member must be absent before it is pruned; the same for all members. Default 24 hours, at least
+   * 2 seconds. Below 20 seconds the intervals of the failure detector shrink with it.
+   */
+  readonly pruneAfterMs?: number;
+}
+
+/** The options with their defaults. */
+export interface MeshSettings {
+  readonly name: string;
+  readonly listen: Address;
+  /** Port 0 stands for the one that is listened on. */
+  readonly advertise: Address;
+  readonly seeds: readonly string[];
+  readonly secret: string | undefined;
+  readonly dataDir: string | undefined;
+  readonly pruneAfterMs: number;
+}
+
+const DEFAULT_PORT = 7946;
+const NAMES = ["name", "port", "seeds", "secret", "host", "advertise", "dataDir", "pruneAfterMs"];
+
+/** @throws TypeError that names an invalid option. */
+export function meshSettings(options: MeshOptions): MeshSettings {
+  const { name, port = DEFAULT_PORT, secret, dataDir, pruneAfterMs = 86_400_000 } = options;
+  const unknown = Object.keys(options).find((key) => !NAMES.includes(key));
+  check(unknown === undefined, `${unknown} is not an option; these are: ${NAMES.join(", ")}`);
+  check(isText(name) && Buffer.byteLength(name) <= 256, "name must be a string of 1 to 256 bytes");
+  check(
+    Number.isInteger(port) && port >= 0 && port <= 0xffff,
+    "port must be a number from 0 to 65535",
+  );
+  check(secret === undefined || isText(secret), "secret must be a string that is not empty");
+  check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
+  check(
+    Number.isSafeInteger(pruneAfterMs) && pruneAfterMs >= 2000,
+    "pruneAfterMs must be an integer of at least 2000",
+  );
+  check(Array.isArray(options.seeds ?? []), "seeds must be an array of host:port");
+  const seeds = (options.seeds ?? []).map((seed) => addressOf("a seed", seed, DEFAULT_PORT));
+  const host = options.host ?? (secret === undefined ? "127.0.0.1" : "0.0.0.0");
+  const advertise = addressOf("advertise", options.advertise ?? reachableHost(host, seeds), 0);
+  for (const each of [host, advertise.host, ...seeds.map((seed) => seed.host)]) {
+    check(
+      secret !== undefined || isLoopback(each),
+      `${each} is not a loopback address: a mesh across machines needs a secret`,
+    );
+  }
+  return {
+    name,
+    listen: { host, port },
+    advertise,
+    seeds: seeds.map(formatAddress),
+    secret,
+    dataDir,
+    pruneAfterMs,
+  };
+}
+
+function reachableHost(host: string, seeds: readonly Address[]): string {
+  if (host !== "0.0.0.0" && host !== "::") return host;
+  if (seeds.length > 0 && seeds.every((seed) => isLoopback(seed.host))) return "127.0.0.1";
+  const external = Object.values(networkInterfaces())
+    .flatMap((addresses) => addresses ?? [])
+    .filter(({ internal, address }) => !internal && !address.startsWith("fe80:"));
+  const found =
+    external.find(({ family }) => family === "IPv4") ?? (host === "::" ? external[0] : undefined);
+  return found?.address ?? "127.0.0.1";
+}
+
+function addressOf(what: string, text: string, defaultPort: number): Address {
+  const address = isText(text) ? parseAddress(text, defaultPort) : undefined;
+  check(address !== undefined, `${what} must be host:port, not ${JSON.stringify(text)}`);
+  return address;
+}
+
+function isText(value: unknown): value is string {
+  return typeof value === "string" && value !== "";
+}
+
+function check(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new TypeError(message);
+}

@@ -1,0 +1,199 @@
+/**
+ * Connections between members: TLS 1.3 with a key that is derived from the secret, and no certificates. A connection
+ * carries messages in one direction, after a first one with the sender's address. It is opened for a message, and closed
+ * when idle, so a member has connections to some dozens of others whatever the size of the mesh.
+ */
+
+import { scrypt } from "node:crypto";
+import { connect, createSecureContext, type TLSSocket } from "node:tls";
+
+import {
+  type Codec,
+  decode,
+  demand,
+  type NodeId,
+  struct,
+  text,
+  uint,
+  Writer,
+} from "@quorate/kernel";
+import { type MeshMessage, meshMessageCodec } from "@quorate/mesh";
+import {
+  type Address,
+  beginFrame,
+  endFrame,
+  formatAddress,
+  FramedConnection,
+  type Incoming,
+  lengthPrefixed,
+  parseAddress,
+  PeerWarnings,
+  Port,
+  type Turn,
+} from "@quorate/net";
+
+import { MeshError } from "./errors.ts";
+
+export interface TransportEvents {
+  /** @throws MalformedInput */
+  onMessage(from: NodeId, message: MeshMessage): void;
+  /** A connection to the address has failed. */
+  onUnreachable(address: NodeId): void;
+  onWarning(warning: MeshError): void;
+}
+
+const VERSION = 1;
+const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
+
+/** With a pre-shared key, OpenSSL takes the suites with SHA-256. */
+const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
+/** How a server fails to verify the client's key, and its alerts, which differ between versions of OpenSSL. */
+const WRONG_KEY = /binder does not verify|ALERT_(ILLEGAL_PARAMETER|DECRYPT_ERROR)$/;
+
+const CONNECT_MS = 10_000;
+const IDLE_MS = 30_000;
+/** The largest message, which is a whole state. */
+const FRAME_BYTES = 256 << 20;
+/** Beyond this, messages to a slow member are dropped (K3). */
+const UNSENT_BYTES = 32 << 20;
+
+interface Link {
+  readonly socket: TLSSocket;
+  /** The messages of this turn, or all so far until the member has proved that it has the key. */
+  readonly out: Writer;
+  isOpen: boolean;
+}
+
+/** Slow by design: a recorded handshake allows guesses of the secret. */
+export function keyOf(secret: string | undefined): Promise<Buffer> {
+  if (secret === undefined) return Promise.resolve(Buffer.alloc(32));
+  return new Promise((resolve, reject) => {
+    scrypt(secret, "quorate mesh", 32, (error, key) => (error ? reject(error) : resolve(key)));
+  });
+}
+
+export class Transport {
+  /** Where others reach this member. Set by {@link listen}. */
+  address: NodeId = "";
+  private readonly key: Buffer;
+  private readonly turn: Turn;
+  private readonly events: TransportEvents;
+  private readonly port: Port;
+  /** No authority is trusted, so a server with a certificate instead of the key is rejected. */
+  private readonly secureContext = createSecureContext({ ...TLS, ca: [] });
+  private readonly links = new Map<NodeId, Link>();
+  private readonly warnings: PeerWarnings;
+
+  constructor(key: Buffer, turn: Turn, events: TransportEvents) {
+    this.key = key;
+    this.turn = turn;
+    this.events = events;
+    this.warnings = new PeerWarnings((address, reason, cause) => this.warn(address, reason, cause));
+    this.port = new Port({
+      tls: { ...TLS, pskCallback: () => key },
+      warnings: this.warnings,
+      onConnection: (incoming) => this.accept(incoming),
+    });
+  }
+
+  /** @throws ListenError */
+  async listen(listen: Address, advertise: Address): Promise<void> {
+    const { port } = await this.port.listen(listen);
+    this.address = formatAddress({ host: advertise.host, port: advertise.port || port });
+  }
+
+  send<M>(to: NodeId, _group: number, codec: Codec<M>, message: M): void {
+    const link = this.links.get(to) ?? this.open(to);
+    if (link === undefined || link.out.length + link.socket.writableLength > UNSENT_BYTES) return;
+    if (link.isOpen && link.out.length === 0) this.turn.atEnd(() => flush(link));
+    frame(link.out, codec, message);
+  }
+
+  async close(): Promise<void> {
+    for (const { socket } of this.links.values()) socket.destroy();
+    await this.port.close();
+  }
+
+  private open(to: NodeId): Link | undefined {
+    const address = parseAddress(to);
+    if (address === undefined) return undefined;
+    const socket = connect({
+      ...address,
+      secureContext: this.secureContext,
+      pskCallback: () => ({ identity: "mesh", psk: this.key }),
+      // The key has authenticated the member, and there is no certificate with a name.
+      checkServerIdentity: () => undefined,
+      timeout: CONNECT_MS,
+    });
+    const link: Link = { socket, out: new Writer(), isOpen: false };
+    this.links.set(to, link);
+    frame(link.out, helloCodec, { version: VERSION, address: this.address });
+    let isIdle = false;
+    socket.setNoDelay().resume();
+    socket.once("secureConnect", () => {
+      link.isOpen = true;
+      socket.setTimeout(IDLE_MS);
+      flush(link);
+    });
+    socket.once("timeout", () => {
+      isIdle = link.isOpen && socket.writableLength === 0;
+      socket.destroy();
+    });
+    socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => {
+      if (WRONG_KEY.test(code)) this.warnings.warn(to, code);
+    });
+    socket.once("close", () => {
+      this.links.delete(to);
+      if (!isIdle) this.events.onUnreachable(to);
+    });
+    return link;
+  }
+
+  private accept(incoming: Incoming): void {
+    let from: NodeId | undefined;
+    const connection = new FramedConnection(incoming, {
+      decode: lengthPrefixed,
+      frameBytes: FRAME_BYTES,
+      frameMs: 300_000,
+      warnings: this.warnings,
+      onFrame: (body, done) => {
+        // A copy, since the process keeps parts of it (K12).
+        if (from !== undefined)
+          this.events.onMessage(from, decode(meshMessageCodec, new Uint8Array(body)));
+        else {
+          const { version, address } = decode(helloCodec, body);
+          demand(
+            version === VERSION,
+            `it has version ${version} of the mesh's protocol, not ${VERSION}`,
+          );
+          from = address;
+        }
+        done();
+      },
+    });
+    incoming.onDrain = () => connection.destroy();
+  }
+
+  private warn(address: string, reason: string, cause: unknown): void {
+    // Health checks and members that stop close their connections early.
+    if (reason.startsWith("it closed the connection")) return;
+    this.events.onWarning(
+      WRONG_KEY.test(reason)
+        ? new MeshError(
+            "wrongSecret",
+            `${address} has another secret: all members need the same one`,
+          )
+        : new MeshError("unreachable", `a connection from ${address} failed: ${reason}`, { cause }),
+    );
+  }
+}
+
+function frame<M>(out: Writer, codec: Codec<M>, message: M): void {
+  const start = beginFrame(out);
+  codec.write(out, message);
+  endFrame(out, start);
+}
+
+function flush({ socket, out }: Link): void {
+  if (socket.writable) socket.write(out.detach(new Uint8Array(256)));
+}
