@@ -6,8 +6,7 @@
  * majority. If it is not, the member stops to apply entries and to serve, and fetches a snapshot. Its log is not affected,
  * so it still counts for quorums.
  *
- * Nothing is written to the log unless the settings change. Digests detect faults of software and memory, not a member
- * that lies.
+ * Nothing is written to the log unless the settings change. Digests detect bugs, not a member that lies.
  */
 
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
