@@ -8,12 +8,16 @@ import { test } from "node:test";
 
 import type { EngineName } from "@quorate/consensus";
 import { Journal } from "@quorate/consensus/conformance";
+import { encode } from "@quorate/kernel";
 import { type Address } from "@quorate/net";
+import { DataDirectory } from "@quorate/storage";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { readSurvivor, writeMember } from "./founding.ts";
+import { firstState, readSurvivor, writeMember } from "./founding.ts";
 import type { Group } from "./group.ts";
 import { Node } from "./node.ts";
+import { groupRecordCodec } from "./records.ts";
 
 const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 const TOKEN = "restored";
@@ -163,3 +167,18 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     });
   });
 }
+
+test("a survivor shows that it had discarded its state", async (t) => {
+  const dataDir = temporaryDirectory(t);
+  const kind = () => ({ name: "journal", machine: new Journal() });
+  const member = { name: "n1", dataDir, founders: ["n1"], clusterToken: TOKEN };
+  await writeMember(member, [firstState(1, kind(), "raft")]);
+  const directory = await DataDirectory.openExisting({ path: dataDir });
+  const wal = await directory.openWal({ onDurable: () => {}, onFailure: assert.ifError }, () => {});
+  wal.append(1, encode(groupRecordCodec, { type: "discarded", reason: "it differs" }));
+  wal.flush();
+  await directory.close();
+  const found = await readSurvivor(dataDir, kind);
+  await found.close();
+  assert.equal(found.groups[0]!.discarded, "it differs");
+});

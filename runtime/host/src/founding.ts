@@ -4,6 +4,7 @@
  */
 
 import {
+  ComparingReplica,
   type Configuration,
   type EngineName,
   foundingRecords,
@@ -94,6 +95,8 @@ class WaitingDisk {
 export interface SurvivingGroup extends GroupState {
   /** Number of entries that cannot be applied: the disk has lost the first of them. */
   readonly lost: number;
+  /** Why the member had discarded this state; "" if it had not. */
+  readonly discarded: string;
   /** Whether the disk has neither an entry nor a snapshot. */
   readonly isEmpty: boolean;
   /** Without voters if the log has never contained any. */
@@ -179,7 +182,7 @@ class StoredGroup {
   constructor(id: number, kind: GroupKind) {
     this.id = id;
     this.kind = kind;
-    this.replica = new Replica(this.log, kind.machine, REPLICA_DEFAULTS);
+    this.replica = new ComparingReplica(this.log, kind.machine, REPLICA_DEFAULTS);
   }
 
   recover(record: Uint8Array): void {
@@ -188,12 +191,15 @@ class StoredGroup {
 
   conclude(): SurvivingGroup {
     const { id, kind, log, replica } = this;
+    // It may be the only state that is left.
+    const discarded = replica.execution.stop?.reason ?? "";
+    replica.execution.stop = undefined;
     replica.execution.applyUnconfirmed(log.survivingEntries());
-    const { stop } = replica.execution;
+    const { stop } = this.replica.execution;
     if (stop) throw new HostError({ code: "halted", group: kind.name, reason: stop.reason });
     const { configuration, lastIndex, knownIndex } = log;
     const lost = lastIndex - knownIndex;
     const state = groupState(id, kind.name, replica, log.generation);
-    return { ...state, lost, isEmpty: lastIndex === 0, configuration };
+    return { ...state, lost, discarded, isEmpty: lastIndex === 0, configuration };
   }
 }

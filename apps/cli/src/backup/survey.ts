@@ -9,10 +9,11 @@ export const NEW_CHAIN =
 
 /** What the new cluster begins with, and what it may lack. */
 export function survey({ formerName, others, services, left }: Remains): readonly string[] {
-  const entries = services.map(({ lost, ...group }) => {
+  const entries = services.map(({ lost, discarded, ...group }) => {
     const damaged =
       lost === 0 ? "" : `; ${counted(lost, "later entry", "later entries")} cannot be read`;
-    return `  ${positionOf(group)}${damaged}`;
+    const wrong = discarded && `; it may be wrong, so prefer another member: ${discarded}`;
+    return `  ${positionOf(group)}${damaged}${wrong}`;
   });
   const isAlone = others.length === 0;
   return [

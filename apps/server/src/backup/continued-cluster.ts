@@ -113,6 +113,8 @@ export interface RecoverOptions {
 interface SurvivingService extends Omit<SavedGroup, "bytes"> {
   /** Number of entries that the disk has lost. */
   readonly lost: number;
+  /** Why the member had discarded this state; "" if it had not. */
+  readonly discarded: string;
 }
 
 /** What a new cluster would begin with. */
@@ -154,8 +156,8 @@ export async function recover(
   const others = survivor.members.map((other) => ({ name: other, ...addressOf(other) }));
   const clusterToken = recoveredToken(survivor.clusterId, saved?.clusterToken);
   const services = survivor.groups.map(
-    ({ id, name: service, engine, index, term, timeMs, lost }) => {
-      return { id, name: service, engine, index, term, timeMs, lost };
+    ({ id, name: service, engine, index, term, timeMs, lost, discarded }) => {
+      return { id, name: service, engine, index, term, timeMs, lost, discarded };
     },
   );
   const left = catalogue.filter(({ groupId }) => survivor.others.includes(groupId));
