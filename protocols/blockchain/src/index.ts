@@ -18,14 +18,6 @@ export { CHAIN_DEFAULTS, type ChainCheckpoint, type ChainConfig } from "./config
 export { fakeCrypto, fakeSigner } from "./fake-crypto.ts";
 export { ForeignChain } from "./foreign-chain.ts";
 export { chainFormat } from "./format.ts";
-export {
-  brokenRule,
-  type EpochCheckpoint,
-  FinalityGadget,
-  type LinkVote,
-  offendersIn,
-} from "./gasper/casper.ts";
-export { type BlockLink, ghostHead } from "./gasper/ghost.ts";
 export { type First, hashOf, stateHashOf } from "./hashing.ts";
 export {
   authorityInvariants,
@@ -52,10 +44,8 @@ export { ProofOfStake } from "./stake/proof-of-stake.ts";
 export { StakeRules } from "./stake/rules.ts";
 export type { StakeState } from "./state.ts";
 export type { Vote, VoteKind } from "./seals.ts";
-export { skipTo, type Skipped, type TrustingPeriod } from "./stake/light-client.ts";
 export { type Checkpoint, beginAt, type Verified, verifyNext } from "./verification.ts";
 export { ProofOfWork, WORK_DEFAULTS, type WorkConfig, workGenesis } from "./work/proof-of-work.ts";
-export { verifyBitcoinHeaders } from "./work/bitcoin-headers.ts";
 export type { WorkFunction } from "./work/rules.ts";
 export { BITCOIN, type Difficulty } from "./work/targets.ts";
 export { blockCodec, messageCodec, recordCodec } from "./wire.ts";

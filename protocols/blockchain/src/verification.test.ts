@@ -19,12 +19,10 @@ import {
   ProofOfStake,
   ProofOfWork,
   type Rules,
-  skipTo,
   stakeGenesis,
   verifyNext,
   workGenesis,
 } from "./index.ts";
-import type { StakeRules } from "./stake/rules.ts";
 
 const NODES = ["a", "b", "c", "d"];
 const FIRST = { timestamp: 0, payload: new Uint8Array() };
@@ -136,40 +134,3 @@ for (const [name, create] of Object.entries(ENGINES)) {
     assert.equal(later.process("b")!.tree.root.block.height, 7);
   });
 }
-
-test("proof of stake: a light client skips headers, within the time for which stakes are locked", () => {
-  const world = run((self) => ENGINES["proof of stake"]!(self));
-  while (world.process("a")!.head.height < 12) world.runFor(1);
-  const { tree, rules } = world.process("a")!;
-  const chain = tree.chain(0).map(({ hash, block, state }) => ({ hash, header: block, state }));
-  const known = rules as unknown as StakeRules;
-  const trusted = chain[1] as Parameters<typeof skipTo>[2];
-  const { header } = chain[11]!;
-  const before = chain[10]!.state as (typeof trusted)["state"];
-  const skip = (nowS: number, changed: Partial<Header> = {}) =>
-    skipTo(
-      known,
-      fakeCrypto,
-      trusted,
-      { header: { ...header, ...changed }, before },
-      { nowS, trustingS: 100 },
-    ).type;
-  assert.equal(skip(50), "verified");
-  assert.equal(skip(500), "invalid", "the trusted header is too old");
-  assert.equal(skip(50, { timestamp: 13 }), "invalid", "the signatures are for another hash");
-  const strangers = {
-    ...trusted.state,
-    validators: trusted.state.validators.map((seat) => ({
-      ...seat,
-      address: `old ${seat.address}`,
-    })),
-  };
-  const changed = skipTo(
-    known,
-    fakeCrypto,
-    { ...trusted, state: strangers },
-    { header, before },
-    { nowS: 50, trustingS: 100 },
-  );
-  assert.equal(changed.type, "tooFar");
-});

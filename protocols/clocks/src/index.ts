@@ -7,15 +7,6 @@ export {
   dotCodec,
   type Order,
 } from "./actor.ts";
-export {
-  compareVersions,
-  contextOf,
-  dottedCodec,
-  type DottedVersion,
-  nextVersion,
-  type Sibling,
-  syncSiblings,
-} from "./dotted.ts";
 export { type DottedEntry, DottedSet, dottedSetCodec } from "./dotted-set.ts";
 export { ClockError, type ClockErrorCode } from "./errors.ts";
 export {
@@ -34,8 +25,7 @@ export {
 export { incarnationCodec, type IncarnationRecord, Incarnations, nodeOf } from "./identity.ts";
 export { type Events, type Identity, IntervalStamp } from "./interval-tree.ts";
 export { intervalCodec, intervalFromJSON, MAX_DEPTH } from "./interval-tree-codec.ts";
-export { dottedFromJSON, dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";
+export { dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";
 export { compareLamport, LamportClock, lamportCodec, type LamportStamp } from "./lamport.ts";
-export { PrunedVector, prunedVectorCodec } from "./pruned.ts";
 export { VectorClock } from "./vector-clock.ts";
 export { VersionVector, versionVectorCodec } from "./version-vector.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { ClockError } from "./errors.ts";
 import { DottedSet } from "./dotted-set.ts";
-import { dottedFromJSON, dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";
+import { dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";
 import { VersionVector } from "./version-vector.ts";
 
 function through(value: unknown): unknown {
@@ -17,7 +17,6 @@ function text(json: unknown): string {
 
 const lamport = { time: 3, actor: "a" };
 const hybrid = { ms: 1, count: 2, actor: "a" };
-const dotted = { dot: { actor: "a", counter: 1 }, past: VersionVector.of([["b", 2]]) };
 const set = new DottedSet<string>()
   .write(VersionVector.empty, "r", "x")
   .write(VersionVector.empty, "s", "y");
@@ -25,7 +24,6 @@ const set = new DottedSet<string>()
 test("clocks are decoded to themselves from JSON", () => {
   assert.deepEqual(lamportFromJSON(through(lamport)), lamport);
   assert.deepEqual(hybridFromJSON(through(hybrid)), hybrid);
-  assert.deepEqual(dottedFromJSON(through(dotted)), dotted);
   assert.deepEqual(dottedSetFromJSON(through(set), text), set);
 });
 
@@ -36,7 +34,6 @@ test("invalid JSON is rejected", () => {
     () => lamportFromJSON({ ...lamport, actor: "" }),
     () => lamportFromJSON(null),
     () => hybridFromJSON({ ...hybrid, count: 65_536 }),
-    () => dottedFromJSON({ ...dotted, dot: { actor: "a", counter: 0 } }),
     () => dottedSetFromJSON({ entries: [{ ...first, values: ["x", "y"] }] }, text),
     () => dottedSetFromJSON({ entries: [first, first] }, text),
     () => dottedSetFromJSON({ entries: [{ ...first, values: [1] }] }, text),

@@ -3,13 +3,11 @@
  * `toJSON`.
  */
 
-import { type Actor, type Dot } from "./actor.ts";
-import { type DottedVersion } from "./dotted.ts";
+import { type Actor } from "./actor.ts";
 import { type DottedEntry, DottedSet } from "./dotted-set.ts";
 import { ClockError } from "./errors.ts";
 import { COUNTS, type HybridStamp } from "./hybrid.ts";
 import { type LamportStamp } from "./lamport.ts";
-import { VersionVector } from "./version-vector.ts";
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -31,12 +29,6 @@ export function lamportFromJSON(json: unknown): LamportStamp {
 export function hybridFromJSON(json: unknown): HybridStamp {
   const { ms, count, actor } = fields(json);
   return { ms: integer(ms, 0), count: integer(count, 0, COUNTS - 1), actor: name(actor) };
-}
-
-/** @throws ClockError `malformed` */
-export function dottedFromJSON(json: unknown): DottedVersion {
-  const { dot, past } = fields(json);
-  return { dot: dotFromJSON(dot), past: VersionVector.fromJSON(past) };
 }
 
 /**
@@ -62,11 +54,6 @@ export function dottedSetFromJSON<T>(json: unknown, value: (json: unknown) => T)
     if (i > 0 && actor <= read[i - 1]!.actor) throw malformed("actors out of order");
   }
   return new DottedSet(read);
-}
-
-function dotFromJSON(json: unknown): Dot {
-  const { actor, counter } = fields(json);
-  return { actor: name(actor), counter: integer(counter, 1) };
 }
 
 function fields(json: unknown): Fields {

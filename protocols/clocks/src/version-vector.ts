@@ -130,14 +130,14 @@ export class VersionVector {
     return Object.fromEntries(this.actors.map((actor, i) => [actor, this.counters[i]!]));
   }
 
-  /** @throws ClockError `malformed` unless it is a result of {@link toJSON}. */
+  /** Reads the form of {@link toJSON}. A counter of 0 equals a missing one. @throws ClockError `malformed` */
   static fromJSON(json: unknown): VersionVector {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
       throw new ClockError("malformed", "a version vector is an object from actor to counter");
     }
     for (const [actor, counter] of Object.entries(json)) {
-      if (actor === "" || !Number.isSafeInteger(counter) || (counter as number) < 1) {
-        throw new ClockError("malformed", `"${actor}" has no counter of at least 1`);
+      if (actor === "" || !Number.isSafeInteger(counter) || (counter as number) < 0) {
+        throw new ClockError("malformed", `"${actor}" is not an actor with a whole number from 0`);
       }
     }
     return VersionVector.of(Object.entries(json as { [actor: Actor]: number }));

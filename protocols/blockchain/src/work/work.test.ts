@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 
 import { AROUND_ADJUSTMENT, GENESIS, PERIOD_START } from "./bitcoin-headers.fixture.ts";
-import { verifyBitcoinHeaders } from "./bitcoin-headers.ts";
+import { verifyBitcoinHeaders } from "./bitcoin-verifier.fixture.ts";
 import type { WorkState } from "../state.ts";
 import { adjusted, BITCOIN, bitsOf, targetOf, workOf } from "./targets.ts";
 

@@ -3,22 +3,20 @@
 import { type Random } from "@quorate/kernel";
 
 import { sameValue } from "../document/wire/any.ts";
+import { type Attributes, Nested, SharedArray, SharedMap, SharedText } from "../document/index.ts";
 import {
-  type Attributes,
-  arrayRoot,
   DocumentReplica,
-  mapRoot,
-  Nested,
-  type RichTextRun,
-  richTextRoot,
   type Roots,
   type RootValues,
   type RootViews,
-  SharedArray,
-  SharedMap,
-  SharedText,
+} from "../document/sync/replica.fixture.ts";
+import {
+  arrayRoot,
+  mapRoot,
+  type RichTextRun,
+  richTextRoot,
   textRoot,
-} from "../document/index.ts";
+} from "../document/types/roots.fixture.ts";
 import { type Model, type Subject } from "./index.ts";
 import { examine } from "./examine.long.test.ts";
 

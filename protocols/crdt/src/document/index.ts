@@ -38,23 +38,6 @@ export { revert } from "./history/revert.ts";
 export { erasureOf } from "./sync/erasure.ts";
 export { includes, isIncomplete } from "./sync/includes.ts";
 export { fitsInto, memoryOf } from "./sync/memory.ts";
-export { onSyncMessage, syncStep1, syncStep2, syncUpdate } from "./sync/sync.ts";
 export { UndoManager, type UndoOptions } from "./history/undo.ts";
 export { load } from "./wire/load.ts";
 export { save } from "./wire/save.ts";
-export {
-  DocumentReplica,
-  type ReplicaOptions,
-  type Roots,
-  type RootValues,
-  type RootViews,
-} from "./sync/replica.ts";
-export {
-  arrayRoot,
-  mapRoot,
-  richTextRoot,
-  type RichTextRun,
-  type Root,
-  textRoot,
-  xmlRoot,
-} from "./types/roots.ts";

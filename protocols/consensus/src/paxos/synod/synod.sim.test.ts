@@ -3,12 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { decode, encode } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
-import type { Message, Record, SynodVocabulary } from "./messages.ts";
+import type { SynodVocabulary } from "./messages.ts";
 import { Synod } from "./synod.ts";
-import { messageCodec, recordCodec } from "./wire.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 40);
 
@@ -66,28 +64,4 @@ test("a value that was chosen before a crash of all nodes is chosen afterwards",
   simulation.request("c", Uint8Array.of(2), (chosen) => answers.push(chosen[0]!));
   simulation.runFor(1_000);
   assert.deepEqual(answers, [1, 1]);
-});
-
-test("messages and records are decoded to themselves", () => {
-  const ballot = { round: 3, node: "a" };
-  const proposal = { ballot, value: Uint8Array.of(1, 2) };
-  const messages: readonly Message[] = [
-    { type: "prepare", ballot },
-    { type: "promise", ballot, accepted: undefined },
-    { type: "promise", ballot, accepted: proposal },
-    { type: "accept", proposal },
-    { type: "accepted", ballot },
-    { type: "refused", ballot, promised: { round: 4, node: "b" } },
-    { type: "chosen", value: Uint8Array.of(9) },
-  ];
-  for (const message of messages) {
-    assert.deepEqual(decode(messageCodec, encode(messageCodec, message)), message);
-  }
-  const records: readonly Record[] = [
-    { type: "promised", ballot },
-    { type: "accepted", proposal },
-  ];
-  for (const record of records) {
-    assert.deepEqual(decode(recordCodec, encode(recordCodec, record)), record);
-  }
 });

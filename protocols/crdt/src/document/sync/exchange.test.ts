@@ -19,12 +19,9 @@ import {
   encodeSnapshot,
   includes,
   mergeUpdates,
-  onSyncMessage,
   resolveCursor,
   SharedText,
   stateVectorOf,
-  syncStep1,
-  syncUpdate,
   snapshotOf,
 } from "../index.ts";
 import { OurPeer, YjsPeer } from "../peers.fixture.ts";
@@ -138,20 +135,6 @@ test("a version restores the old document", () => {
     () => docAt(new Doc({ client: 1 }), snapshotOf(new Doc({ client: 2 })), 3),
     DocumentError,
   );
-});
-
-test("two replicas synchronize by sync messages", () => {
-  const [one, other] = [new Doc({ client: 1 }), new Doc({ client: 2 })];
-  one.root("t", SharedText).insert(0, "one");
-  other.root("t", SharedText).insert(0, "other");
-  const answer = onSyncMessage(other, syncStep1(one), "net")!;
-  assert.equal(onSyncMessage(one, answer, "net"), undefined);
-  onSyncMessage(other, onSyncMessage(one, syncStep1(other), "net")!, "net");
-  one.onUpdate((update) => onSyncMessage(other, syncUpdate(update), "net"));
-  one.root("t", SharedText).insert(0, "!");
-  assert.equal(one.root("t", SharedText).toString(), other.root("t", SharedText).toString());
-  assert.equal(Buffer.from(syncStep1(new Doc({ client: 1 }))).toString("hex"), "000100");
-  assert.throws(() => onSyncMessage(one, new Uint8Array([7, 0]), "net"), DocumentError);
 });
 
 test("a version with content that another replica has freed is rejected", () => {

@@ -6,15 +6,9 @@ import { test } from "node:test";
 import * as Y from "yjs";
 
 import { CrdtError } from "../../errors.ts";
-import {
-  DocumentReplica,
-  load,
-  mapRoot,
-  richTextRoot,
-  save,
-  textRoot,
-  UndoManager,
-} from "../index.ts";
+import { load, save, UndoManager } from "../index.ts";
+import { mapRoot, richTextRoot, textRoot } from "../types/roots.fixture.ts";
+import { DocumentReplica } from "./replica.fixture.ts";
 
 const ROOTS = { body: textRoot } as const;
 

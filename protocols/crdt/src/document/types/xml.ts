@@ -43,7 +43,7 @@ export class XmlFragment extends SharedList<Draft> {
  * @example
  * const page = new Doc({ client: 1 }).root("page", XmlFragment);
  * page.push(XmlElement.draft("a"));
- * page.open(0, XmlElement).setAttribute("href", "/");
+ * page.get(0).as(XmlElement).setAttribute("href", "/");
  */
 export class XmlElement extends SharedList<Draft> {
   static readonly kind: number = XML_ELEMENT;

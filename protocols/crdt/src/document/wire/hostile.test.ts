@@ -12,12 +12,10 @@ import {
   DocumentError,
   load,
   mergeUpdates,
-  onSyncMessage,
   save,
   SharedArray,
   SharedText,
   stateVectorOf,
-  syncUpdate,
 } from "../index.ts";
 import { OurPeer } from "../peers.fixture.ts";
 import { randomEdit } from "../random-edit.fixture.ts";
@@ -101,7 +99,6 @@ test("all other decoders throw the specified error for damaged input", () => {
     refused(() => stateVectorOf(bytes));
     refused(() => decodeSnapshot(bytes));
     refused(() => decodeCursor(bytes));
-    refused(() => onSyncMessage(doc, bytes.subarray(random.below(8)), null));
     refused(() => new Awareness({ client: 1 }).apply(bytes.subarray(random.below(8)), 0));
     refused(() => doc.encode(bytes));
   }
@@ -233,7 +230,8 @@ test("bytes of another kind are named in the error", () => {
   peer.apply(buffer);
   assert.equal(peer.root("t", SharedText).toString(), "text");
   assert.throws(() => peer.apply(save(doc)), /a stored document, not an update: use load/);
-  assert.throws(() => peer.apply(syncUpdate(doc.encode())), /onSyncMessage/);
+  const message = Uint8Array.of(2, doc.encode().length, ...doc.encode());
+  assert.throws(() => peer.apply(message), /a sync message, not an update/);
   assert.throws(() => load(doc.encode(), { client: 3 }), /this is an update; call apply/);
   assert.throws(() => peer.apply("text" as never), /not a value of type String/);
   assert.throws(() => peer.apply(new Blob([]) as never), /binaryType/);

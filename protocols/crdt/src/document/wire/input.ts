@@ -34,7 +34,7 @@ export function notAnUpdate(bytes: Uint8Array, error: unknown): unknown {
     return new DocumentError("malformed", "this is a stored document, not an update: use load()");
   }
   if (bytes.length > 2 && bytes[0]! <= 2 && bytes[1] === bytes.length - 2) {
-    const remedy = "pass it to onSyncMessage()";
+    const remedy = "apply the update that it contains";
     return new DocumentError("malformed", `this is a sync message, not an update: ${remedy}`);
   }
   return error;

@@ -1,4 +1,4 @@
-/** Dotted vectors, alone and in sets, compared with causal histories of writes. */
+/** Dotted version vector sets, compared with causal histories of writes. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,6 @@ import fc from "fast-check";
 
 import { decode, encode, MalformedInput, uint } from "@quorate/kernel";
 
-import { contextOf, dottedCodec, nextVersion, type Sibling, syncSiblings } from "./dotted.ts";
 import { DottedSet, dottedSetCodec } from "./dotted-set.ts";
 import { VersionVector } from "./version-vector.ts";
 
@@ -31,43 +30,33 @@ const action = fc.oneof(
   fc.record({ type: fc.constant("sync" as const), server: fc.nat(2), other: fc.nat(2) }),
 );
 
-test("the siblings are the writes that no known write has read, with either kind of clock", () => {
+test("the siblings are the writes that no known write has read", () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 50 }), (script) => {
       const sets = SERVERS.map(() => new DottedSet<number>());
-      const lists: (readonly Sibling<number>[])[] = SERVERS.map(() => []);
       const known: Known[] = SERVERS.map(() => new Map());
       const clients = [0, 1, 2].map(() => ({
         set: VersionVector.empty,
-        list: VersionVector.empty,
         history: new Set<number>() as ReadonlySet<number>,
       }));
       for (const [value, step] of script.entries()) {
         const at = step.server;
         if (step.type === "sync") {
           sets[at] = sets[at]!.sync(sets[step.other]!);
-          lists[at] = syncSiblings(lists[at]!, lists[step.other]!);
           known[at] = new Map([...known[at]!, ...known[step.other]!]);
         } else if (step.type === "read") {
           clients[step.client] = {
             set: sets[at]!.context,
-            list: contextOf(lists[at]!),
             history: new Set([...known[at]!].flatMap(([, read]) => Array.from(read))),
           };
         } else {
           const client = clients[step.client]!;
           sets[at] = sets[at]!.write(client.set, SERVERS[at]!, value);
-          const clock = nextVersion(lists[at]!, SERVERS[at]!, client.list);
-          lists[at] = syncSiblings(lists[at]!, [{ clock, value }]);
           known[at] = new Map([...known[at]!, [value, new Set([...client.history, value])]]);
         }
         const expected = maximal(known[at]!);
         assert.deepEqual(
           sets[at]!.values.toSorted((a, b) => a - b),
-          expected,
-        );
-        assert.deepEqual(
-          lists[at]!.map((sibling) => sibling.value).toSorted((a, b) => a - b),
           expected,
         );
       }
@@ -177,8 +166,6 @@ test("sets are decoded to themselves, and invalid bytes are rejected", () => {
       }
     }),
   );
-  const version = { dot: { actor: "r", counter: 3 }, past: VersionVector.of([["s", 2]]) };
-  assert.deepEqual(decode(dottedCodec, encode(dottedCodec, version)), version);
   const entry = { actor: "r", counter: 1, values: [1, 2], changed: 1 };
   assert.throws(() => decode(setCodec, encode(setCodec, new DottedSet([entry]))), MalformedInput);
 });

@@ -1,5 +1,5 @@
 /**
- * A document with the interface of all replicas of this package: {@link Crdt} on a {@link Doc}.
+ * The adapter by which the conformance suite tests documents: {@link Crdt} on a {@link Doc}.
  *
  * It differs from a plain document in two ways. A change that only deletes takes a clock of its author, because
  * deletions have none in the format of Yjs: so the version includes deletions. And a merge does not delete redundant
@@ -15,7 +15,7 @@ import { Doc, type DocOptions, type Tracker } from "../core/doc.ts";
 import { clocksOf } from "../wire/encode.ts";
 import { DocumentError, type DocumentErrorCode } from "../core/errors.ts";
 import { tick } from "../core/integrate.ts";
-import { type Root } from "../types/roots.ts";
+import { type Root } from "../types/roots.fixture.ts";
 import { mergeUpdates } from "../wire/updates.ts";
 
 /** The roots of a document, by name. */
