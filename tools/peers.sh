@@ -23,6 +23,9 @@ declare -A recipes=(
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"
   [node]="from_conda nodejs=26" # The newest release with long-term support.
+  [node-22]="from_conda nodejs=22"
+  [node-24]="from_conda nodejs=24"
+  [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [zookeeper]="zookeeper_from_spark 4.1.2"
 )
 

@@ -5,14 +5,14 @@
  */
 import { isBuiltin } from "node:module";
 
-import realTime from "./real-time.cjs";
+import hostGlobals from "./host-globals.cjs";
 import { replaced, statementsOf } from "./syntax.mjs";
 
 /** @param isProgram - No other file imports the chunk, so it may use `await` at its top level. */
 export function toCommonJs(file, text, isProgram) {
   if (text.includes("__esm(")) throw new Error(`${file}: CommonJS requires a bundled ES module`);
   const statements = statementsOf(file, text);
-  const imports = realTimeImports(text, statements);
+  const imports = [];
   const exported = [];
   const changes = statements.flatMap((statement) => {
     switch (statement.type) {
@@ -35,20 +35,20 @@ export function toCommonJs(file, text, isProgram) {
     // Bundled CommonJS packages load Node's modules like this.
     .replaceAll(/\b__require\("([^"]+)"\)/g, (call, name) => (isBuiltin(name) ? load(name) : call))
     .replaceAll("Date.now()", "realDateNow()")
+    .replaceAll(/\binstanceof Error\b/g, "instanceof AnyError")
     .replaceAll("import.meta.url", `${load("node:url")}.pathToFileURL(__filename).href`);
-  const start = `${shebang}"use strict";${imports.join("")}`;
+  const start = `${shebang}"use strict";${hostImport(code, statements)}${imports.join("")}`;
   if (isProgram) return `${start}(async()=>{${code}})();`;
   // Node finds the names for `import` only in this form.
   return `${start}${code};module.exports={${exported.join(",")}};`;
 }
 
-/** Shadows the global names of real-time.cjs that a chunk uses. */
-function realTimeImports(text, statements) {
+/** Imports the names of host-globals.cjs that a chunk uses, and so shadows the global ones. */
+function hostImport(code, statements) {
   const declared = statements.flatMap((each) => each.declarations ?? each.specifiers ?? each);
   const own = new Set(declared.map(({ id, local }) => (id ?? local)?.name));
-  const isUsed = (name) => text.includes(name === "realDateNow" ? "Date.now()" : name);
-  const names = Object.keys(realTime).filter((name) => isUsed(name) && !own.has(name));
-  return names.length === 0 ? [] : [`const{${names.join()}}=require("./real-time.cjs");`];
+  const names = Object.keys(hostGlobals).filter((name) => code.includes(name) && !own.has(name));
+  return names.length === 0 ? "" : `const{${names.join()}}=require("./host-globals.cjs");`;
 }
 
 function importText({ source, specifiers }) {

@@ -45,7 +45,7 @@ export async function writeServerCode(directory, entries, external, version) {
     write: false,
   });
   mkdirSync(directory, { recursive: true });
-  copyFileSync("tools/pack/real-time.cjs", `${directory}/real-time.cjs`);
+  copyFileSync("tools/pack/host-globals.cjs", `${directory}/host-globals.cjs`);
   for (const { path: file, text } of outputFiles) {
     const name = path.basename(file, ".js");
     const code = toCommonJs(file, text, name in programs);

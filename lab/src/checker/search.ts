@@ -86,8 +86,8 @@ const REPORT_EVERY = 1 << 13;
  * Searches a model. The result is deterministic.
  *
  * @example
- * const create = () => ({ onStart() {}, onMessage() {} });
- * check({ nodes: ["a", "b"], create, network: "merging", budgets: { crashes: 1 } }).coverage; // "exhaustive"
+ * class Idle { onStart() {} onMessage() {} }
+ * check({ nodes: ["a", "b"], create: () => new Idle(), network: "merging", budgets: { crashes: 1 } }).coverage; // "exhaustive"
  */
 export function check<V extends Vocabulary, P extends Process<V>, H = undefined>(
   model: Model<V, P, H>,

@@ -10,7 +10,7 @@ const ROOT = new URL("../../../", import.meta.url);
 /** Documents in which every TypeScript block is a region of a source file, named in the line above it. */
 const DOCUMENTS = [
   "docs/guides/lab.md",
-  "docs/guides/writing-a-protocol.md",
+  "docs/internals/adding-a-protocol.md",
   "kernel/README.md",
   "lab/README.md",
   "protocols/clocks/README.md",

@@ -1,4 +1,4 @@
-/** A process with two instances of `Maximum` as parts: the second example of `docs/guides/writing-a-protocol.md`. */
+/** A process with two instances of `Maximum` as parts: the example of `docs/internals/adding-a-protocol.md`. */
 
 import {
   type Context,

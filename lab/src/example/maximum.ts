@@ -3,7 +3,6 @@
  * reaches all nodes (Demers et al. 1987). The example of `docs/guides/writing-a-protocol.md`.
  */
 
-// region: imports
 import {
   type Codec,
   type Context,
@@ -14,9 +13,7 @@ import {
   type VocabularyOf,
   struct,
 } from "@quorate/kernel";
-// endregion
 
-// region: vocabulary
 /** A client has requested a number that is at least this high. */
 export interface Message {
   readonly value: number;
@@ -38,9 +35,7 @@ export type MaximumVocabulary = VocabularyOf<{
   Response: number;
   Note: { readonly type: "raised"; readonly value: number };
 }>;
-// endregion
 
-// region: protocol
 type Ctx = Context<MaximumVocabulary>;
 
 const GOSSIP_MS = 50;
@@ -99,9 +94,6 @@ export class Maximum implements Process<MaximumVocabulary> {
     ctx.checkpoint(this.image());
   }
 }
-// endregion
 
-// region: codec
 export const messageCodec: Codec<Message> = struct<Message>({ value: int });
 export const recordCodec: Codec<Record> = struct<Record>({ value: int });
-// endregion

@@ -39,7 +39,8 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     read: (reader) => JSON.parse(text.read(reader)),
   });
   private stored: Stored<State>;
-  private readonly change: (state: State, command: Command) => Result;
+  /** Frozen, so that the model checker can copy the machine (kernel K2). */
+  private readonly code: { readonly apply: (state: State, command: Command) => Result };
 
   /**
    * @param initial - An object or an array, the same on every replica. It is copied.
@@ -51,7 +52,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
       throw new TypeError("initial must be an object or an array");
     }
     this.stored = { state: jsonCopy(initial, ["initial"]), digest: 0 };
-    this.change = apply;
+    this.code = Object.freeze({ apply });
   }
 
   /** A copy of this replica's state. It has all acknowledged commands only after a linearizable `read` request. */
@@ -63,7 +64,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     const { stored } = this;
     try {
       const draft = new Draft(stored.state);
-      const result = this.change(draft.view, JSON.parse(new TextDecoder().decode(command)));
+      const result = this.code.apply(draft.view, JSON.parse(new TextDecoder().decode(command)));
       // A promise is refused below; its rejection must not end the process.
       if (result instanceof Promise) result.catch(() => {});
       const value = jsonCopy(result, ["result"]);

@@ -111,7 +111,7 @@ test("equal vectors have equal bytes, and non-canonical encodings are rejected",
 });
 
 test("invalid JSON is rejected", () => {
-  for (const wrong of [null, 1, [], { a: 0 }, { a: 1.5 }, { a: "1" }, { "": 1 }, { a: 2 ** 53 }]) {
+  for (const wrong of [null, 1, [], { a: -1 }, { a: 1.5 }, { a: "1" }, { "": 1 }, { a: 2 ** 53 }]) {
     assert.throws(() => VersionVector.fromJSON(wrong), ClockError);
   }
 });

@@ -21,13 +21,14 @@ export class InstalledPackage {
     const packed = await run("node", [packer, this.directory], "", COMMAND_MS);
     assert.equal(packed.status, 0, packed.stderr);
     this.write("package.json", "{}");
-    await this.npm("install", "--offline", `./${packed.stdout.trim()}`);
+    await this.succeeds(`npm install --no-audit --no-fund --offline ./${packed.stdout.trim()}`);
   }
 
-  async npm(...args: readonly string[]): Promise<void> {
-    const command = ["npm", "--no-audit", "--no-fund", ...args].join(" ");
-    const { status, stderr } = await this.shell(command);
-    assert.equal(status, 0, stderr);
+  /** Runs a shell command in the folder, and returns its output. Fails unless its status is 0. */
+  async succeeds(command: string): Promise<string> {
+    const { status, stdout, stderr } = await this.shell(command);
+    assert.equal(status, 0, stdout + stderr);
+    return stdout;
   }
 
   write(file: string, text: string): string {

@@ -1,65 +1,127 @@
-/** The package with the tools of others: their test runners, and etcdctl. Needs npm's registry. */
+/** The package with the tools of others: runtimes, test runners, bundlers, a browser, and etcdctl. */
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
 import { after, before, test } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
+import { CHROMIUM, peerFile } from "@quorate/testkit/peers/installed";
+import { until } from "@quorate/testkit/wait";
+import { build } from "esbuild";
+import { chromium } from "playwright-core";
+
+import { ENTRY_POINTS, guideExamples } from "./documented-code.ts";
 import { COMMAND_MS, exampleOf, InstalledPackage } from "./installed-package.ts";
+import { STORE_A_DOCUMENT, TOUR } from "./programs.ts";
+
+const NEWEST_NODE = peerFile("node", "env/bin/node");
+const TOOLS = peerFile("tools", "node_modules");
+const GUIDE = [...guideExamples().keys()].map((file) => `import "./${file}";`).join("\n");
 
 const installed = new InstalledPackage();
-before(() => installed.install());
+before(async () => {
+  await installed.install();
+  for (const [file, code] of guideExamples()) installed.write(file, code);
+  for (const name of ["@jest", "ts-jest", "vitest"]) {
+    fs.symlinkSync(path.join(TOOLS, name), path.join(installed.directory, "node_modules", name));
+  }
+});
 after(() => installed.remove());
 
-for (const { runner, packages, file, header, command } of [
-  {
-    runner: "vitest",
-    packages: "vitest@4",
-    file: "cluster.test.mjs",
-    header: `import { expect, test } from "vitest";
-      import { connect } from "quorate";
-      import { Cluster } from "quorate/testing";`,
-    command: "npx vitest run --testTimeout=50000",
-  },
-  {
-    runner: "jest",
-    packages: "jest@30",
-    file: "cluster.test.js",
-    header: `const { connect } = require("quorate");
-      const { Cluster } = require("quorate/testing");
-      jest.setTimeout(50_000);`,
-    command: "npx jest",
-  },
-  {
-    runner: "jest in TypeScript, with the compiler's defaults",
-    packages: "jest@30 ts-jest@29 typescript@5",
-    file: "cluster.test.ts",
-    header: `import { expect, jest, test } from "@jest/globals";
-      import { connect } from "quorate";
-      import { Cluster } from "quorate/testing";
-      jest.setTimeout(50_000);`,
-    command: "npx jest --preset ts-jest",
-  },
+for (const [runtime, command] of [
+  ["this Node", process.execPath],
+  ["Node 22", peerFile("node-22", "env/bin/node")],
+  ["Node 24", peerFile("node-24", "env/bin/node")],
+  ["Node 26", NEWEST_NODE],
+  ["Bun", peerFile("bun", "node_modules/.bin/bun")],
+  ["Deno", `${peerFile("deno", "node_modules/.bin/deno")} run --allow-all`],
 ]) {
-  test(`a cluster runs in a test of ${runner}`, async () => {
-    await installed.npm("install", packages);
+  test(`every entry point works on ${runtime}, by import and by require`, async () => {
     installed.write(
-      file,
-      `${header}
-      test("a key survives the leader", async () => {
-        const cluster = await Cluster.start();
-        const q = connect(cluster.endpoints);
-        await q.put("a", "1");
-        await cluster.crash(await cluster.leader());
-        expect(await q.get("a")).toBe("1");
-        await expect(q.lock("l", (lock) => lock.put("a", "2"))).resolves.toBeGreaterThan(0);
-        await q.close();
-        await cluster.stop();
-      });`,
+      "tour.mjs",
+      `import { strictEqual as same } from "node:assert";
+      import { createRequire } from "node:module";
+      ${GUIDE}
+      async function load(name) {
+        const [imported, required] = [await import(name), createRequire(import.meta.url)(name)];
+        for (const key of Object.keys(required)) same(imported[key], required[key]);
+        return required;
+      }
+      ${TOUR.replaceAll(": any", "")}
+      console.log("ended");`,
     );
-    const { status, stdout, stderr } = await installed.shell(`${command} ${file}`);
-    assert.equal(status, 0, stdout + stderr);
+    assert.equal(await installed.succeeds(`${command} tour.mjs`), "ended\n");
   });
 }
+
+const JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
+const VITEST = `${NEWEST_NODE} ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS}`;
+for (const [runner, command, file, header] of [
+  [
+    "Vitest with fake timers",
+    VITEST,
+    "vitest.test.mjs",
+    `import { expect, test, vi } from "vitest";
+    const load = (name) => import(name);
+    vi.useFakeTimers();`,
+  ],
+  ["Jest with fake timers", JEST, "jest.test.js", "const load = require; jest.useFakeTimers();"],
+  [
+    "Jest in TypeScript, with the compiler's defaults",
+    `${JEST} --preset ts-jest`,
+    "jest.test.ts",
+    `import { expect, jest, test } from "@jest/globals";
+    ${ENTRY_POINTS.map((name, i) => `export * as all${i} from "${name}";`).join("")}
+    declare const process: { pid: number };
+    const load = (name: string): any => jest.requireActual(name);`,
+  ],
+] as const) {
+  test(`every entry point works in ${runner}`, async () => {
+    const same = "const same = (actual: any, expected: any) => expect(actual).toBe(expected);";
+    const body = `${same} test("the tour", async () => {${TOUR}});`;
+    installed.write(file, header + (file.endsWith(".ts") ? body : body.replaceAll(": any", "")));
+    await installed.succeeds(`${command} ${file}`);
+  });
+}
+
+test("the libraries and the client of documents run in a browser, from bundles of esbuild and Vite", async (t) => {
+  const entry = installed.write(
+    "page.mjs",
+    `${GUIDE}
+    ${STORE_A_DOCUMENT}
+    storeDocument(location.origin).then(() => (globalThis.hasEnded = true));`,
+  );
+  await build({ entryPoints: [entry], bundle: true, outfile: `${installed.directory}/esbuild.js` });
+  installed.write("index.html", `<script type="module" src="./page.mjs"></script>`);
+  await installed.succeeds(
+    `${NEWEST_NODE} ${TOOLS}/vite/bin/vite.js build --outDir . --assetsDir vite`,
+  );
+  const node = installed.start(
+    "npx quorate serve --name n1 --data-dir notes --port-base 0 --services documents",
+  );
+  t.after(() => node.kill());
+  const [, address] = await node.prints(/n1 serves .*http ([\d.:]+)/, COMMAND_MS);
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+  t.after(() => browser.close());
+  const built = fs.readdirSync(path.join(installed.directory, "vite"));
+  for (const file of ["esbuild.js", `vite/${built.find((name) => name.startsWith("index"))}`]) {
+    const page = await browser.newPage({ bypassCSP: true });
+    const errors: string[] = [];
+    page.on("pageerror", ({ message }) => errors.push(message));
+    await page.goto(`http://${address}/health`);
+    await page.addScriptTag({ path: path.join(installed.directory, file), type: "module" });
+    await until(
+      `${file} ends`,
+      async () => errors.length > 0 || page.evaluate<boolean>("globalThis.hasEnded === true"),
+    );
+    assert.deepEqual(errors, [], file);
+  }
+});
+
+test("arethetypeswrong finds no fault", async () => {
+  await installed.succeeds(`node ${TOOLS}/.bin/attw quorate-*.tgz`);
+});
 
 test("a node replaces an etcd", async (t) => {
   const host = ownAddress();

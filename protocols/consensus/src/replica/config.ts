@@ -44,11 +44,12 @@ export const REPLICA_DEFAULTS: ReplicaConfig = Object.freeze({
   sessions: 10_000,
 });
 
-/** @throws RangeError that names the invalid setting. */
-export function checkReplicaConfig(config: ReplicaConfig): void {
+/** Freezes the settings. @throws RangeError that names the invalid one. */
+export function checkedConfig(config: ReplicaConfig = REPLICA_DEFAULTS): ReplicaConfig {
   for (const [field, value] of Object.entries(config)) {
     if (!(Number.isSafeInteger(value) && value > 0)) {
       throw new RangeError(`replica.${field} is ${value} but must be a positive integer`);
     }
   }
+  return Object.freeze(config);
 }

@@ -1,6 +1,7 @@
 /**
  * A replicated state machine on any ordered log: batching, forwarding to the leader, exactly-once execution, reads at
  * three levels, checkpoints and snapshots. Rules replica-S1–replica-S13 of PROTOCOL.md.
+ *
  * The log is embedded as a process of its own (kernel K8). Each other class in this folder has one task.
  */
 
@@ -28,7 +29,7 @@ import {
 } from "../log/ordered-log.ts";
 import { type Batch, type Item, itemOf, readBatch } from "./batch.ts";
 import { CheckpointRecords, Checkpoints } from "./checkpoints.ts";
-import { checkReplicaConfig, type ReplicaConfig } from "./config.ts";
+import { checkedConfig, type ReplicaConfig } from "./config.ts";
 import { Execution } from "./execution.ts";
 import { ProposedBatches } from "./proposed-batches.ts";
 import { LeaderRequests, type Requester } from "./leader-requests.ts";
@@ -56,8 +57,8 @@ type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 /** The id of all `propose` requests to the log, since only a rejection matters. */
 const PROPOSAL: RequestId = 0;
 
-/** @example new Replica(new Raft(raftDefaults({ voters: ["a"] })), new JsonStateMachine({}, () => 1), REPLICA_DEFAULTS); */
-export class Replica<L extends LogVocabulary, R>
+/** @example new Replica(new Raft(raftDefaults({ voters: ["a"] })), new JsonStateMachine({}, () => 1)); */
+export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = StateMachine<R>>
   implements Process<ReplicaVocabulary<L, R>>, Embedding<ReplicaVocabulary<L, R>, L>
 {
   readonly log: OrderedLog<L>;
@@ -81,16 +82,15 @@ export class Replica<L extends LogVocabulary, R>
     | { readonly origin: TransferId | undefined; readonly state: StateSink<R> }
     | undefined;
 
-  constructor(log: OrderedLog<L>, machine: StateMachine<R>, config: ReplicaConfig) {
-    checkReplicaConfig(config);
+  constructor(log: OrderedLog<L>, machine: M & StateMachine<R>, config?: ReplicaConfig) {
     this.log = log;
-    this.config = Object.freeze(config);
-    this.execution = new Execution(machine, config.sessions);
-    this.receiver = new SnapshotReceiver(config.transferBytes);
+    this.config = checkedConfig(config);
+    this.execution = new Execution(machine, this.config.sessions);
+    this.receiver = new SnapshotReceiver(this.config.transferBytes);
   }
 
-  get machine(): StateMachine<R> {
-    return this.execution.machine;
+  get machine(): M {
+    return this.execution.machine as M; // The constructor has passed it on.
   }
 
   /** Index of the last entry that the state machine has applied. */

@@ -1,6 +1,6 @@
 /**
- * The code for servers uses these instead of the global ones, which a test runner may replace by fake timers. Clients and
- * nodes talk over real sockets, so their timeouts and heartbeats need real time.
+ * The code for servers uses these instead of global ones that test runners replace. Clients and nodes talk over real sockets,
+ * so their timeouts and heartbeats need real time, also in a test with fake timers.
  */
 "use strict";
 
@@ -17,5 +17,8 @@ module.exports = {
   clearImmediate: timers.clearImmediate,
   queueMicrotask: main.queueMicrotask,
   performance: process.getBuiltinModule("node:perf_hooks").performance,
+  /** Replaces `Date.now`. */
   realDateNow: main.Date.now,
+  /** Replaces `Error` after `instanceof`: the errors of Node's modules belong to the main context. */
+  AnyError: { [Symbol.hasInstance]: (it) => it instanceof Error || it instanceof main.Error },
 };

@@ -1,0 +1,151 @@
+/** The protocols and the lab, from the installed package: their documentation, and bundles of them. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { createRequire } from "node:module";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { gzipSync } from "node:zlib";
+
+import { build, type BuildOptions } from "esbuild";
+
+import { blocksOf, ENTRY_POINTS, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
+import { STORE_A_DOCUMENT } from "./programs.ts";
+import { InstalledPackage, ROOT } from "./installed-package.ts";
+
+const installed = new InstalledPackage();
+before(() => installed.install());
+after(() => installed.remove());
+
+async function bundled(contents: string, options: BuildOptions = {}): Promise<string> {
+  const { outputFiles, warnings } = await build({
+    stdin: { contents, resolveDir: installed.directory },
+    bundle: true,
+    minify: true,
+    format: "esm",
+    ...options,
+    write: false,
+  });
+  assert.deepEqual(warnings, []);
+  return outputFiles[0]!.text;
+}
+
+/** The examples in these folders of the package's types, by the name of their class or function. */
+function examplesIn(folders: readonly string[]): ReadonlyMap<string, string> {
+  const texts = folders.flatMap((folder) => {
+    const directory = path.join(installed.directory, "node_modules/quorate/types", folder);
+    return fs
+      .readdirSync(directory, { recursive: true, encoding: "utf8" })
+      .filter((file) => file.endsWith(".ts"))
+      .map((file) => fs.readFileSync(path.join(directory, file), "utf8"));
+  });
+  const found = texts
+    .join("")
+    .matchAll(/@example((?:[^*]|\*(?!\/))*)\*\/\s*export declare \w+ (\w+)/g);
+  return new Map(Array.from(found, ([, code, name]) => [name!, code!.replaceAll(/^ \* ?/gm, "")]));
+}
+
+test("the guide has an example that runs for each library", async () => {
+  const examples = guideExamples();
+  const files = LIBRARIES.map((name) => `${name}.mjs`);
+  assert.deepEqual([...examples.keys()].toSorted(), files);
+  for (const [file, code] of examples) {
+    assert.match(code, /^expectSame/m, file);
+    installed.write(file, code);
+  }
+  installed.write("guide.mjs", files.map((file) => `import "./${file}";`).join(""));
+  await installed.succeeds("node guide.mjs");
+});
+
+test("each class and function of the libraries has an @example that runs", async () => {
+  const require = createRequire(path.join(installed.directory, "package.json"));
+  const files = LIBRARIES.flatMap((library) => {
+    const all = Object.entries<object>(require(`quorate/${library}`));
+    const header = `import { ${all.map(([name]) => name).join()} } from "quorate/${library}";`;
+    const examples = examplesIn(
+      library === "lab" ? ["kernel", "lab"] : [`protocols/${library}`, "package"],
+    );
+    return all
+      .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))
+      .map(([name]) => {
+        const code = examples.get(name === "raftDefaults" ? "leaderDefaults" : name) ?? "";
+        assert.ok(code.includes(name), `quorate/${library}: ${name} has no example`);
+        return installed.write(`${library}-${name}.mjs`, `${header}{${withChecks(code)}}`);
+      });
+  });
+  installed.write("all.mjs", files.map((file) => `import ${JSON.stringify(file)};`).join(""));
+  await installed.succeeds("node all.mjs");
+});
+
+test("the tutorial compiles and passes, and types follow from the classes", async () => {
+  installed.write("maximum.test.mts", blocksOf("docs/guides/writing-a-protocol.md").join("\n"));
+  installed.write(
+    "typed.cts",
+    `import { execute, JsonStateMachine, Raft, raftDefaults, Replica } from "quorate/consensus";
+    import { counter, mapOf, Replica as Copy } from "quorate/crdt";
+    import { Simulation } from "quorate/lab";
+    ${ENTRY_POINTS.map((name, i) => `export * as all${i} from "${name}";`).join("")}
+    const sum = new JsonStateMachine({ total: 0 }, (state, amount: number) => (state.total += amount));
+    const create = () => new Replica(new Raft(raftDefaults({ voters: ["a"] })), sum);
+    const cluster = new Simulation({ seed: 1, nodes: ["a"], create });
+    cluster.request("a", execute(1), (response) => response.type === "executed" && response.result);
+    export const total: number | undefined = cluster.process("a")?.machine.state.total;
+    // @ts-expect-error A replica has no such request.
+    cluster.request("a", { type: "launch" });
+    // @ts-expect-error A counter has no elements.
+    new Copy(mapOf(counter), "a").mutate((cart) => cart.at("milk").add("x"));`,
+  );
+  const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
+  const types = `--types node --typeRoots ${path.join(ROOT, "node_modules/@types")}`;
+  await installed.succeeds(
+    `node ${compiler} --strict --target es2022 --module nodenext ${types} maximum.test.mts typed.cts`,
+  );
+  // Within a test, this variable would turn off the report and the status of another runner.
+  const report = await installed.succeeds("env -u NODE_TEST_CONTEXT node --test maximum.test.mjs");
+  assert.match(report, /pass 5\n/);
+});
+
+test("a bundle for browsers has only what the program uses", async () => {
+  const only = (name: string, library: string) =>
+    bundled(`export { ${name} } from "quorate/${library}";`);
+  const { length } = gzipSync(await only("VectorClock", "clocks"));
+  assert.ok(length <= 2000, `a vector clock has ${length} bytes`);
+  for (const [library, kept, dropped, text] of [
+    ["consensus", "Raft", "Zab", "newLeader"],
+    ["crdt", "Replica, counter", "Doc, SharedText", "DocumentError"],
+    ["crdt", "Doc, SharedText", "Replica", "duplicateActor"],
+    ["commit", "TwoPhaseCommit", "PaxosCommit", "acceptors"],
+    ["lab", "Simulation", "check", "exhaustive"],
+  ] as const) {
+    assert.ok((await only(dropped, library)).includes(text), `${dropped} has ${text}`);
+    assert.ok(!(await only(kept, library)).includes(text), `${kept} has ${text}`);
+  }
+});
+
+for (const format of ["esm", "cjs"] as const) {
+  test(`the clients run from a bundle for servers (${format}), without optional packages`, async () => {
+    const program = `
+      import { connect } from "quorate";
+      import { Chubby } from "quorate/chubby";
+      import { Transactions } from "quorate/transactions";
+      ${STORE_A_DOCUMENT}
+      export async function work(etcd, http) {
+        const q = connect(etcd);
+        await q.lock("a", (lock) => lock.put("b", "1"));
+        await storeDocument(http);
+        console.log(await q.get("b"), typeof Chubby, typeof Transactions);
+        await q.close();
+      }`;
+    const file = `bundle.${format === "esm" ? "mjs" : "cjs"}`;
+    installed.write(file, await bundled(program, { platform: "node", format }));
+    installed.write(
+      "service.mjs",
+      `import { Cluster } from "quorate/testing";
+      import { work } from "./${file}";
+      const cluster = await Cluster.start({ nodes: 1, services: ["etcd", "documents"] });
+      await work(cluster.endpoints, "http://" + cluster.address("n1", "http"));
+      await cluster.stop();`,
+    );
+    assert.equal(await installed.succeeds("node service.mjs"), "1 function function\n");
+  });
+}
