@@ -92,6 +92,7 @@ export class Place {
 export class MeshCounter {
   private readonly place: Place;
 
+  /** @internal */
   constructor(place: Place) {
     this.place = place;
   }
@@ -121,6 +122,7 @@ export class MeshCounter {
 export class MeshSet {
   private readonly place: Place;
 
+  /** @internal */
   constructor(place: Place) {
     this.place = place;
   }
@@ -168,6 +170,7 @@ export class MeshSet {
 export class MeshRegister<T = Json> {
   private readonly place: Place;
 
+  /** @internal */
   constructor(place: Place) {
     this.place = place;
   }
@@ -212,6 +215,7 @@ export interface Tracked<T = Json> {
 export class MeshPresence<T = Json> {
   private readonly place: Place;
 
+  /** @internal */
   constructor(place: Place) {
     this.place = place;
   }

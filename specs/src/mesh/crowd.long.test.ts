@@ -24,13 +24,16 @@ test("1,000 members count exactly through crashes, a partition and pruning", () 
   crowd.runUntil("all have counted", ({ replica }) => replica.store.count(VISITS) === 40);
 
   for (const node of nodes.slice(10, 20)) simulation.crash(node);
-  simulation.partition(nodes.slice(20, 30));
-  count(20, 40);
-  simulation.runFor(15_000);
-  assert.equal(simulation.process(nodes[0]!)!.replica.store.count(VISITS), 50);
-  simulation.heal();
+  crowd.runUntil("the crashes are detected", ({ members }) => members.size === SIZE - 10);
   for (const node of nodes.slice(10, 15)) crowd.start(node);
   count(10, 15);
+  crowd.runUntil("the new members have counted", ({ replica }) => replica.store.count(VISITS) === 45);
+
+  simulation.partition(nodes.slice(20, 30));
+  count(20, 40);
+  simulation.runFor(10_000);
+  assert.equal(simulation.process(nodes[0]!)!.replica.store.count(VISITS), 55);
+  simulation.heal();
 
   // Of 45 actors, the 10 that crashed are pruned.
   crowd.runUntil("all have pruned", ({ replica }) => replica.actors.length === 35);

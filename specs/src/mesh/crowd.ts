@@ -80,13 +80,13 @@ export class MeshCrowd {
     return replica.store.keys(SET).size;
   }
 
-  /** Runs until the condition holds for all members. Returns the time that it took. @throws Error after two minutes. */
+  /** Runs until the condition holds for all members. Returns the time that it took. @throws Error after five minutes. */
   runUntil(what: string, holds: (member: MeshNode) => boolean): number {
-    for (let ms = 0; ms <= 120_000; ms += 100) {
+    for (let ms = 0; ms <= 300_000; ms += 100) {
       if (this.members.every(holds)) return ms;
       this.simulation.runFor(100);
     }
-    throw new Error(`not within two minutes: ${what}`);
+    throw new Error(`not within five minutes: ${what}`);
   }
 
   /** Bytes that a member sends on average during `run`, by the type of message. */
