@@ -85,6 +85,10 @@ export class Transport {
   private readonly warnings: PeerWarnings;
 
   constructor(key: Buffer, turn: Turn, events: TransportEvents) {
+    // Bun 1.5 and Deno 2.9 ignore `pskCallback`, so every member would stay alone.
+    if ("bun" in process.versions || "deno" in process.versions) {
+      throw new Error("quorate/mesh needs Node: Bun and Deno have no TLS with pre-shared keys");
+    }
     this.key = key;
     this.turn = turn;
     this.events = events;
