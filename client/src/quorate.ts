@@ -227,7 +227,7 @@ export class Quorate {
   /**
    * Runs `work` while at most `permits` calls with this name do so, on all machines together. Others wait in the order of their
    * calls. A permit is a lock, from `NAME/permit-1` on, and its token is comparable only with those of the same permit.
-   * @param permits - From 1 to 1,000. If callers differ, the highest number is the limit.
+   * @param permits - From 1 to 1,000; the requests for a grant grow with this number. If callers differ, the highest one is the limit.
    * @throws QuorateError `lost` if the permit was lost before `work` had ended
    * @example
    * await q.semaphore("exports", 3, ({ signal }) => exportOrders(signal));

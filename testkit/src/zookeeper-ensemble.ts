@@ -109,6 +109,13 @@ export class Ensemble extends Servers<number> {
     this.add(id, this.spawn(id, [...commandOf(this.apache), file]));
   }
 
+  /** Kills a server if it runs, starts it again, and waits until it has a leader. */
+  async restart(id: number): Promise<void> {
+    await this.kill(id);
+    this.launch(id);
+    await this.started(id, () => this.isServing(id));
+  }
+
   /**
    * Kills, cuts off and pauses one server after the other, every second time the leader, until `work` has ended. Needs
    * {@link startProxied}.

@@ -231,7 +231,7 @@ export function testRecipes(server: string, start: StartServer, queues: Queues =
 }
 
 /** Each run has a later period than the one before it, and counts those between them. */
-export function assertSchedule(runs: readonly Run[], periodMs: number): void {
+function assertSchedule(runs: readonly Run[], periodMs: number): void {
   for (const [index, { due, missed }] of runs.entries()) {
     assert.equal(due % periodMs, 0);
     assert.ok(missed >= 0);

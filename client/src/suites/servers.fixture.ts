@@ -159,11 +159,7 @@ export async function startZooKeeperEnsemble(): Promise<FaultyCluster> {
     endpoints: ensemble.servers.split(",").map((server) => `zookeeper://${server}`),
     leader: async () => String(await ensemble.leader()),
     crash: (name) => ensemble.kill(Number(name)),
-    restart: async (name) => {
-      await ensemble.kill(Number(name));
-      ensemble.launch(Number(name));
-      await ensemble.serves();
-    },
+    restart: (name) => ensemble.restart(Number(name)),
     cut: (name) => Promise.resolve(ensemble.signal(Number(name), "SIGSTOP")),
     stop: () => ensemble.stop(),
   };
