@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { importDocument, manyMaps } from "@quorate/testkit/large-document";
+import { manyMaps, storeUpdate } from "@quorate/testkit/large-document";
 import { COMMAND, commandIn } from "@quorate/testkit/node-process";
 import { callPairings, PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
 import { HDNodeWallet, JsonRpcProvider } from "ethers";
@@ -36,7 +36,7 @@ const WORK: Readonly<Record<string, (cluster: Cluster) => Promise<unknown>>> = {
     provider.destroy();
   },
   "call with 1,200 pairings": (cluster) => callPairings(chainUrl(cluster), 1200),
-  "document with 45,000 maps": (cluster) => importDocument(cluster, "large", document),
+  "document with 45,000 maps": (cluster) => storeUpdate(cluster.http("n1"), "large", document),
 };
 
 /** The most processor time, in ms, that the main thread of a node takes between two answers. */

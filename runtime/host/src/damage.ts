@@ -4,7 +4,7 @@ import { members } from "@quorate/consensus";
 import type { Logger } from "@quorate/net/logging";
 
 import { HostError } from "./errors.ts";
-import type { NodeGroup } from "./thread/group-copy.ts";
+import type { NodeGroup } from "./node-group.ts";
 
 /** Other members will resend lost entries. @throws HostError if there are none. */
 export function checkDamage(records: number, groups: readonly NodeGroup[], logger: Logger): void {

@@ -26,7 +26,7 @@ export { clusterIdOf, recoveredToken } from "./cluster-id.ts";
 export { type NodeOptions } from "./node-options.ts";
 export { Node, type ProcessOptions } from "./node.ts";
 export { Channel, type Far } from "./thread/channel.ts";
-export { type NodeGroup, type SavedState } from "./thread/group-copy.ts";
+export { type NodeGroup, type SavedState } from "./node-group.ts";
 export { type ServiceNode, ThreadNode } from "./thread/thread-node.ts";
 export { type ThreadProcesses } from "./thread/thread-processes.ts";
 export { givenName, unusedName } from "./reused-name.ts";

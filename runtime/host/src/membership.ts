@@ -5,7 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 import { type Address, parseAddress } from "@quorate/net";
 
 import type { Group } from "./group.ts";
-import type { NodeGroup } from "./thread/group-copy.ts";
+import type { NodeGroup } from "./node-group.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import type { Departure } from "./transport/handshake.ts";
 import { isUnstartedMember } from "./unstarted-member.ts";

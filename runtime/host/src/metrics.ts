@@ -8,7 +8,7 @@ import { collectDefaultMetrics, Counter, Registry } from "prom-client";
 import type { ClusterClock } from "./cluster-clock.ts";
 import type { GroupStatus } from "./group.ts";
 import type { Probes } from "./probes.ts";
-import type { NodeGroup } from "./thread/group-copy.ts";
+import type { NodeGroup } from "./node-group.ts";
 import type { Transport } from "./transport/transport.ts";
 
 const LOG_COUNTERS = [

@@ -27,7 +27,7 @@ import { Probes } from "./probes.ts";
 import { ProcessTable } from "./process-table.ts";
 import { QuietGroups } from "./quiet-groups.ts";
 import { Refusals } from "./refusals.ts";
-import type { NodeGroup } from "./thread/group-copy.ts";
+import type { NodeGroup } from "./node-group.ts";
 import {
   type ThreadOptions,
   ThreadProcesses,

@@ -8,7 +8,7 @@ import type { Wal } from "@quorate/storage";
 
 import type { Hosted } from "./hosted-process.ts";
 import { UnusedGroups } from "./quiet-groups.ts";
-import type { NodeGroup } from "./thread/group-copy.ts";
+import type { NodeGroup } from "./node-group.ts";
 
 export class ProcessTable {
   readonly hosted: Map<number, Hosted> = new Map();

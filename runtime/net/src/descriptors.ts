@@ -24,6 +24,19 @@ export function connectionDescriptors(): SharedBudget {
   return budget;
 }
 
+/** Sets aside a quarter of the free descriptors for the ports of another thread. Give them back when it has ended. */
+export function lendDescriptors(): number {
+  const own = connectionDescriptors();
+  const count = (own.total - own.used) >> 2;
+  own.charge(count);
+  return count;
+}
+
+/** In that thread, before its ports open. */
+export function useLentDescriptors(count: number): void {
+  budget = new SharedBudget(count, SHARE);
+}
+
 /** How many files and sockets this process may have open. */
 export function openFilesLimit(): number {
   limit ??= readLimit();

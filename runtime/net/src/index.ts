@@ -8,7 +8,12 @@ export {
   parseUrl,
 } from "./address.ts";
 export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
-export { openFilesLimit } from "./descriptors.ts";
+export {
+  connectionDescriptors,
+  lendDescriptors,
+  openFilesLimit,
+  useLentDescriptors,
+} from "./descriptors.ts";
 export {
   type Decode,
   FramedConnection,

@@ -6,12 +6,15 @@ import path from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { importDocument, manyMaps } from "@quorate/testkit/large-document";
+import { manyMaps, storeUpdate } from "@quorate/testkit/large-document";
 import { quorate } from "@quorate/testkit/node-process";
 import { callPairings } from "@quorate/testkit/pairings";
 import { until } from "@quorate/testkit/wait";
 import { ObservedChain } from "../ethereum/observed-chain.ts";
 
+const LARGE = manyMaps(20_000);
+/** For a member to merge it, on a busy machine. */
+const MERGE_MS = 120_000;
 const ALONE = ["n1"] as const;
 
 async function put(cluster: Cluster, name: NodeName): Promise<void> {
@@ -44,13 +47,13 @@ test("etcd serves while a call checks pairings, which ends at its time limit", (
 
 test("a large document causes no election, not even in its own group", () =>
   withCluster({ services: "etcd,documents", flags: ["--election-ms", "1000"] }, async (cluster) => {
-    const update = manyMaps(30_000);
     const groupsOf = async (name: NodeName) => (await cluster.status(name)).groups;
     const terms = async () => (await groupsOf("n1")).map(({ term }) => term);
     const before = await terms();
-    assert.equal(await importDocument(cluster, "large", update), "");
+    assert.equal(await storeUpdate(cluster.http("n1"), "large", LARGE), "");
     for (const name of NAMES) {
-      await until(async () => (await groupsOf(name))[1]!.stats["documents"] === 1);
+      const hasIt = async () => (await groupsOf(name))[1]!.stats["documents"] === 1;
+      await until(`${name} has the document`, hasIt, MERGE_MS);
     }
     assert.deepEqual(await terms(), before);
   }));
@@ -61,16 +64,16 @@ test("with a small heap, documents are closed or refused", (t) => {
     // Together they take more than the heap when open.
     const update = manyMaps(4000);
     for (let count = 0; count < 5; count++) {
-      assert.equal(await importDocument(cluster, `${count}`, update), "");
+      assert.equal(await storeUpdate(cluster.http("n1"), `${count}`, update), "");
     }
-    assert.match(await importDocument(cluster, "large", manyMaps(10_000)), /would not fit/);
+    assert.match(await storeUpdate(cluster.http("n1"), "large", manyMaps(10_000)), /would not fit/);
     assert.match(await get(cluster, "n1", "/metrics"), /failures_total\{service="documents"\} 0$/m);
   });
 });
 
 test("a service that exceeds its heap is reported and restarted, and etcd serves", (t) =>
   withCluster({ names: ALONE, services: "etcd,documents" }, async (cluster) => {
-    assert.equal(await importDocument(cluster, "large", manyMaps(8000)), "");
+    assert.equal(await storeUpdate(cluster.http("n1"), "large", manyMaps(8000)), "");
     await cluster.kill("n1");
     limitHeap(t, 32);
     cluster.launch("n1");

@@ -24,6 +24,8 @@ export interface ThreadPlan {
   readonly service: string;
   readonly settings: object;
   readonly ports: Readonly<Record<string, Address>>;
+  /** File descriptors for the connections to these ports. */
+  readonly descriptors: number;
   readonly tls: PlainTls | undefined;
   readonly host: Pick<ThreadHost, "founders" | "clusterToken" | "dataDir" | "group" | "version">;
 }

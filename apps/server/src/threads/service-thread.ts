@@ -9,7 +9,7 @@ import { Worker } from "node:worker_threads";
 import { pause } from "@quorate/calls";
 import { Channel, type Far, HostError, type ThreadProcesses } from "@quorate/host";
 import type { AcceptUpgrade } from "@quorate/http";
-import { memoryBytes, RenewableTls } from "@quorate/net";
+import { connectionDescriptors, lendDescriptors, memoryBytes, RenewableTls } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 import {
   type Operation,
@@ -71,8 +71,9 @@ class ServiceThread {
     const { node, tls, fail } = host;
     const heapBytes = Math.min(getHeapStatistics().heap_size_limit, memoryBytes() * HEAP_SHARE);
     this.name = definition.name;
+    const plan = planOf(definition, host, settings);
     this.worker = new Worker(new URL("./service-worker.js", import.meta.url), {
-      workerData: planOf(definition, host, settings),
+      workerData: plan,
       // Options of the program, such as loaders, are not for the service.
       execArgv: [],
       resourceLimits: {
@@ -100,6 +101,7 @@ class ServiceThread {
       this.processes.close();
       this.tunnel.close();
       stopRenewing?.();
+      connectionDescriptors().give(plan.descriptors);
     });
   }
 
@@ -121,7 +123,7 @@ class ServiceThread {
         if (processes.busyMs < STALLED_MS) return this.figures.stall;
         return `${name} has been busy with one task for ${Math.round(processes.busyMs / 1000)} s`;
       },
-      operations: operations.map((each) => ({ ...each, run: this.operate(each.path) })),
+      operations: operations.map(({ path, isOpen }) => ({ path, isOpen, run: this.operate(path) })),
       upgrades: new Map(upgrades.map((path) => [path, this.upgrade(path)])),
     };
   }
@@ -185,6 +187,7 @@ function planOf({ name, ports }: Service, host: ServiceHost, settings: object): 
     service: name,
     settings,
     ports: Object.fromEntries(ports.map((port) => [port.name, host.listenAt(port.name)])),
+    descriptors: ports.length === 0 ? 0 : lendDescriptors(),
     tls: tls instanceof RenewableTls ? plainTls(tls) : undefined,
     host: { founders, clusterToken, dataDir, group, version },
   };

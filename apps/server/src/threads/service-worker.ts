@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { parentPort, workerData } from "node:worker_threads";
 
 import { Channel, ThreadNode } from "@quorate/host";
-import { type RenewableOptions, RenewableTls } from "@quorate/net";
+import { type RenewableOptions, RenewableTls, useLentDescriptors } from "@quorate/net";
 import { createLogger } from "@quorate/net/logging";
 import { RevocationLists } from "@quorate/net/revocation-lists";
 import type { ServiceHost, ThreadHost, ThreadService } from "@quorate/service";
@@ -23,6 +23,7 @@ const tunnel = new Tunnel(channel);
 const tls = plan.tls && new RenewableTls(tlsOf(plan.tls));
 let service: ThreadService;
 
+useLentDescriptors(plan.descriptors);
 channel.serve<ServiceMethods>({
   prepare: async () => {
     const host: ThreadHost = {

@@ -44,21 +44,21 @@ export class Tunnel {
   open(id: number): Duplex {
     const { far, ends } = this;
     let unconfirmed = 0;
-    const write = (bytes: Buffer, done: () => void): void => {
+    const write = (bytes: Buffer, onSent: () => void): void => {
       const part = bytes.subarray(0, WINDOW_BYTES);
       // A message contains the whole buffer of a view.
       const own = part.buffer.byteLength > part.length + POOL_BYTES ? new Uint8Array(part) : part;
       unconfirmed += part.length;
       if (unconfirmed < WINDOW_BYTES) {
         far.tell("streamData", id, own);
-        return done();
+        return onSent();
       }
       unconfirmed = 0;
-      const next = (): void => {
-        if (part.length === bytes.length || stream.destroyed) done();
-        else write(bytes.subarray(part.length), done);
+      const goOn = (): void => {
+        if (part.length === bytes.length || stream.destroyed) onSent();
+        else write(bytes.subarray(part.length), onSent);
       };
-      far.call("streamData", id, own).then(next, () => stream.destroy());
+      far.call("streamData", id, own).then(goOn, () => stream.destroy());
     };
     const stream: Duplex = new Duplex({
       read: () => end.onRead?.(),

@@ -2,73 +2,21 @@
 
 import type { ReplicaOutput } from "@quorate/consensus";
 
-import type { Group, GroupStatus } from "../group.ts";
-import type { GroupState } from "../group-state.ts";
 import { HostError } from "../errors.ts";
+import type { GroupStatus } from "../group.ts";
+import {
+  type GroupFacts,
+  type GroupMethod,
+  type GroupOutput,
+  METHODS,
+  type NodeGroup,
+} from "../node-group.ts";
 import type { Far } from "./channel.ts";
 import type { ToThread } from "./messages.ts";
 
-/** Properties of a group that are copied. They must be plain data. */
-const FIELDS = [
-  "id",
-  "name",
-  "members",
-  "generation",
-  "appliedIndex",
-  "hasEnded",
-  "idleMs",
-] as const;
-const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex"] as const;
-/** Methods of a group that are called in its thread. */
-const METHODS = ["read", "transfer", "reconfigure", "move", "checkpoint", "refresh"] as const;
-/** Outputs that are passed to listeners, with the facts after them. */
-const OUTPUTS = ["role", "configuration", "fault"] as const;
 /** Deadline of a call that has none as its last parameter. */
 const CALL_MS = 15_000;
 const MAX_LATENCIES = 5000;
-
-export type GroupMethod = (typeof METHODS)[number] | "reportHealth";
-export type GroupOutput = Extract<ReplicaOutput, { readonly type: (typeof OUTPUTS)[number] }>;
-
-type AnyGroup = Group<unknown>;
-
-interface Fields extends Pick<AnyGroup, (typeof FIELDS)[number]> {
-  readonly log: Pick<AnyGroup["log"], (typeof LOG_FIELDS)[number]> & {
-    readonly damaged?: { readonly size: number } | undefined;
-  };
-}
-
-export interface GroupFacts {
-  readonly fields: Fields;
-  readonly status: GroupStatus;
-  /** Since the last facts. */
-  readonly latencies: readonly number[];
-}
-
-/** The state of a group for a backup. Its pieces must be read to the end, or ended with `return`. */
-export interface SavedState extends GroupState {
-  readonly pieces: IterableIterator<Uint8Array> | AsyncIterableIterator<Uint8Array>;
-}
-
-/** What a node can do with each of its groups, in whichever thread it runs. */
-export interface NodeGroup
-  extends Fields, Pick<AnyGroup, GroupMethod | "status" | "isLeader" | "isStopped"> {
-  readonly latencies: Pick<AnyGroup["latencies"], "take">;
-  /** Only the outputs in {@link OUTPUTS} are certain to arrive. */
-  listen(listener: (output: ReplicaOutput) => void): () => void;
-  openState(): SavedState | Promise<SavedState>;
-}
-
-export function factsOf(group: AnyGroup): GroupFacts {
-  const { log } = group;
-  const damaged = { size: log.damaged?.size ?? 0 };
-  const fields = { ...pick(group, FIELDS), log: { ...pick(log, LOG_FIELDS), damaged } };
-  return { fields, status: group.status(), latencies: group.latencies.take() };
-}
-
-export function isGroupOutput(output: ReplicaOutput): output is GroupOutput {
-  return OUTPUTS.some((type) => type === output.type);
-}
 
 export class GroupCopy {
   readonly group: NodeGroup;
@@ -86,7 +34,7 @@ export class GroupCopy {
     this.group = {
       ...fields,
       // Each has the parameters and the result of the group's method.
-      ...(Object.fromEntries(methods) as Pick<AnyGroup, (typeof METHODS)[number]>),
+      ...(Object.fromEntries(methods) as Pick<NodeGroup, (typeof METHODS)[number]>),
       isStopped: false,
       get isLeader() {
         const { role, fault } = this.status();
@@ -155,9 +103,4 @@ export class GroupCopy {
 
 function stopped(definite: boolean): HostError {
   return new HostError({ code: "rejected", reason: "stopped", definite });
-}
-
-function pick<T, Key extends keyof T>(from: T, keys: readonly Key[]): Pick<T, Key> {
-  // It has exactly these keys.
-  return Object.fromEntries(keys.map((key) => [key, from[key]])) as Pick<T, Key>;
 }

@@ -5,7 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { GroupState } from "../group-state.ts";
 import type { NodeEvent } from "../hosted-group.ts";
 import type { PlainError } from "./channel.ts";
-import type { GroupFacts, GroupMethod, GroupOutput } from "./group-copy.ts";
+import type { GroupFacts, GroupMethod, GroupOutput } from "../node-group.ts";
 
 /** What changes in the node, and is read in the thread. */
 export interface Environment {

@@ -15,7 +15,7 @@ import { type GroupOptions, hostGroup } from "../hosted-group.ts";
 import { type Hosted, HostedProcess } from "../hosted-process.ts";
 import type { Node, ProcessOptions } from "../node.ts";
 import type { Channel, Far } from "./channel.ts";
-import { factsOf, isGroupOutput } from "./group-copy.ts";
+import { factsOf, isGroupOutput } from "../node-group.ts";
 import {
   type Environment,
   type FromThread,

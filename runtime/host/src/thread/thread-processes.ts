@@ -6,19 +6,27 @@
  */
 
 import type { Codec, NodeId } from "@quorate/kernel";
+import type { PeerWarnings } from "@quorate/net";
 import type { CheckpointItem } from "@quorate/storage";
 
+import type { ClusterClock } from "../cluster-clock.ts";
 import type { SharedLog, SharedTransport } from "../driver.ts";
 import type { NodeEvent } from "../hosted-group.ts";
 import type { Hosted } from "../hosted-process.ts";
+import type { NodeMetrics } from "../metrics.ts";
+import type { GroupFacts, NodeGroup } from "../node-group.ts";
 import type { Channel, Far } from "./channel.ts";
-import { GroupCopy, type GroupFacts, type NodeGroup } from "./group-copy.ts";
+import { GroupCopy } from "./group-copy.ts";
 import { type FromThread, processMs, type Slice, type ToThread } from "./messages.ts";
-import type { ServiceNode } from "./thread-node.ts";
 
 /** The parts of a node that the processes of a thread use. */
 export interface ThreadSurroundings {
-  readonly node: Pick<ServiceNode, "peers" | "clock" | "metrics" | "warnings">;
+  readonly node: {
+    readonly peers: ReadonlyMap<NodeId, boolean>;
+    readonly clock: ClusterClock;
+    readonly metrics: NodeMetrics;
+    readonly warnings: PeerWarnings;
+  };
   readonly log: Omit<SharedLog, "checkpoint"> & {
     checkpoint(id: number, records: Iterator<CheckpointItem>): void;
   };
