@@ -31,3 +31,14 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "new features of {{ $labels.group }} are off until all members are upgraded"
+      - alert: QuorateClockWrong
+        expr: abs(quorate_clock_offset_seconds) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the clock of {{ $labels.member }} differs from the others by {{ $value }} s"
+      - alert: QuorateCertificateExpires
+        expr: quorate_certificate_near_end == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "a certificate of {{ $labels.instance }} for {{ $labels.use }} expires soon; quorate doctor names it"

@@ -66,6 +66,7 @@ function addAll(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     );
   addZooKeeper(root, terminal, onEnd);
   addStatus(root, terminal, onEnd);
+  addDoctor(root, terminal, onEnd);
   addMembers(root, terminal, onEnd);
   addConsensus(root, terminal, onEnd);
   addBackup(root, terminal, onEnd);
@@ -157,6 +158,14 @@ function addStatus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     );
 }
 
+function addDoctor(root: Command, terminal: Terminal, onEnd: OnEnd): void {
+  overHttp(root.command("doctor").description("find what could cause an outage, with its remedy"))
+    .addHelpText("after", examples("quorate doctor", "quorate doctor --endpoints 10.0.0.1:7000"))
+    .action(async (flags) =>
+      onEnd(await (await import("./doctor/doctor.ts")).doctor(flags, terminal)),
+    );
+}
+
 function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const members = root
     .command("members")
@@ -201,7 +210,7 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   overHttp(
     members.command("remove <name>").description("remove a member; its name cannot be reused"),
   )
-    .option("--dry-run", "only check whether the others have a quorum")
+    .option("--dry-run", "only check that cluster and chain work without it, and show what is lost")
     .addHelpText(
       "after",
       examples("quorate members remove n1 --dry-run", "quorate members remove n1"),

@@ -8,6 +8,7 @@ export {
   type RestoreOptions,
 } from "./backup/continued-cluster.ts";
 export { hasNodeData, refuseIncomplete } from "./backup/directory-swap.ts";
+export { type KnownMember, readKnownMembers } from "./members/known-members.ts";
 export {
   forgetCluster,
   readSavedCluster,

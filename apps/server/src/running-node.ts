@@ -3,6 +3,8 @@
  * damaged directory), and stops in one that lets running calls finish.
  */
 
+import { isDeepStrictEqual } from "node:util";
+
 import { pause } from "@quorate/calls";
 import { type Group, type GroupOptions, mutualTls, Node, type NodeGroup } from "@quorate/host";
 import { HttpPort, upgradeRouter } from "@quorate/http";
@@ -25,6 +27,7 @@ import { ClusterView } from "./http/cluster-view.ts";
 import type { RequestOptions } from "./http/requests.ts";
 import { routes } from "./http/routes.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
+import { saveKnownMembers } from "./members/known-members.ts";
 import { memberOperations } from "./members/operations.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
@@ -68,6 +71,7 @@ export interface RunningNodeOptions {
 
 /** Time for the running calls of a service when the node stops. */
 const CALLS_MS = 500;
+const UPKEEP_MS = 1000;
 const HTTP_TIMEOUT_MS = 700;
 /** Half of them from one address. Each session of the lock service needs one. */
 const HTTP_CONNECTIONS = 24_000;
@@ -95,6 +99,7 @@ export class RunningNode {
   private readonly request: RequestOptions;
   private readonly rules: OperatorRules;
   private readonly http: HttpPort[] = [];
+  private upkeep: NodeJS.Timeout | undefined;
 
   constructor(options: RunningNodeOptions) {
     const { settings } = options;
@@ -186,6 +191,7 @@ export class RunningNode {
       for (const definition of replicated) await this.supervisor.listen(definition);
       this.announce();
       this.history.start();
+      this.startUpkeep();
       this.watchGroups();
       if (others.length > 0) await this.hasLeaders();
       for (const definition of others) {
@@ -239,6 +245,7 @@ export class RunningNode {
       this.tls?.renew(portTls(clientTls));
     }
     if (peerTls !== undefined) this.node.renewTls(peerTls);
+    this.reporter.certificates.set({ clientTls, peerTls });
     this.logger.info("certificates and revocation lists were reloaded");
   }
 
@@ -265,6 +272,7 @@ export class RunningNode {
   async stop(graceMs: number = 0): Promise<void> {
     this.reporter.phase = "stopping";
     this.history.stop();
+    clearInterval(this.upkeep);
     this.stopping.abort();
     const callsMs = Math.min(graceMs, CALLS_MS);
     try {
@@ -276,6 +284,27 @@ export class RunningNode {
         await Promise.all(this.http.map((port) => port.close()));
       }
     }
+  }
+
+  /** Keeps the addresses of the members on disk, and warns of certificates. */
+  private startUpkeep(): void {
+    const { settings } = this.options;
+    if (this.stopping.signal.aborted) return;
+    let saved: unknown;
+    const run = (): void => {
+      this.reporter.certificates.warn();
+      const known = this.members.known();
+      if (isDeepStrictEqual(known, saved)) return;
+      saved = known;
+      try {
+        saveKnownMembers(settings.dataDir, known);
+      } catch (error) {
+        this.logger.warn({ err: error }, "cannot save the addresses of the members");
+      }
+    };
+    this.reporter.certificates.set(settings);
+    run();
+    this.upkeep = setInterval(run, UPKEEP_MS).unref();
   }
 
   /** From now on the node starts without `--join` and needs its kept settings, even if this start fails. */
@@ -351,7 +380,7 @@ export class RunningNode {
     const shared = [
       ...memberOperations(this.members, settings.insecure && !checksCertificates),
       ...consensusOperations(this.node),
-      backupOperation(this.node, settings),
+      backupOperation(this.node, settings, () => this.members.known()),
     ];
     const operations = (): readonly Operation[] => {
       const own = [...this.services.values()].flatMap((service) => service.operations ?? []);

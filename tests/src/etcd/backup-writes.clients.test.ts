@@ -54,7 +54,7 @@ async function saveDuringWrites(cluster: Cluster, save: Save, file: string): Pro
 function keysIn(file: string): Promise<ReadonlySet<string>> {
   const prepare = (cluster: Cluster): void => {
     const place = ["--data-dir", cluster.dataDir("n1"), "--cluster", `n1=${cluster.peer("n1")}`];
-    execFileSync(process.execPath, [COMMAND, "restore", file, "--name", "n1", ...place]);
+    execFileSync(process.execPath, [COMMAND, "restore", file, "--name", "n1", ...place, "--force"]);
   };
   return withCluster({ names: ["n1"], services: "etcd", prepare }, async (restored) => {
     const keys = await new Etcdctl(restored.etcd("n1")).do(["get", "", "--prefix", "--keys-only"]);

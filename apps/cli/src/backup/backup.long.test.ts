@@ -57,7 +57,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   const cluster = nodes.map(({ name }) => `${name}=127.0.0.1:0`).join(",");
   for (const { name } of nodes) {
     const place = ["--data-dir", path.join(fresh, name), "--name", name, "--cluster", cluster];
-    const restored = await ask("restore", file, ...place);
+    const restored = await ask("restore", file, ...place, "--force");
     assert.equal(restored.status, 0, restored.stderr);
     assert.match(restored.stdout, /^Stop all members of the old cluster/m);
     const again = await ask("restore", file, ...place);
@@ -113,7 +113,7 @@ test("a backup contains the acknowledged writes of each replicated service", asy
       .join(" "),
     "chubby documents etcd keyspace-orders transactions zookeeper",
   );
-  await ask("restore", file, "--data-dir", path.join(directory, "new"), "--name", "n1");
+  await ask("restore", file, "--data-dir", path.join(directory, "new"), "--name", "n1", "--force");
 
   const restored = await serve("new");
   for (const [index, address] of restored.stores.entries()) {

@@ -7,8 +7,11 @@ import { pipeline } from "node:stream/promises";
 import { parseAddress } from "@quorate/net";
 import {
   checkBackup,
+  readKnownMembers,
   recover as recoverMember,
+  type Remains,
   restore as restoreMember,
+  type Restored,
   type SavedGroup,
 } from "@quorate/server";
 import { download } from "@quorate/server/client";
@@ -23,10 +26,11 @@ import {
   wholeNumber,
 } from "@quorate/server/settings";
 
-import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
+import { type ClusterFlags, endpointsOf, tlsOf } from "../cluster/endpoints.ts";
 import { operate } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { askMembers, laterEntries, namesOf, stillWorks } from "./former-members.ts";
 import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
 
 export interface BackupFlags extends ClusterFlags {
@@ -77,7 +81,11 @@ const bumpSetting: Setting<number> = {
   fallback: 0,
 };
 
-export interface RestoreFlags {
+interface NewClusterFlags extends Pick<ClusterFlags, "cacert" | "cert" | "key"> {
+  readonly force?: boolean;
+}
+
+export interface RestoreFlags extends NewClusterFlags {
   readonly dataDir: string;
   readonly name?: string;
   readonly cluster?: string;
@@ -110,14 +118,8 @@ export async function restore(
   const token = given("clusterToken") ? values.clusterToken : undefined;
   // The user of `quorate etcd` owns the parent of `member`.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
-  const restored = await restoreMember({
-    file,
-    dataDir,
-    name,
-    founders,
-    clusterToken: token,
-    bumpRevision,
-  });
+  const options = { file, dataDir, name, founders, clusterToken: token, bumpRevision };
+  const restored = await restoreMember(options, (saved) => checkRestore(saved, flags));
   keepOwner(dataDir, isNewMember ? path.dirname(dataDir) : dataDir);
   const own = founders.find((founder) => founder.name === name)!;
   const place = own.port === 0 ? "" : ` --host ${own.host} --port-base ${own.port - PEER.offset}`;
@@ -130,6 +132,7 @@ export async function restore(
       bumpRevision,
       "restore every member again, into an empty directory,",
     ),
+    `Lost: every write after ${restored.cluster.created}.`,
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
     `Start it, with the settings of its services, and with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`,
   ];
@@ -137,7 +140,7 @@ export async function restore(
   return EXIT.fine;
 }
 
-export interface RecoverFlags {
+export interface RecoverFlags extends NewClusterFlags {
   readonly dataDir: string;
   readonly as: string;
   readonly address?: string;
@@ -156,15 +159,19 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
     const allowed = "HOST:PORT with the node's peer port";
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
-  const kept = await recoverMember({ dataDir, name, address: place, bumpRevision }, (remains) => {
-    const remedy = "run recover, before the node starts,";
-    const lines =
-      remains === undefined
-        ? aboutInterruption(bumpRevision)
-        : [...survey(remains), ...aboutRevisions(remains.keySpaces, bumpRevision, remedy)];
-    terminal.write(`${lines.join("\n")}\n`);
-    return !dryRun;
-  });
+  const kept = await recoverMember(
+    { dataDir, name, address: place, bumpRevision },
+    async (remains) => {
+      const remedy = "run recover, before the node starts,";
+      const lines =
+        remains === undefined
+          ? aboutInterruption(bumpRevision)
+          : [...survey(remains), ...aboutRevisions(remains.keySpaces, bumpRevision, remedy)];
+      terminal.write(`${lines.join("\n")}\n`);
+      if (remains !== undefined) await checkRecovery(remains, flags);
+      return !dryRun;
+    },
+  );
   keepOwner(dataDir);
   if (kept === undefined) return EXIT.fine;
   const lines = [
@@ -174,6 +181,48 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   ];
   terminal.write(`${lines.join("\n")}\n`);
   return EXIT.fine;
+}
+
+/** @throws CliError if the cluster of the backup still runs. */
+async function checkRestore(
+  { cluster, groups }: Pick<Restored, "cluster" | "groups">,
+  flags: NewClusterFlags,
+): Promise<void> {
+  if (flags.force === true) return;
+  const { reports, silent } = await askMembers(cluster.members ?? [], tlsOf(flags, false));
+  // Members of the new cluster may run at the old addresses already.
+  const old = reports.filter(({ clusterId }) => clusterId === cluster.clusterId);
+  const remedy = "Stop it first, or give --force for a copy that runs beside it";
+  refuse("restore", stillWorks({ reports: old, silent }), laterEntries(old, groups), remedy);
+}
+
+/** @throws CliError if other members run, and have a leader or later entries. */
+async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<void> {
+  if (flags.force === true) return;
+  const others = readKnownMembers(flags.dataDir).filter(({ name }) => name !== remains.formerName);
+  const running = await askMembers(others, tlsOf(flags, false));
+  const old = running.reports.filter(({ clusterId }) => clusterId === remains.clusterId);
+  const lost = laterEntries(old, remains.services);
+  const remedy = `Start ${remains.formerName} as it is, or replace it with quorate members; --force stops the other cluster`;
+  refuse("recover", stillWorks(running), lost, remedy);
+  const ahead = old.filter((report) => laterEntries([report], remains.services) !== undefined);
+  const cause = lost && `there is newer data on ${namesOf(ahead)}`;
+  refuse("recover", cause, lost, "Recover the member with the newest data, or give --force");
+}
+
+/** @throws CliError if there is a cause. */
+function refuse(
+  command: string,
+  cause: string | undefined,
+  lost: string | undefined,
+  remedy: string,
+): void {
+  if (cause === undefined) return;
+  const loss = lost === undefined ? "" : ` The new cluster would lack ${lost}.`;
+  throw new CliError({
+    code: "passing",
+    reason: `${command} is refused, since ${cause}.${loss} ${remedy}`,
+  });
 }
 
 /** The files of a node belong to its user, the owner of `model`, also if root has run the command. */

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 
-import { overHttp } from "../cluster/flags.ts";
+import { overHttp, withTls } from "../cluster/flags.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
@@ -41,6 +41,7 @@ Examples:
       "after",
       `
 Run it for each member, with the same file, --cluster and --bump-revision, then start the members with quorate serve.
+It is refused while the old cluster runs; for a copy beside it, give --force. With TLS, the old members are asked with --cacert, --cert and --key.
 ${ABOUT_BUMP}
 
 Examples:
@@ -61,6 +62,7 @@ Examples:
       "after",
       `
 Only for a cluster that has lost a majority of its disks for good. The node must be stopped.
+It is refused while other members have a leader or later entries. With TLS, they are asked with --cacert, --cert and --key.
 ${ABOUT_BUMP}
 
 Examples:
@@ -71,7 +73,8 @@ Examples:
 }
 
 function newCluster(command: Command): Command {
-  return command
+  return withTls(command)
+    .option("--force", "do not refuse while members of the old cluster run")
     .requiredOption("--data-dir <dir>", "directory for the data of the member")
     .option(
       "--bump-revision <n>",

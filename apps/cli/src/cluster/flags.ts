@@ -17,7 +17,7 @@ export function overHttp(command: Command): Command {
 }
 
 /** Adds the flags of clients that can use TLS. */
-function withTls(command: Command): Command {
+export function withTls(command: Command): Command {
   return command
     .option("--cacert <file>", "authorities that sign the nodes' certificates (PEM); turns TLS on")
     .option("--cert <file>", "client certificate (PEM)")

@@ -24,7 +24,15 @@ async function survivor(t: TestContext, onConnection: (socket: net.Socket) => vo
   const node = new Running(t, ["serve", "--name=a", ...place]);
   const http = addressIn(await node.line((line) => line.includes(" serves ")), "http");
   await until(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
-  await ask("restore", file, "--name=a", "--data-dir", member, `--cluster=a=127.0.0.1:0,b=${b}`);
+  await ask(
+    "restore",
+    file,
+    "--name=a",
+    "--data-dir",
+    member,
+    `--cluster=a=127.0.0.1:0,b=${b}`,
+    "--force",
+  );
   const urls = [`--listen-client-urls=${ANY}`, `--listen-peer-urls=${ANY}`];
   const cluster = `--initial-cluster=a=${ANY},b=http://${b}`;
   const force = [

@@ -5,24 +5,28 @@
  */
 
 import fs from "node:fs";
-import net from "node:net";
 import path from "node:path";
 
-import { listOf, presetsIn, statusAddressOf, type Translation } from "@quorate/etcd/compat";
-import type { Address } from "@quorate/net";
-import { hasNodeData, nodeSettings, recover, type Remains, requestTls } from "@quorate/server";
-import { fetchStatus } from "@quorate/server/client";
+import { presetsIn, statusAddressOf, type Translation } from "@quorate/etcd/compat";
+import { formatAddress } from "@quorate/net";
+import {
+  hasNodeData,
+  type KnownMember,
+  nodeSettings,
+  recover,
+  type Remains,
+  requestTls,
+} from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
 import { syncDirectorySync } from "@quorate/storage";
 
+import { askMembers, listening, stillWorks } from "../backup/former-members.ts";
 import { survey } from "../backup/survey.ts";
 import { CliError } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
 /** A file in the data directory. It exists if the latest start had the flag. */
 const MARKER = "force-new-cluster";
-/** Timeout for the status of another member, and for the test of its port for peers. */
-const STATUS_MS = 1500;
 
 /**
  * Makes the member the only one of a new cluster, or logs why the flag has no effect.
@@ -45,10 +49,10 @@ export async function forceNewCluster(
   const kept = await recover(options, async (remains) => {
     if (remains === undefined) {
       // The others may have returned since the interruption. Their addresses in the data may be moved away already.
-      const others = cluster.filter((each) => each.name !== name);
-      const remedy = "stop the other members first, or wipe this one and add it again";
-      await refuseRunning(others, remedy);
-      return true;
+      const others = cluster.filter((each) => each.name !== name).map(known);
+      const cause = stillWorks({ reports: [], silent: await listening(others) });
+      if (cause === undefined) return true;
+      throw refusal(cause, "stop the other members first, or wipe this one and add it again");
     }
     // An empty cluster would stop the members that have the data.
     const isAlone = remains.others.length === 0 && listed.length === 1;
@@ -58,8 +62,8 @@ export async function forceNewCluster(
       return false;
     }
     // The data lacks founders that were never connected, and may lack the addresses of all founders.
-    const known = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
-    await refuseSplit([...remains.peers, ...listed.filter((each) => !known.has(each.name))], flags);
+    const named = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
+    await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], flags);
     log(`drops the other members. ${survey(remains).join("\n")}`);
     return true;
   });
@@ -85,46 +89,16 @@ async function refuseSplit(peers: Remains["peers"], flags: Translation["flags"])
     environment: process.env,
     presets: presetsIn(process.env),
   });
-  const request = { timeoutMs: STATUS_MS, tls: requestTls(clientTls) };
-  const results = await Promise.all(
-    peers.map((peer) => fetchStatus(statusAddressOf(peer), request)),
-  );
-  const serving = results.flatMap((result) => {
-    if (result.type !== "report") return [];
-    return result.report.groups.some(({ leader }) => leader !== null) ? [result.report.name] : [];
-  });
-  const remedy = "start without the flag, or stop the other members first";
-  if (serving.length > 0) {
-    throw refusal(`a cluster with a leader runs on ${serving.join(" and ")}: ${remedy}`);
-  }
-  // A firewall that was set up for etcd closes the port for status.
-  const unknown = peers.filter((_, index) => results[index]!.type !== "report");
-  await refuseRunning(unknown, remedy);
+  const cause = stillWorks(await askMembers(peers.map(known), requestTls(clientTls)));
+  if (cause !== undefined)
+    throw refusal(cause, "start without the flag, or stop the other members first");
 }
 
-/** The port for peers shows whether a member runs, but not whether it has a leader. */
-async function refuseRunning(peers: Remains["peers"], remedy: string): Promise<void> {
-  const listens = await Promise.all(peers.map(isListening));
-  const running = peers.filter((_, index) => listens[index]);
-  if (running.length === 0) return;
-  throw refusal(`a cluster with a leader may run on ${listOf(running)}: ${remedy}`);
+function known(peer: Remains["peers"][number]): KnownMember {
+  return { name: peer.name, peer: formatAddress(peer), http: statusAddressOf(peer) };
 }
 
-/** A member waits for the handshake. A proxy in front of a stopped member accepts the connection, too, but closes it. */
-function isListening({ host, port }: Address): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = net.connect({ host, port, timeout: STATUS_MS }).resume();
-    socket.on("timeout", () => {
-      resolve(!socket.connecting);
-      socket.destroy();
-    });
-    socket.on("error", () => {}).on("close", () => resolve(false));
-  });
-}
-
-function refusal(cause: string): CliError {
-  return new CliError({
-    code: "passing",
-    reason: `--force-new-cluster is refused, since ${cause}`,
-  });
+function refusal(cause: string, remedy: string): CliError {
+  const reason = `--force-new-cluster is refused, since ${cause}: ${remedy}`;
+  return new CliError({ code: "passing", reason });
 }

@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
 import { ask } from "../cluster/operate.ts";
 import { EXIT, type ExitStatus } from "../errors.ts";
+import { type Survey, survey } from "../status/survey.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
 export interface AddFlags extends ClusterFlags {
@@ -75,12 +76,35 @@ export async function remove(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const { dryRun = false } = flags;
+  // Without a status, the removal reports what is wrong.
+  const seen = await survey(endpointsOf(flags, HTTP)).catch(() => undefined);
   const members = await change(flags, "/members/remove", { name, dryRun });
-  if (dryRun) {
-    return print(flags, terminal, members, [`${name} can be removed: the others have a quorum`]);
-  }
   const others = members.map((member) => member.name).join(", ");
-  return print(flags, terminal, members, [`${name} was removed; the members are ${others}`]);
+  return print(flags, terminal, members, [
+    dryRun
+      ? `${name} can be removed: the others have a quorum`
+      : `${name} was removed; the members are ${others}`,
+    `A removal is final: neither the name nor the data of ${name} can be used again.`,
+    ...(seen === undefined ? [] : lossesWithout(name, seen)),
+  ]);
+}
+
+/** What a cluster lacks without a member. */
+function lossesWithout(name: string, { groups, nodes }: Survey): readonly string[] {
+  const margins = groups.flatMap(({ voters, able }) => {
+    const [left, running] = [voters, able].map((all) => all.filter((each) => each !== name).length);
+    return voters.includes(name) ? [Math.max(0, running! - Math.floor(left! / 2) - 1)] : [];
+  });
+  const spare = Math.min(...margins);
+  const stats = nodes.find((node) => node.name === name)?.report?.stats["ethereum"];
+  return [
+    ...(spare === Infinity ? [] : [`Without it, ${spare === 0 ? "no" : spare} more may fail.`]),
+    ...((stats?.["ownPower"] ?? 0) === 0
+      ? []
+      : [
+          "It stays a validator of the chain, and counts as a failed one: see quorate chain --help.",
+        ]),
+  ];
 }
 
 /** @throws CliError as {@link add}. */

@@ -170,7 +170,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
 }
 
 /** The groups in which a member supports a later cluster version than the log has. */
-function upgradesOf({ groups, nodes }: Survey): readonly string[] {
+export function upgradesOf({ groups, nodes }: Survey): readonly string[] {
   return groups.flatMap(({ name }) => {
     const views = nodes.map(({ report }) => report?.groups.find((each) => each.name === name));
     const version = Math.max(...views.map((view) => view?.version ?? 0));

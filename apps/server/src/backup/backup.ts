@@ -10,6 +10,7 @@ import * as v from "valibot";
 
 import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
 import { parseJson } from "../http/requests.ts";
+import { type KnownMember, knownMembersSchema } from "../members/known-members.ts";
 import { damaged, type Frame, FRAME, FrameWriter, hasTitle, readFrames } from "./frames.ts";
 
 const engine = v.pipe(
@@ -32,6 +33,8 @@ export interface SavedFrom {
   readonly services: readonly string[];
   /** Flags that a restored node needs, since they restrict clients. */
   readonly accessFlags: readonly string[];
+  /** Absent for data from other systems. */
+  readonly members?: readonly KnownMember[] | undefined;
 }
 
 const clusterSchema: v.GenericSchema<unknown, SavedFrom> = v.object({
@@ -43,6 +46,7 @@ const clusterSchema: v.GenericSchema<unknown, SavedFrom> = v.object({
   clusterToken: v.string(),
   services: v.array(v.string()),
   accessFlags: v.optional(v.array(v.string()), []),
+  members: v.optional(knownMembersSchema),
 });
 
 const groupSchema = v.object({

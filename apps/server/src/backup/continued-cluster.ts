@@ -42,6 +42,8 @@ export interface RestoreOptions {
   readonly bumpRevision: number;
 }
 
+type Check = (backup: Pick<Restored, "cluster" | "groups">) => Promise<void>;
+
 export interface Restored {
   readonly cluster: SavedFrom;
   readonly groups: readonly SavedGroup[];
@@ -49,8 +51,11 @@ export interface Restored {
   readonly keySpaces: readonly string[];
 }
 
-/** @throws ServerError for a damaged backup or a directory with files; StorageError. */
-export async function restore(options: RestoreOptions): Promise<Restored> {
+/**
+ * @param check - Called with what the backup contains, before it is restored. If it throws, nothing is left.
+ * @throws ServerError for a damaged backup or a directory with files; StorageError.
+ */
+export async function restore(options: RestoreOptions, check?: Check): Promise<Restored> {
   const { file, dataDir, name, founders, bumpRevision } = options;
   const found = occupantsOf(dataDir);
   if (found.length > 0) {
@@ -64,7 +69,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const isNew = !fs.existsSync(dataDir);
   // Moved to its place when it is complete. Until then no node starts here, also if the long check is interrupted.
   const fresh = freshDirectory(dataDir);
-  const { checked, keySpaces, clusterToken } = await planRestore(options).catch(
+  const { checked, keySpaces, clusterToken } = await planRestore(options, check).catch(
     (error: unknown) => {
       fs.rmdirSync(fresh);
       if (isNew) fs.rmdirSync(dataDir);
@@ -83,7 +88,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
 }
 
 /** Checks all of the file, and derives the token of the new cluster. @throws ServerError */
-async function planRestore(options: RestoreOptions) {
+async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const { file, founders, bumpRevision } = options;
   const checked = await checkBackup(file);
   const { clusterToken: former, id, clusterId } = checked.cluster;
@@ -96,6 +101,7 @@ async function planRestore(options: RestoreOptions) {
     const reason = `with the token ${clusterToken} and these members, the new cluster would have the identity of the old one: choose another --cluster-token`;
     throw new ServerError({ code: "settings", reason });
   }
+  await check?.(checked);
   return { checked, keySpaces, clusterToken };
 }
 
@@ -120,6 +126,7 @@ interface SurvivingService extends Omit<SavedGroup, "bytes"> {
 /** What a new cluster would begin with. */
 export interface Remains {
   readonly formerName: string;
+  readonly clusterId: string;
   /** The other members of the old cluster, as far as this node knows. */
   readonly others: readonly string[];
   /** Those of them with a known peer address. */
@@ -166,6 +173,7 @@ export async function recover(
     const keySpaces = await keySpacesOf(services, bumpRevision);
     const remains = {
       formerName: survivor.name,
+      clusterId: survivor.clusterId,
       others: survivor.members,
       peers: others.filter(({ port }) => port > 0),
       services,

@@ -7,6 +7,7 @@ import { type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
 import { servicesNamed } from "../catalogue.ts";
+import type { KnownMember } from "../members/known-members.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { version } from "../version.ts";
 import { writeBackup } from "./backup.ts";
@@ -14,6 +15,7 @@ import { writeBackup } from "./backup.ts";
 export function backupOperation(
   node: Pick<Node, "groups" | "name" | "clusterId">,
   { clusterToken, services, kept }: Pick<CompleteSettings, "clusterToken" | "services" | "kept">,
+  members: () => readonly KnownMember[],
 ): Operation {
   let isRunning = false;
   async function* inBackground(
@@ -51,7 +53,7 @@ export function backupOperation(
       const created = new Date().toISOString();
       const id = randomBytes(6).toString("hex");
       const origin = { id, created, release: version(), node: name, clusterId, clusterToken };
-      const cluster = { ...origin, services, accessFlags: kept.accessFlags };
+      const cluster = { ...origin, services, accessFlags: kept.accessFlags, members: members() };
       return { type: "stream", body: inBackground(writeBackup(cluster, states)) };
     },
   );

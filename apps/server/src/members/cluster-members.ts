@@ -19,8 +19,10 @@ import {
 import type { Member, NamedPort } from "@quorate/service";
 
 import { fetchStatus, type RequestOptions } from "../http/requests.ts";
-import { HTTP } from "../ports.ts";
+import { HTTP, PEER } from "../ports.ts";
+import type { KnownMember } from "./known-members.ts";
 import { addressOf } from "./members.ts";
+import { chainNeeds } from "./validators.ts";
 
 /** The reason why the members were not changed. */
 export interface Refusal {
@@ -81,6 +83,14 @@ export class ClusterMembers {
   /** `host:port` of one of a member's ports. */
   addressOf(member: Member, port: NamedPort): string {
     return addressOf(member, port, this.options.announced(member.name));
+  }
+
+  /** The members with the addresses at which an operator's command can ask them. */
+  known(): readonly KnownMember[] {
+    return this.list().map((member) => {
+      const [peer, http] = [this.addressOf(member, PEER), this.addressOf(member, HTTP)];
+      return { name: member.name, peer, http };
+    });
   }
 
   /** A member with its role and address in the log. */
@@ -178,10 +188,19 @@ export class ClusterMembers {
     return undefined;
   }
 
-  /** The reason of the first group that cannot do without `node`. */
+  /** The reason of the first group or chain that cannot do without `node`. */
   private async dangerOf(node: string): Promise<Refusal | undefined> {
     const checks = this.options.groups().map((group) => this.checkRemoval(group, node));
-    return (await Promise.all(checks)).find((danger) => danger !== undefined);
+    const dangers = await Promise.all([...checks, this.checkChain(node)]);
+    return dangers.find((danger) => danger !== undefined);
+  }
+
+  private async checkChain(node: string): Promise<Refusal | undefined> {
+    const asked = this.known().map(({ http }) => fetchStatus(http, this.options.request));
+    const results = await Promise.all(asked);
+    const reports = results.flatMap((result) => (result.type === "report" ? [result.report] : []));
+    const reason = chainNeeds(node, reports);
+    return reason === undefined ? undefined : { problem: "quorum", reason };
   }
 
   private async checkRemoval(group: AnyGroup, node: string): Promise<Refusal | undefined> {

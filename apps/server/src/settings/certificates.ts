@@ -77,11 +77,15 @@ export function readIdentity(
   return { cert, key };
 }
 
+/** The certificates in a text. @throws Error if one cannot be read. */
+export function certificatesIn(pem: string): readonly X509Certificate[] {
+  return (pem.match(BLOCK) ?? []).map((block) => new X509Certificate(block));
+}
+
 function parse(file: NamedFile, text: string): readonly X509Certificate[] {
-  const blocks = text.match(BLOCK) ?? [];
-  if (blocks.length === 0) throw wrong(file, "contains no certificate in PEM");
+  if (text.search(BLOCK) < 0) throw wrong(file, "contains no certificate in PEM");
   try {
-    return blocks.map((block) => new X509Certificate(block));
+    return certificatesIn(text);
   } catch (error) {
     throw wrong(file, `contains a certificate that cannot be read: ${reasonOf(error)}`);
   }

@@ -85,6 +85,12 @@ const reportSchema = v.object({
   roundTripsMs: v.optional(v.record(v.string(), count), {}),
   /** The members with a wrong clock, and the time by which it is ahead of the others; negative if behind. */
   wrongClocksMs: v.optional(v.record(v.string(), count), {}),
+  electionMs: v.optional(count),
+  /** Durations of the last durable writes of the log. */
+  syncs: v.optional(v.object({ medianMs: count, p99Ms: count })),
+  certificates: v.optional(
+    v.array(v.object({ use: text, subject: text, leftMs: count, isNearEnd: v.boolean() })),
+  ),
   groups: v.array(groupSchema),
   /** The members' states by gossip: name → state. */
   gossip: v.optional(v.record(v.string(), text), {}),
@@ -123,6 +129,17 @@ export interface MemberReport {
   readonly services: Readonly<Record<string, string>>;
 }
 
+/** Of a node's certificate and those that have issued it, the one that expires first. */
+export interface CertificateReport {
+  /** `clients` or `peers`. */
+  readonly use: string;
+  readonly subject: string;
+  /** Negative if it has expired. */
+  readonly leftMs: number;
+  /** Whether it should have been renewed. */
+  readonly isNearEnd: boolean;
+}
+
 export interface NodeReport {
   readonly name: string;
   readonly version: string;
@@ -143,6 +160,9 @@ export interface NodeReport {
   readonly differences: readonly string[];
   readonly roundTripsMs?: Readonly<Record<string, number>>;
   readonly wrongClocksMs?: Readonly<Record<string, number>>;
+  readonly electionMs?: number | undefined;
+  readonly syncs?: { readonly medianMs: number; readonly p99Ms: number } | undefined;
+  readonly certificates?: readonly CertificateReport[] | undefined;
   readonly groups: readonly GroupReport[];
   readonly gossip: Readonly<Record<string, string>>;
   readonly stats: Readonly<Record<string, Readonly<Record<string, number>>>>;

@@ -9,7 +9,9 @@ import { HTTP, PEER } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
+import { CertificateEnds } from "./certificate-ends.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
+import { RecentSyncs } from "./syncs.ts";
 
 export type Phase = "starting" | "serving" | "stopping" | "failed";
 
@@ -29,10 +31,12 @@ const LOCK_NAME_LENGTH = 200;
 
 export class Reporter {
   phase: Phase = "starting";
+  readonly certificates: CertificateEnds;
+  private readonly syncs = new RecentSyncs();
   private readonly node: Node;
   private readonly settings: Pick<
     CompleteSettings,
-    "clusterToken" | "founders" | "kept" | "removed"
+    "clusterToken" | "electionMs" | "founders" | "kept" | "removed"
   >;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly definitions: readonly Service[];
@@ -42,7 +46,10 @@ export class Reporter {
 
   constructor(
     node: Node,
-    settings: Pick<CompleteSettings, "clusterToken" | "founders" | "kept" | "removed">,
+    settings: Pick<
+      CompleteSettings,
+      "clusterToken" | "electionMs" | "founders" | "kept" | "removed"
+    >,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     definitions: readonly Service[],
     supervisor: Reporter["supervisor"],
@@ -53,6 +60,8 @@ export class Reporter {
     this.definitions = definitions;
     this.services = supervisor.services;
     this.supervisor = supervisor;
+    this.certificates = new CertificateEnds(node);
+    node.metrics.syncListeners.add(this.syncs.add);
   }
 
   /** Why each service that has failed does not serve, by its name. The node is healthy while another one runs. */
@@ -125,6 +134,9 @@ export class Reporter {
       differences: this.differences,
       roundTripsMs: Object.fromEntries(node.probes.roundTripsMs),
       wrongClocksMs: Object.fromEntries(node.probes.wrongClocksMs),
+      electionMs: settings.electionMs,
+      syncs: this.syncs.summary,
+      certificates: this.certificates.report(),
       groups: this.groups(),
       gossip: this.gossip(),
       stats: this.stats(),

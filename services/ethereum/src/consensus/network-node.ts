@@ -91,6 +91,8 @@ export class NetworkNode {
   private readonly options: NetworkOptions;
   /** The engine's hash of the first block. */
   private readonly genesis: Hash;
+  /** Of this node's key. */
+  private readonly address: string | undefined;
   private readonly expelled: () => readonly string[];
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
@@ -115,11 +117,13 @@ export class NetworkNode {
     this.options = { ...options, chain };
     this.createdMs = node.clock.wallMs();
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
+    const signer = key && signerOf(key);
+    this.address = signer?.address;
     const { engine, genesisHash, expelled } = createEngine({
       kind,
       validators,
       downtimeBlocks,
-      signer: key && signerOf(key),
+      signer,
       first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain) },
     });
     this.engine = engine;
@@ -251,9 +255,20 @@ export class NetworkNode {
       finalized: numberOf(chain.finalized),
       transactionsWaiting: pool.size,
       validators: this.engine.validators.length,
+      ...this.powers(),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
+  }
+
+  /** The power of this node as a validator, and that of the validators that must run. Proof of work has none. */
+  private powers(): Readonly<Record<string, number>> {
+    const { validators } = this.engine;
+    if (this.options.kind === "proof-of-work") return {};
+    const total = validators.reduce((sum, { power }) => sum + power, 0);
+    const mayFail = this.options.kind === "proof-of-stake" ? (total - 1) / 3 : (total - 1) / 2;
+    const ownPower = validators.find(({ address }) => address === this.address)?.power ?? 0;
+    return { ownPower, neededPower: total - Math.floor(mayFail) };
   }
 
   async close(): Promise<void> {

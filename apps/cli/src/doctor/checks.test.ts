@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { GroupReport, NodeReport } from "@quorate/server/client";
+
+import { parseReport } from "../../../server/dist/status/report-schema.js";
+import { groupsOf } from "../status/survey.ts";
+import { diagnose } from "./checks.ts";
+
+const NAMES = ["n1", "n2", "n3"];
+const GIB = 2 ** 30;
+
+type Changes = Partial<NodeReport> & { readonly group?: Partial<GroupReport> };
+
+function reportOf(name: string, { group, ...changes }: Changes): NodeReport {
+  const role = name === "n1" ? "leader" : "follower";
+  const log = { role, term: 1, leader: "n1", commitIndex: 1, appliedIndex: 1, lastIndex: 1 };
+  const state = { stats: {}, size: { bytes: 0, maxBytes: 2 * GIB } };
+  return parseReport({
+    name,
+    version: "0.1.0",
+    clusterId: "c",
+    pid: 1,
+    healthy: true,
+    reason: "",
+    uptimeMs: 1,
+    members: [],
+    peers: {},
+    electionMs: 500,
+    syncs: { medianMs: 1, p99Ms: 20 },
+    groups: [{ name: "etcd", voters: NAMES, learners: [], ...log, ...state, ...group }],
+    counters: { memoryBytes: 8 * GIB },
+    ...changes,
+  })!;
+}
+
+/** The findings for a healthy cluster in which n3 has these changes, or does not answer. */
+function findingsWith(changes: Changes | undefined): readonly string[] {
+  const nodes = NAMES.map((name) => {
+    const own = name === "n3" ? changes : {};
+    const endpoint = "h:1";
+    return own
+      ? { name, endpoint, report: reportOf(name, own) }
+      : { name, endpoint, reason: "refused" };
+  });
+  return diagnose({ nodes, groups: groupsOf(nodes) }).flatMap(({ name, findings }) => {
+    return findings.map(({ problem, remedy }) => `${name}: ${problem} => ${remedy}`);
+  });
+}
+
+test("a healthy cluster has no finding", () => assert.deepEqual(findingsWith({}), []));
+
+const certificate = { use: "peers", subject: "CN=n3", leftMs: 7_200_000, isNearEnd: true };
+const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
+  [undefined, /^members: n3 at h:1 does not answer.* => start it/],
+  [{ failures: { ethereum: "no space" } }, /^members: ethereum has failed on n3: no space/],
+  [{ version: "0.2.0" }, /^versions: .*0.1.0 on n2, 0.2.0 on n3 => finish the upgrade/],
+  [
+    { group: { supportedVersion: 2 } },
+    /^versions: etcd has cluster version 1; .* upgrade of n1, n2/,
+  ],
+  [{ differences: ["--max-txn-ops is 1 on n1, but 2 on n3"] }, /^settings: --max-txn-ops is 1/],
+  [{ electionMs: 900 }, /^settings: --election-ms is 500 on n1, 500 on n2, 900 on n3/],
+  [{ wrongClocksMs: { n2: -599_990 } }, /^clocks: the clock of n2 is 10 min 0 s behind/],
+  [{ syncs: { medianMs: 5, p99Ms: 400 } }, /^disks: a sync on n3 .* --election-ms 2000 /],
+  [{ syncs: { medianMs: 120, p99Ms: 130 } }, /^disks: a sync on n3 takes 120 ms/],
+  [
+    { roundTripsMs: { n1: 2, n2: 300 } },
+    /^round trips: .*n3 to n2 takes 300 ms.* --election-ms 3000 /,
+  ],
+  [{ peers: { n1: false } }, /^round trips: n3 cannot connect to n1.* firewall/],
+  [{ certificates: [certificate] }, /^certificates: .*CN=n3.* expires in 2 h.* SIGHUP/],
+  [
+    { counters: { memoryBytes: GIB } },
+    /^quotas: n3 has 1024 MiB .*etcd 2048 MiB => give it 6656 MiB/,
+  ],
+  [{ group: { size: { bytes: GIB, maxBytes: GIB } } }, /^quotas: etcd uses 1024 MiB of 1024 MiB/],
+];
+
+test("each fault of one member is one finding, with its remedy", () => {
+  for (const [changes, expected] of CASES) {
+    const findings = findingsWith(changes);
+    assert.equal(findings.length, 1, `${expected}: ${findings.join("\n")}`);
+    assert.match(findings[0]!, expected);
+  }
+});

@@ -1,0 +1,209 @@
+/** The checks of `quorate doctor`, on the reports of all nodes. */
+
+import type { NodeReport } from "@quorate/server/client";
+
+import { wrongClocks } from "../status/clocks.ts";
+import { upgradesOf } from "../status/status.ts";
+import type { Survey } from "../status/survey.ts";
+import { counted, duration } from "../terminal/units.ts";
+
+interface Finding {
+  readonly problem: string;
+  readonly remedy: string;
+}
+
+interface Result {
+  /** What was measured; shown if there is no finding. */
+  readonly summary: string;
+  readonly findings: readonly Finding[];
+}
+
+export interface Diagnosis extends Result {
+  readonly name: string;
+}
+
+type Reports = readonly NodeReport[];
+
+/** An election timeout should last at least so many round trips or syncs. The remedies propose twice as many, as etcd does. */
+const PER_TIMEOUT = 5;
+/** A node needs so many times its quotas in memory, and {@link BASE_BYTES} more (docs/operating/deployment.md). */
+const PER_QUOTA = 3;
+const BASE_BYTES = 512 * 2 ** 20;
+/** Part of a quota from which it counts as nearly used. */
+const NEARLY_FULL = 0.8;
+
+export function diagnose(seen: Survey): readonly Diagnosis[] {
+  const reports = seen.nodes.flatMap(({ report }) => report ?? []);
+  const results = {
+    members: members(seen, reports),
+    versions: versions(seen, reports),
+    settings: settings(reports),
+    clocks: clocks(seen),
+    disks: disks(reports),
+    "round trips": roundTrips(reports),
+    certificates: certificates(reports),
+    quotas: quotas(reports),
+  };
+  return Object.entries(results).map(([name, { summary, findings }]) => ({
+    name,
+    summary,
+    findings,
+  }));
+}
+
+function members({ nodes, groups }: Survey, reports: Reports): Result {
+  const findings: Finding[] = [];
+  for (const { name, endpoint, report, reason } of nodes) {
+    if (report === undefined) {
+      const remedy = `start it; if it is lost for good, run quorate members remove ${name} and add a new member`;
+      findings.push({ problem: `${name} at ${endpoint} does not answer: ${reason}`, remedy });
+      continue;
+    }
+    const remedy = `read the log of ${name}`;
+    if (!report.healthy)
+      findings.push({ problem: `${name} does not serve: ${report.reason}`, remedy });
+    for (const [service, cause] of Object.entries(report.failures)) {
+      findings.push({ problem: `${service} has failed on ${name}: ${cause}`, remedy });
+    }
+  }
+  const stopped = groups.filter(({ quorum }) => !quorum).map(({ name }) => name);
+  if (stopped.length > 0) {
+    const remedy =
+      "start a majority of the members; if their disks are lost, see quorate recover --help";
+    findings.push({ problem: `no quorum for ${stopped.join(", ")}`, remedy });
+  }
+  const even = groups.find(({ voters }) => voters.length % 2 === 0)?.voters.length;
+  if (even !== undefined) {
+    const problem = `${even} voters tolerate no more failures than ${even - 1}`;
+    findings.push({ problem, remedy: "add a voter with quorate members add, or remove one" });
+  }
+  return { summary: `${counted(reports.length, "member")}, all healthy`, findings };
+}
+
+function versions(seen: Survey, reports: Reports): Result {
+  const mixed = differing(reports, ({ version }) => version);
+  const remedy =
+    "finish the upgrade, one member after the other: new features wait for the oldest one";
+  const problems = [
+    ...(mixed === undefined ? [] : [`the release is ${mixed}`]),
+    ...upgradesOf(seen),
+  ];
+  const findings = problems.map((problem) => ({ problem, remedy }));
+  return { summary: reports[0]?.version ?? "", findings };
+}
+
+function settings(reports: Reports): Result {
+  const timeouts = differing(reports, ({ electionMs }) => String(electionMs));
+  const problems = new Set(reports.flatMap(({ differences }) => differences));
+  if (timeouts !== undefined) problems.add(`--election-ms is ${timeouts}`);
+  const remedy = "give all members the same value, and restart one after the other";
+  const findings = Array.from(problems, (problem) => ({ problem, remedy }));
+  return { summary: "those that affect results are the same on all members", findings };
+}
+
+function clocks(seen: Survey): Result {
+  const remedy = "synchronize it, for instance with chrony; the node needs no restart";
+  const findings = wrongClocks(seen).map((problem) => ({ problem, remedy }));
+  return { summary: "within a second of each other", findings };
+}
+
+function disks(reports: Reports): Result {
+  const findings = reports.flatMap(({ name, syncs, electionMs = Infinity }) => {
+    // A node that takes half of the timeout counts as slow, and gives up its leadership.
+    if (!syncs || Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2) <= electionMs) return [];
+    const times = `${duration(syncs.medianMs)}, and one in a hundred ${duration(syncs.p99Ms)}`;
+    const longerMs = 2 * Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2);
+    return {
+      problem: `a sync on ${name} takes ${times}; the election timeout is ${electionMs} ms`,
+      remedy: `give --data-dir a faster disk of its own, or ${longerTimeout(longerMs)}`,
+    };
+  });
+  const slowest = Math.max(...reports.map(({ syncs }) => syncs?.p99Ms ?? 0));
+  return {
+    summary: `99 % of the last syncs took at most ${duration(Math.ceil(slowest))}`,
+    findings,
+  };
+}
+
+function roundTrips(reports: Reports): Result {
+  const findings: Finding[] = [];
+  for (const { name, peers, roundTripsMs = {}, electionMs = Infinity } of reports) {
+    for (const { name: peer } of reports.filter((other) => peers[other.name] === false)) {
+      const remedy = `check the firewall for the peer port of ${peer}, and the logs of both for a rejection`;
+      findings.push({ problem: `${name} cannot connect to ${peer}, although both run`, remedy });
+    }
+    const [peer, ms] = Object.entries(roundTripsMs).toSorted(([, a], [, b]) => b - a)[0] ?? ["", 0];
+    if (ms * PER_TIMEOUT <= electionMs) continue;
+    findings.push({
+      problem: `a round trip from ${name} to ${peer} takes ${duration(ms)}; the election timeout is ${electionMs} ms`,
+      remedy: `relieve the link or the processors, or ${longerTimeout(2 * PER_TIMEOUT * ms)}`,
+    });
+  }
+  const all = reports.flatMap(({ roundTripsMs = {} }) => Object.values(roundTripsMs));
+  const longest = `at most ${duration(Math.ceil(Math.max(...all)))}`;
+  const summary = `${longest}; the election timeout is ${reports[0]?.electionMs} ms`;
+  return { summary: all.length === 0 ? "none measured" : summary, findings };
+}
+
+function certificates(reports: Reports): Result {
+  const all = reports.flatMap(({ name, certificates: own = [] }) => {
+    return own.map((certificate) => ({ name, certificate }));
+  });
+  const findings = all.flatMap(({ name, certificate: { use, subject, leftMs, isNearEnd } }) => {
+    if (!isNearEnd) return [];
+    const end = leftMs > 0 ? `expires in ${duration(leftMs)}` : "has expired";
+    return {
+      problem: `the certificate "${subject}", which ${name} uses for ${use}, ${end}; connections end with it`,
+      remedy: `replace the files and send ${name} SIGHUP`,
+    };
+  });
+  const firstMs = Math.min(...all.map(({ certificate }) => certificate.leftMs));
+  return {
+    summary: all.length === 0 ? "none in use" : `the first expires in ${duration(firstMs)}`,
+    findings,
+  };
+}
+
+function quotas(reports: Reports): Result {
+  const findings: Finding[] = [];
+  const nearlyFull = new Map<string, string>();
+  let summary = "";
+  for (const { name, groups, counters } of reports) {
+    const { memoryBytes = Infinity } = counters;
+    const limited = groups.flatMap(({ name: group, size }) => (size ? [{ group, ...size }] : []));
+    const total = limited.reduce((sum, { maxBytes }) => sum + maxBytes, 0);
+    summary = `${mebibytes(total)} in all, with ${mebibytes(memoryBytes)} of memory`;
+    const neededBytes = PER_QUOTA * total + BASE_BYTES;
+    if (neededBytes > memoryBytes) {
+      const parts = limited.map(({ group, maxBytes }) => `${group} ${mebibytes(maxBytes)}`);
+      findings.push({
+        problem: `${name} has ${mebibytes(memoryBytes)} of memory, and could run out of it within its quotas: ${parts.join(", ")}`,
+        remedy: `give it ${mebibytes(neededBytes)}, or lower --quota-bytes or --documents-bytes on all members`,
+      });
+    }
+    for (const { group, bytes, maxBytes } of limited) {
+      if (bytes > maxBytes * NEARLY_FULL)
+        nearlyFull.set(group, `${mebibytes(bytes)} of ${mebibytes(maxBytes)}`);
+    }
+  }
+  for (const [group, used] of nearlyFull) {
+    const remedy =
+      "delete data (in etcd, then run quorate kv compact), or raise the quota on all members";
+    findings.push({ problem: `${group} uses ${used}, and rejects writes at that quota`, remedy });
+  }
+  return { summary, findings };
+}
+
+/** `1 on n1, 2 on n2`; undefined if all nodes have the same value. */
+function differing(reports: Reports, valueOf: (report: NodeReport) => string): string | undefined {
+  if (new Set(reports.map(valueOf)).size < 2) return undefined;
+  return reports.map((report) => `${valueOf(report)} on ${report.name}`).join(", ");
+}
+
+function longerTimeout(ms: number): string {
+  return `set --election-ms ${Math.ceil(ms / 500) * 500} on all members`;
+}
+
+function mebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+}

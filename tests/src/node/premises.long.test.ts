@@ -1,0 +1,61 @@
+/** Destructive commands on a cluster that does not need them. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { withCluster } from "@quorate/testkit/cluster";
+import { quorate } from "@quorate/testkit/node-process";
+import { until } from "@quorate/testkit/wait";
+import { fill } from "../etcd/checks.ts";
+
+/** Runs a command until it is refused for this reason. On a busy machine, a member may answer too late to give it. */
+async function refused(command: readonly string[], reason: RegExp): Promise<void> {
+  await until(`${command[0]} is refused`, async () => {
+    const { status, stderr } = await quorate(...command);
+    assert.match(stderr, reason);
+    return status !== 0;
+  });
+}
+
+test("recover and restore are refused while the cluster works, and name what would be lost", () =>
+  withCluster({ services: "etcd" }, async (cluster) => {
+    const file = path.join(cluster.directory, "backup");
+    assert.equal((await quorate("backup", file, ...cluster.endpointsFor("backup"))).status, 0);
+    await cluster.process("n3").terminate();
+    await cluster.leader();
+    await fill(cluster, "n1", 20);
+    const working =
+      /a leader runs on n1 and n2\. The new cluster would lack \d+ later entr\w+ of etcd\./;
+
+    const recover = ["recover", "--data-dir", cluster.dataDir("n3"), "--as", "n3"];
+    await refused(recover, working);
+    const restore = ["restore", file, "--data-dir", path.join(cluster.directory, "copy")];
+    await refused(restore, working);
+    assert.ok(!fs.existsSync(restore[3]!));
+    assert.match((await quorate(...restore, "--force")).stdout, /^Lost: every write after 20/m);
+
+    await cluster.kill("n2");
+    await cluster.process("n1").until("n1 has no leader", async () => {
+      return (await cluster.status("n1")).group.leader === null;
+    });
+    await refused(recover, /since there is newer data on n1\./);
+    assert.equal((await quorate(...recover, "--force")).status, 0);
+  }));
+
+test("a member is not removed if a chain would stop without it", () =>
+  withCluster(
+    { services: "etcd,ethereum", flags: ["--chain", "proof-of-stake"] },
+    async (cluster) => {
+      const remove = ["members", "remove", "n3", "--dry-run", ...cluster.endpointsFor("members")];
+      await refused(remove, /without n3 the chain of ethereum would stop/);
+      await cluster.kill("n3");
+      await cluster.serving("n1", "n2");
+      const { stdout } = await cluster.process("n1").until("a dry run passes", async () => {
+        const ran = await quorate(...remove);
+        return ran.status === 0 && ran;
+      });
+      assert.match(stdout, /A removal is final.*\nWithout it, no more may fail\./);
+    },
+  ));
