@@ -63,3 +63,4 @@ export type {
   ReplicaResponse,
   ReplicaVocabulary,
 } from "./replica/messages.ts";
+export { Slices, type Work } from "./replica/slices.ts";

@@ -6,26 +6,16 @@ import { test } from "node:test";
 import { type Cluster, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
 
 import { installsSnapshot } from "../etcd/checks.ts";
+import { post } from "./requests.ts";
 
 /** A message with one value of 1.5 MB takes 1.2 s, longer than the election timeout, which is that of etcd. */
 const SPEED = { bitsPerSecond: 10e6, delayMs: 20 };
 const FLAGS = ["--election-ms", "1000"];
 const MB = 1_000_000;
 
-async function post(
-  cluster: Cluster,
-  name: NodeName,
-  call: string,
-  request: object,
-): Promise<void> {
-  const options = { method: "POST", body: JSON.stringify(request) };
-  const response = await fetch(`http://${cluster.etcd(name)}/v3/kv/${call}`, options);
-  assert.equal(response.status, 200, await response.text());
-}
-
-function put(cluster: Cluster, name: NodeName, bytes: number): Promise<void> {
+function put(cluster: Cluster, name: NodeName, bytes: number): Promise<unknown> {
   const value = "AAAA".repeat(Math.floor(bytes / 3));
-  return post(cluster, name, "put", { key: btoa("key"), value });
+  return post(`${cluster.etcd(name)}/v3/kv/put`, { key: btoa("key"), value });
 }
 
 /** No link has carried much more than these bytes, and the leader is the same. */
@@ -65,7 +55,7 @@ test("a snapshot crosses a slow link once, and causes no election", () =>
       // More than the log that a leader keeps in memory. The last three values stay.
       for (let i = 0; i < 24; i++) {
         await put(cluster, leader, MB);
-        if (i >= 2) await post(cluster, leader, "compaction", { revision: i });
+        if (i >= 2) await post(`${cluster.etcd(leader)}/v3/kv/compaction`, { revision: i });
       }
       cluster.network.throttle(SPEED);
       const wires = cluster.others(late).map((from) => cluster.network.wire(from, late));

@@ -67,7 +67,10 @@ async function openStates(
 ): Promise<void> {
   const isLast = ({ name }: NodeGroup): boolean => servicesNamed([name])[0]?.isSavedLast === true;
   for (const part of [groups.filter((group) => !isLast(group)), groups.filter(isLast)]) {
-    await Promise.all(part.map((group) => group.read(level)));
-    for (const group of part) states.push(await group.openState());
+    // Each directly after its read, since a group may be in the middle of a large command later.
+    const open = (group: NodeGroup) => group.read(level).then(() => group.openState());
+    const opened = await Promise.allSettled(part.map(open));
+    for (const each of opened) if (each.status === "fulfilled") states.push(each.value);
+    for (const each of opened) if (each.status === "rejected") throw each.reason;
   }
 }

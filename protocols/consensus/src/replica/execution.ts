@@ -13,6 +13,7 @@ import type { Digests } from "./digests.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { outcomeCodec, ReplicatedState, StateSink, StateSource } from "./replicated-state.ts";
 import { type Admission, Sessions } from "./sessions.ts";
+import { Slices } from "./slices.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 /** From this number on, applied entries are removed from the queue when they are half of it. */
@@ -33,6 +34,18 @@ export interface Stop {
   readonly reason: string;
 }
 
+/** A batch that is being executed. */
+interface Running<R> {
+  readonly entry: Entry;
+  readonly batch: Batch;
+  /** The time of the log before it. */
+  readonly timeMs: number;
+  /** Of its first commands. */
+  readonly outcomes: Outcome<R>[];
+  /** Of the next command, once that has begun. */
+  slices: Slices<R> | undefined;
+}
+
 export class Execution<R> {
   readonly machine: StateMachine<R>;
   /** Index of the last entry applied. */
@@ -46,6 +59,8 @@ export class Execution<R> {
   /** Committed entries, of which the first `done` are applied. */
   private committed: Entry[] = [];
   private done = 0;
+  /** Defined between steps only while a command is applied in slices. */
+  private running: Running<R> | undefined;
 
   /** @param sessions - Maximum number of client sessions. */
   constructor(machine: StateMachine<R>, sessions: number) {
@@ -102,13 +117,20 @@ export class Execution<R> {
     for (const entry of entries) this.committed.push(entry);
   }
 
-  /** The committed entry to apply next; none while there is a {@link stop}. */
+  /** Whether the state contains only a part of the entry at {@link applied}. It must not be read then (replica-S19). */
+  get isUnfinished(): boolean {
+    return this.running !== undefined;
+  }
+
+  /** The entry to finish, or the committed one to apply next; none of those while there is a {@link stop}. */
   get next(): Entry | undefined {
+    if (this.running !== undefined) return this.running.entry;
     return this.stop === undefined ? this.committed[this.done] : undefined;
   }
 
-  /** Applies {@link next}, or halts before it. Returns the batch in the entry, if there is one. */
+  /** Applies {@link next}, or a slice of it, or halts before it. Returns the batch in a finished entry, if there is one. */
   applyNext(onOutcome?: OnOutcome<R>): Executed<R> | undefined {
+    if (this.running !== undefined) return this.execute(this.running, onOutcome);
     const entry = this.committed[this.done]!;
     const isCommand = entry.kind === "command" && this.seal === undefined;
     // An entry with neither a batch nor settings has no effect on any replica.
@@ -130,7 +152,11 @@ export class Execution<R> {
       const version = Math.max(settings.version, state.settings.version);
       state.settings = Object.freeze({ ...settings, version });
     }
-    const executed = batch && this.execute(batch, onOutcome);
+    const executed = batch && { batch, admission: this.admit(batch) };
+    if (executed?.admission === "next") {
+      const running = { entry, batch: executed.batch, timeMs, outcomes: [], slices: undefined };
+      return this.execute(running, onOutcome);
+    }
     this.digests?.applied(index, timeMs, state.timeMs, this.machine);
     return executed;
   }
@@ -157,40 +183,66 @@ export class Execution<R> {
     while (this.next !== undefined) this.applyNext();
   }
 
-  private execute(batch: Batch, onOutcome: OnOutcome<R> | undefined): Executed<R> {
-    const { client, epoch, sequence, acknowledged, timeMs, items } = batch;
+  private admit({ client, epoch, sequence, timeMs }: Batch): Executed<R>["admission"] {
     const { nodes } = this.state;
     this.state.timeMs = Math.max(this.state.timeMs, timeMs);
     // Only the first batch of an epoch opens its session (replica-S2); later ones wait for it.
     const isNew = epoch > nodes.epochOf(client);
-    if (isNew && sequence > 1) return { batch, admission: "early" };
+    if (isNew && sequence > 1) return "early";
     if (isNew) nodes.open(client, epoch);
-    const admission = nodes.admit(client, epoch, sequence).type;
-    if (admission !== "next") return { batch, admission };
-    const outcomes = items.map((item, i) => {
-      const outcome = this.run(item, i);
-      onOutcome?.(batch, i, outcome);
-      return outcome;
-    });
-    nodes.record(client, sequence, acknowledged, outcomes);
-    return { batch, admission };
+    return nodes.admit(client, epoch, sequence).type;
   }
 
-  private run({ session, sequence, command }: Item, offset: number): Outcome<R> {
-    const { clients, timeMs } = this.state;
-    const at = { index: this.applied, timeMs };
-    if (session === "") return { type: "executed", result: this.machine.apply(command, at) };
+  /** Applies the rest of a batch, unless a command pauses. */
+  private execute(
+    running: Running<R>,
+    onOutcome: OnOutcome<R> | undefined,
+  ): Executed<R> | undefined {
+    const { batch, outcomes } = running;
+    this.running = undefined;
+    for (let offset = outcomes.length; offset < batch.items.length; offset++) {
+      const item = batch.items[offset]!;
+      running.slices?.step();
+      const begun = running.slices ?? this.begin(item, offset);
+      running.slices = begun instanceof Slices && !begun.isDone ? begun : undefined;
+      if (running.slices !== undefined) {
+        this.running = running;
+        return undefined;
+      }
+      const outcome = begun instanceof Slices ? this.record(item, Slices.finish(begun)) : begun;
+      outcomes.push(outcome);
+      onOutcome?.(batch, offset, outcome);
+    }
+    this.state.nodes.record(batch.client, batch.sequence, batch.acknowledged, outcomes);
+    this.digests?.applied(this.applied, running.timeMs, this.state.timeMs, this.machine);
+    return { batch, admission: "next" };
+  }
+
+  private begin(item: Item, offset: number): Outcome<R> | Slices<R> {
+    const { session, sequence, command } = item;
+    const { machine, state } = this;
     if (session === OPEN_SESSION) {
       const opened = `${this.applied}.${offset}`;
-      clients.open(opened, 0);
+      state.clients.open(opened, 0);
       return { type: "opened", session: opened };
     }
-    const admission = clients.admit(session, 0, sequence);
-    if (admission.type === "repeated") return admission.results?.[0] ?? { type: "sessionLost" };
-    if (admission.type !== "next") return { type: "sessionLost" };
-    const outcome = { type: "executed", result: this.machine.apply(command, at) } as const;
+    if (session !== "") {
+      const admission = state.clients.admit(session, 0, sequence);
+      if (admission.type === "repeated") return admission.results?.[0] ?? { type: "sessionLost" };
+      if (admission.type !== "next") return { type: "sessionLost" };
+    }
+    const at = { index: this.applied, timeMs: state.timeMs };
+    const begun =
+      machine.applyInSlices === undefined
+        ? machine.apply(command, at)
+        : machine.applyInSlices(command, at);
+    return begun instanceof Slices ? begun : this.record(item, begun);
+  }
+
+  private record({ session, sequence }: Item, result: R): Outcome<R> {
+    const outcome = { type: "executed", result } as const;
     // A client sends its next command after it has the result of the last one.
-    clients.record(session, sequence, sequence - 1, [outcome]);
+    if (session !== "") this.state.clients.record(session, sequence, sequence - 1, [outcome]);
     return outcome;
   }
 
@@ -219,6 +271,7 @@ export class Execution<R> {
 
   /** Opens the current state for another cluster, in which no node has proposed a batch yet. */
   snapshotForOthers(): StateSource {
+    invariant(!this.isUnfinished, "replica-S19: a snapshot contains whole entries");
     const { state, outcome, machine } = this;
     return new StateSource(state.write(outcome, new Sessions(Infinity)), machine.snapshot());
   }

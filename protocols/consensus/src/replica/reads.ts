@@ -44,8 +44,10 @@ export class Reads {
   /** The number of local reads in any state. */
   size = 0;
 
-  add(id: RequestId, level: Level): void {
-    this.waiting[level].push(id);
+  /** A `local` read needs no round. */
+  add(id: RequestId, level: Level | "local"): void {
+    if (level === "local") this.confirmed.push({ index: 0, ids: [id] });
+    else this.waiting[level].push(id);
     this.size++;
   }
 

@@ -17,7 +17,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import type { Index, SnapshotMeta } from "../log/entry.ts";
+import type { Entry, Index, SnapshotMeta } from "../log/entry.ts";
 import {
   isSnapshot,
   type LogOutput,
@@ -213,7 +213,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "open":
         return this.enqueue(ctx, id, itemOf(request), request.timeMs);
       case "read":
-        if (request.level === "local") {
+        if (request.level === "local" && !this.execution.isUnfinished) {
           return ctx.replyEagerly(id, { type: "readable", index: this.applied });
         }
         if (this.reads.size >= this.config.waitingReads) return this.reject(ctx, id, "overloaded");
@@ -259,7 +259,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     }
     this.log.onIdle?.(this.logContext(ctx));
     const { applied: index } = this;
-    for (const id of this.reads.takeReadable(index)) {
+    for (const id of this.execution.isUnfinished ? [] : this.reads.takeReadable(index)) {
       ctx.replyEagerly(id, { type: "readable", index });
     }
     // A checkpoint would replace the stored pieces of an incomplete snapshot (replica-S5).
@@ -407,22 +407,27 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   /** Applies committed entries, in steps of limited size so that heartbeats are not delayed. */
   private apply(ctx: Ctx<L, R>): void {
-    const before = this.applied;
+    const { execution } = this;
+    if (execution.next === undefined) return;
     let budget = this.config.applyBytes;
-    for (let entry = this.execution.next; entry && budget > 0; entry = this.execution.next) {
+    for (
+      let entry: Entry | undefined = execution.next;
+      entry && budget > 0;
+      entry = execution.next
+    ) {
       budget -= entry.data.length + 1;
-      this.checkpoints.logged(entry.data.length);
+      if (!execution.isUnfinished) this.checkpoints.logged(entry.data.length);
       const wasOpen = this.seal === undefined;
-      const executed = this.execution.applyNext((batch, offset, outcome) => {
+      const executed = execution.applyNext((batch, offset, outcome) => {
         const id = this.outbox.requestOf(ctx.self, batch, offset);
         // Before the next command (replica-S13). Eagerly, because the entry is durable on a quorum.
         if (id !== undefined) ctx.replyEagerly(id, outcome);
       });
       if (executed !== undefined) settleExecuted(ctx, this.outbox, executed);
       if (wasOpen) this.endIfSealed(ctx);
+      if (execution.isUnfinished) return ctx.setTimer("apply", 0);
     }
-    if (this.applied === before) return;
-    if (this.execution.next !== undefined) ctx.setTimer("apply", 0);
+    if (execution.next !== undefined) ctx.setTimer("apply", 0);
     ctx.outputEagerly({ type: "applied", index: this.applied });
   }
 
@@ -453,6 +458,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private openSnapshot(ctx: Ctx<L, R>): OpenedSnapshot<StateSource> {
     // A virtual log cannot describe a state before its current generation (virtual-log-G7).
     while (this.applied < (this.log.start ?? 0) && this.execution.next) this.apply(ctx);
+    while (this.execution.isUnfinished) this.apply(ctx);
     return { meta: this.log.snapshotMeta(this.applied), source: this.execution.snapshot() };
   }
 
@@ -473,6 +479,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   protected onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
+    while (this.execution.isUnfinished) this.apply(ctx);
     this.install(meta);
     // Its pieces are on disk twice until the next checkpoint.
     this.checkpoints.hasten();

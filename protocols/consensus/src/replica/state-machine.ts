@@ -10,6 +10,8 @@
 
 import type { Codec } from "@quorate/kernel";
 
+import type { Slices } from "./slices.ts";
+
 /** The position of a command in the log. */
 export interface Applied {
   /** Index of the log entry. The commands of one batch share it. */
@@ -46,6 +48,12 @@ export interface StateMachine<Result> {
    * its result, the same on every replica. May keep the command's bytes, but must not change them.
    */
   apply(command: Uint8Array, at: Applied): Result;
+
+  /**
+   * Replaces {@link apply} for a replica, if a command can take long. Until its slices are done, the replica applies no other
+   * command, serves no read and opens no snapshot. Code that reads the machine without a read must not show a part of it.
+   */
+  applyInSlices?(command: Uint8Array, at: Applied): Result | Slices<Result>;
 
   /** Opens a consistent snapshot of the current state, without later commands. Several may be open at a time. */
   snapshot(): SnapshotSource;

@@ -115,7 +115,7 @@ export class WatchHub {
         break;
       }
       const from = this.next;
-      const changes = this.read(from, "\0", NO_END, this.wantPrevious > 0);
+      const changes = this.read(from, "\0", NO_END, this.wantPrevious > 0, this.isWatched);
       if (changes.type === "compacted") {
         // A snapshot replaced the changes in between, so each watcher catches up separately.
         this.next = last + 1;
@@ -200,8 +200,20 @@ export class WatchHub {
     return events.length;
   }
 
-  private read(from: number, key: Binary, rangeEnd: Binary, prevKv: boolean): Changes {
-    const limits = { maxEvents: BATCH_EVENTS, maxBytes: BATCH_BYTES };
+  /** Spares the events of a large deletion that no synced watcher covers. */
+  private readonly isWatched = (key: Binary): boolean => {
+    for (const { target } of this.ranges) if (covers(target, key)) return true;
+    return this.byKey.has(key);
+  };
+
+  private read(
+    from: number,
+    key: Binary,
+    rangeEnd: Binary,
+    prevKv: boolean,
+    isWanted?: (key: Binary) => boolean,
+  ): Changes {
+    const limits = { maxEvents: BATCH_EVENTS, maxBytes: BATCH_BYTES, isWanted };
     return this.store.changes({ from, key, rangeEnd, prevKv, ...limits });
   }
 

@@ -20,6 +20,8 @@ export interface ChangeQuery {
   readonly rangeEnd: Binary;
   /** Whether events contain the previous value, unless it is compacted. */
   readonly prevKv: boolean;
+  /** Selects among the keys of the range. */
+  readonly isWanted?: ((key: Binary) => boolean) | undefined;
   /** Number of events after which a batch ends, at the next end of a revision. */
   readonly maxEvents: number;
   /** Number of examined changes after which a batch ends, at the next end of a revision. */
@@ -68,6 +70,8 @@ export function changesSince(keyspace: Keyspace, query: ChangeQuery): Changes {
     for (; slot < segment.count; slot++) {
       const mod = segment.modAt(slot);
       if (mod > revision) {
+        // The changes of a command that is being applied in slices.
+        if (mod > keyspace.revision) return { type: "changes", events, next: mod };
         if (events.length >= maxEvents || looked >= maxChanges || bytes >= maxBytes) {
           return { type: "changes", events, next: mod };
         }
@@ -76,6 +80,7 @@ export function changesSince(keyspace: Keyspace, query: ChangeQuery): Changes {
       looked++;
       if (segment.compareKey(slot, key) < 0) continue;
       if (end !== undefined && segment.compareKey(slot, end) >= 0) continue;
+      if (query.isWanted?.(segment.keyAt(slot)) === false) continue;
       bytes += segment.keyLengthAt(slot) + segment.valueLengthAt(slot);
       events.push(eventAt(keyspace, { segment, slot }, prevKv));
     }

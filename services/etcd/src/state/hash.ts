@@ -63,7 +63,7 @@ export function* hashInSteps(
 }
 
 function anyLiving(keyspace: Keyspace, revision: number): boolean {
-  if (revision === keyspace.revision) return keyspace.tree.live > 0;
+  if (revision === keyspace.currentRevision) return keyspace.tree.live > 0;
   let any = false;
   keyspace.tree.scan("", undefined, (newest) => {
     const place = keyspace.log.newestAt(newest, revision);

@@ -16,6 +16,7 @@ import { LeaseTable } from "./leases.ts";
 import { ChangeLog, isPut, type Place } from "./log.ts";
 import { PreparedTable } from "./prepared.ts";
 import { type Change } from "./segment.ts";
+import { STEP_KEYS } from "./sort.ts";
 import { KeyTree } from "./tree.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
@@ -44,6 +45,16 @@ export class Keyspace {
   liveBytes = 0;
   /** Number of open snapshots. While there are any, nothing is removed from the log. */
   pins = 0;
+  /** Keys that deletions of ranges and leases have examined since the last pause, in any command. */
+  private examined = 0;
+
+  /** Counts such keys. Returns whether the command must pause. */
+  spend(keys: number): boolean {
+    this.examined += keys;
+    if (this.examined < STEP_KEYS) return false;
+    this.examined = 0;
+    return true;
+  }
 
   /** The revision of changes in the current command. */
   get nextRevision(): number {

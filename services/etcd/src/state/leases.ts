@@ -106,7 +106,7 @@ export function keysOf(lease: Lease): Binary[] {
 }
 
 /** Orders binary strings by their bytes. */
-function byteOrder(a: Binary, b: Binary): number {
+export function byteOrder(a: Binary, b: Binary): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 

@@ -2,15 +2,16 @@
  * Puts and deletions, alone or in a transaction. The caller has run the checks that need no state.
  */
 
-import { endOf } from "../wire/binary.ts";
+import type { Work } from "@quorate/consensus";
+
+import { type Binary, endOf } from "../wire/binary.ts";
 import { type DeleteRangeRequest, type KeyValue, type PutRequest } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
-import { keysOf, type Lease } from "./leases.ts";
+import { byteOrder, type Lease } from "./leases.ts";
 import { isPut, type Place } from "./log.ts";
 import { type DeleteRangeResult, type PutResult } from "./results.ts";
-
-const NONE: readonly KeyValue[] = [];
+import { sortInSteps, STEP_KEYS } from "./sort.ts";
 
 /** Returns the error of a put, if there is one, without changing anything. */
 export function refusePut(keyspace: Keyspace, request: PutRequest): Failure | undefined {
@@ -45,27 +46,54 @@ export function put(keyspace: Keyspace, request: PutRequest): PutResult {
 }
 
 /** Deletes a key or a range. */
-export function deleteRange(keyspace: Keyspace, request: DeleteRangeRequest): DeleteRangeResult {
+export function* deleteRange(
+  keyspace: Keyspace,
+  request: DeleteRangeRequest,
+): Work<DeleteRangeResult> {
   const { key, rangeEnd } = request;
-  const places: Place[] = [];
-  if (rangeEnd === "") {
-    const last = keyspace.living(key);
-    if (last !== undefined) places.push(last);
-  } else {
-    keyspace.tree.scan(key, endOf(rangeEnd), (newest) => {
-      if (isPut(newest)) places.push(newest);
-      return true;
-    });
+  const prevKvs: KeyValue[] = [];
+  let deleted = 0;
+  for (let from: Binary | undefined = key; from !== undefined;) {
+    const { places, next }: Slice =
+      rangeEnd === "" ? single(keyspace, key) : slice(keyspace, from, rangeEnd);
+    if (request.prevKv) for (const place of places) prevKvs.push(keyspace.keyValueAt(place));
+    for (const { segment, slot } of places) keyspace.delete(segment.keyAt(slot));
+    deleted += places.length;
+    from = next;
+    if (rangeEnd !== "" && keyspace.spend(from === undefined ? places.length : STEP_KEYS)) yield;
   }
-  const prevKvs = request.prevKv ? places.map((place) => keyspace.keyValueAt(place)) : NONE;
-  for (const { segment, slot } of places) keyspace.delete(segment.keyAt(slot));
-  const revision = keyspace.currentRevision;
-  return { type: "deleteRange", revision, deleted: places.length, prevKvs };
+  return { type: "deleteRange", revision: keyspace.currentRevision, deleted, prevKvs };
 }
 
 /** Removes a lease and deletes its keys in order, in one revision. */
-export function revoke(keyspace: Keyspace, lease: Lease): void {
-  for (const key of keysOf(lease)) keyspace.delete(key);
+export function* revoke(keyspace: Keyspace, lease: Lease): Work<void> {
+  for (const key of yield* sortInSteps([...lease.keys], byteOrder)) {
+    keyspace.delete(key);
+    if (keyspace.spend(1)) yield;
+  }
   keyspace.leases.remove(lease);
   keyspace.commit();
+}
+
+/** Existing keys, and the key at which the rest of their range begins. */
+interface Slice {
+  readonly places: readonly Place[];
+  readonly next: Binary | undefined;
+}
+
+function single(keyspace: Keyspace, key: Binary): Slice {
+  const last = keyspace.living(key);
+  return { places: last === undefined ? [] : [last], next: undefined };
+}
+
+function slice(keyspace: Keyspace, from: Binary, rangeEnd: Binary): Slice {
+  const places: Place[] = [];
+  let next: Binary | undefined;
+  let keys = 0;
+  keyspace.tree.scan(from, endOf(rangeEnd), (newest) => {
+    if (keys++ === STEP_KEYS) next = newest.segment.keyAt(newest.slot);
+    else if (isPut(newest)) places.push(newest);
+    return next === undefined;
+  });
+  return { places, next };
 }

@@ -5,6 +5,7 @@ import { type KeyValue, type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wi
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { isPut } from "./log.ts";
+import { sortInSteps, STEP_KEYS } from "./sort.ts";
 
 /** The result of a range request. */
 export interface RangeResult {
@@ -19,8 +20,7 @@ export interface RangeResult {
 }
 
 const NONE: readonly KeyValue[] = [];
-/** A step examines at most so many keys, and ends after so many bytes of values. */
-const STEP_KEYS = 1000;
+/** A step ends after so many bytes of values. */
 const STEP_BYTES = 1 << 20;
 
 /** Returns an error if a revision cannot be read. */
@@ -82,6 +82,19 @@ export function* rangeInSteps(
   if (more) kvs.length = limit;
   if (sorted && request.keysOnly) kvs = kvs.map(withoutValue);
   return { type: "range", revision, kvs, more, count: found.count };
+}
+
+/** As {@link rangeInSteps}, for a reader between the slices of a command: it sees none of that command's changes. */
+export function* committedRange(
+  keyspace: Keyspace,
+  request: RangeRequest,
+): Generator<undefined, RangeResult | Failure> {
+  const { revision, changes } = keyspace;
+  if (changes === 0) return yield* rangeInSteps(keyspace, request);
+  if (request.revision > revision) return FAILURES.futureRevision;
+  const at = request.revision > 0 ? request.revision : revision;
+  const result = yield* rangeInSteps(keyspace, { ...request, revision: at });
+  return result.type === "range" ? { ...result, revision } : result;
 }
 
 /** Reads one key at the current revision. */
@@ -181,36 +194,12 @@ function withoutValue(kv: KeyValue): KeyValue {
 
 type Order = (a: KeyValue, b: KeyValue) => number;
 
-/** A merge sort with pauses, since a million keys take seconds. Equal ones stay in key order. */
+/** Equal ones stay in key order. */
 function* sort(request: RangeRequest, kvs: KeyValue[]): Generator<undefined, KeyValue[]> {
   const descending = request.sortOrder === SORT_ORDER.descend;
   const ascending = orderOf(request.sortTarget);
   if (ascending === undefined) return descending ? kvs.toReversed() : kvs;
-  const order: Order = descending ? (a, b) => ascending(b, a) : ascending;
-  let runs: KeyValue[][] = [];
-  for (let at = 0; at < kvs.length; at += STEP_KEYS) {
-    if (at > 0) yield;
-    runs.push(kvs.slice(at, at + STEP_KEYS).toSorted(order));
-  }
-  while (runs.length > 1) {
-    const merged: KeyValue[][] = [];
-    for (let at = 0; at < runs.length; at += 2) {
-      const other = runs[at + 1];
-      merged.push(other === undefined ? runs[at]! : yield* merge(runs[at]!, other, order));
-    }
-    runs = merged;
-  }
-  return runs[0] ?? [];
-}
-
-function* merge(a: KeyValue[], b: KeyValue[], order: Order): Generator<undefined, KeyValue[]> {
-  const all: KeyValue[] = [];
-  let [i, j] = [0, 0];
-  while (i < a.length && j < b.length) {
-    all.push(order(b[j]!, a[i]!) < 0 ? b[j++]! : a[i++]!);
-    if (all.length % STEP_KEYS === 0) yield;
-  }
-  return all.concat(a.slice(i), b.slice(j));
+  return yield* sortInSteps(kvs, descending ? (a, b) => ascending(b, a) : ascending);
 }
 
 function orderOf(target: number): Order | undefined {

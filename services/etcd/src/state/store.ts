@@ -11,9 +11,11 @@ import {
   type Applied,
   RowSnapshotSink,
   RowSnapshotSource,
+  Slices,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type Work,
 } from "@quorate/consensus";
 import type { HeldLock } from "@quorate/service";
 import type { BoltSource } from "../snapshot/bolt-reader.ts";
@@ -62,7 +64,7 @@ import { OperationCounts } from "./operation-counts.ts";
 import { deleteRange, put, refuseLease, refusePut, revoke } from "./operations.ts";
 import { preparedCodec } from "./prepared.ts";
 import { endPrepared, prepare } from "./preparing.ts";
-import { countNow, range, rangeInSteps, type RangeResult } from "./range.ts";
+import { committedRange, countNow, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
 import { transact } from "./txn.ts";
 
@@ -88,6 +90,8 @@ export interface StoreSizes {
   readonly total: number;
 }
 
+type Begun = EtcdResult | Slices<EtcdResult>;
+
 const SWEPT_PER_STEP = 1024;
 
 export class EtcdStore implements StateMachine<EtcdResult> {
@@ -99,6 +103,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   readonly operations: OperationCounts = new OperationCounts();
   private keyspace: Keyspace = new Keyspace();
   private sweeper: Sweeper = new Sweeper();
+  /** Of the last command. */
+  private slices: Slices<EtcdResult> | undefined;
 
   /** Revision of the last change. */
   get revision(): number {
@@ -115,8 +121,14 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   apply(command: Uint8Array, _at?: Applied): EtcdResult {
+    return Slices.finish(this.applyInSlices(command));
+  }
+
+  applyInSlices(command: Uint8Array): Begun {
     try {
-      return this.admit(command);
+      const begun = this.admit(command);
+      this.slices = begun instanceof Slices ? begun : undefined;
+      return begun;
     } catch (error) {
       // Malformed bytes are detected before any change.
       if (!(error instanceof MalformedInput)) throw error;
@@ -134,6 +146,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   /** Executes a range request that has passed {@link checkRange}. */
   range(request: RangeRequest): RangeResult | Failure {
     if (this.alarms.has(ALARM.corrupt)) return FAILURES.corrupt;
+    if (this.keyspace.changes > 0) return Slices.finish(Slices.begin(this.rangeInSteps(request)));
     this.operations.add(0, 0, 1);
     return checkRange(request) ?? range(this.keyspace, request);
   }
@@ -141,7 +154,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   /** As {@link range}, in steps of about a millisecond, between which commands may be applied. */
   *rangeInSteps(request: RangeRequest): Generator<undefined, RangeResult | Failure> {
     if (this.alarms.has(ALARM.corrupt)) return FAILURES.corrupt;
-    const result = checkRange(request) ?? (yield* rangeInSteps(this.keyspace, request));
+    const result = checkRange(request) ?? (yield* committedRange(this.keyspace, request));
     // An abandoned attempt does not count.
     this.operations.add(0, 0, 1);
     return result;
@@ -153,7 +166,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     const refused = checkTxn(request, Infinity);
     if (refused !== undefined) return refused;
     if (!isReadOnly(request)) return FAILURES.malformed;
-    const result = transact(this.keyspace, request);
+    const result = Slices.finish(Slices.begin(transact(this.keyspace, request)));
     if (result.type === "txn") this.operations.addTxn(request, result);
     return result;
   }
@@ -277,6 +290,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 
   /** Opens the present state as a database that etcd restores. */
   database(): DatabaseWriter {
+    Slices.finish(this.slices);
     return new DatabaseWriter(this.keyspace);
   }
 
@@ -302,7 +316,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   /** Executes a command if its user may request it. */
-  private admit(command: Uint8Array): EtcdResult {
+  private admit(command: Uint8Array): Begun {
     let caller = ANONYMOUS;
     let request = command;
     if (command[0] === TAG.as) {
@@ -316,7 +330,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return refuseCommand(this.accessOf(caller), request) ?? this.dispatch(request);
   }
 
-  private dispatch(command: Uint8Array): EtcdResult {
+  private dispatch(command: Uint8Array): Begun {
     const { keyspace } = this;
     switch (command[0]) {
       case TAG.put: {
@@ -334,20 +348,15 @@ export class EtcdStore implements StateMachine<EtcdResult> {
         const refused = checkDeleteRange(request);
         if (refused !== undefined) return refused;
         if (keyspace.prepared.blocksWrite(request.key, request.rangeEnd)) return FAILURES.locked;
-        const result = deleteRange(keyspace, request);
         this.operations.add(0, 1, request.prevKv ? 1 : 0);
-        keyspace.commit();
-        return result;
+        return Slices.begin(this.commit(deleteRange(keyspace, request)));
       }
       case TAG.txn: {
         const request = readTxn(command, 1, command.length);
         const refused = checkTxn(request, Infinity);
         if (refused !== undefined) return refused;
         if (isTxnLocked(keyspace.prepared, request)) return FAILURES.locked;
-        const result = transact(keyspace, request);
-        if (result.type === "txn") this.operations.addTxn(request, result);
-        keyspace.commit();
-        return result;
+        return Slices.begin(this.commit(transact(keyspace, request), request));
       }
       case TAG.compact:
         return this.compact(readCompaction(command, 1, command.length).revision);
@@ -375,6 +384,14 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     }
   }
 
+  /** Ends the revision after the work. */
+  private *commit(work: Work<EtcdResult>, txn?: TxnRequest): Work<EtcdResult> {
+    const result = yield* work;
+    if (txn !== undefined && result.type === "txn") this.operations.addTxn(txn, result);
+    this.keyspace.commit();
+    return result;
+  }
+
   private compact(revision: number): EtcdResult {
     const { keyspace } = this;
     if (revision <= keyspace.compactRevision) return FAILURES.compacted;
@@ -385,7 +402,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return { type: "compact", revision: keyspace.revision };
   }
 
-  private dispatchLease(command: Uint8Array): EtcdResult {
+  private dispatchLease(command: Uint8Array): Begun {
     const { keyspace } = this;
     const { leases } = keyspace;
     switch (command[0]) {
@@ -397,12 +414,11 @@ export class EtcdStore implements StateMachine<EtcdResult> {
         const lease = leases.get(readLeaseRevoke(command, 1, command.length).id);
         if (lease === undefined) return FAILURES.leaseNotFound;
         if (this.holdsLocked(lease)) return FAILURES.locked;
-        revoke(keyspace, lease);
-        return { type: "leaseRevoke", revision: keyspace.revision };
+        return Slices.begin(this.revoke(lease));
       }
       case TAG.leaseExpire: {
         const expiry = decode(leaseExpiry, command.subarray(1));
-        return this.expire(expiry.leases);
+        return Slices.begin(this.expire(expiry.leases));
       }
       case TAG.leaseKeepAlive: {
         const lease = leases.get(decode(text, command.subarray(1)));
@@ -425,7 +441,12 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return { type: "leaseGrant", revision, id, ttl: granted };
   }
 
-  private expire(due: LeaseExpiry["leases"]): EtcdResult {
+  private *revoke(lease: Lease): Work<EtcdResult> {
+    yield* revoke(this.keyspace, lease);
+    return { type: "leaseRevoke", revision: this.keyspace.revision };
+  }
+
+  private *expire(due: LeaseExpiry["leases"]): Work<EtcdResult> {
     const { keyspace } = this;
     const expired: string[] = [];
     for (const { id, renewals } of due) {
@@ -433,7 +454,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       if (lease === undefined || lease.renewals !== renewals) continue;
       // The leader proposes it again.
       if (this.holdsLocked(lease)) continue;
-      revoke(keyspace, lease);
+      yield* revoke(keyspace, lease);
       expired.push(id);
     }
     return { type: "leaseExpire", revision: keyspace.revision, expired };
@@ -443,7 +464,9 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   private holdsLocked(lease: Lease): boolean {
     const { prepared } = this.keyspace;
     if (prepared.size === 0) return false;
-    return prepared.needsLease(lease.id) || keysOf(lease).some((key) => prepared.blocksWrite(key));
+    return (
+      prepared.needsLease(lease.id) || [...lease.keys].some((key) => prepared.blocksWrite(key))
+    );
   }
 }
 

@@ -7,6 +7,7 @@
  * put.)
  */
 
+import type { Work } from "@quorate/consensus";
 import { unreachable } from "@quorate/kernel";
 import { type Binary, NO_END } from "../wire/binary.ts";
 import { type RequestOp, type TxnRequest } from "../wire/kv.ts";
@@ -35,11 +36,11 @@ interface Emptied {
 }
 
 /** Executes a transaction that has passed {@link checkTxn}, without a commit. */
-export function transact(keyspace: Keyspace, request: TxnRequest): TxnResult | Failure {
+export function* transact(keyspace: Keyspace, request: TxnRequest): Work<TxnResult | Failure> {
   const path = pathOf(keyspace, request);
   const refused = refusePuts(keyspace, path, { from: undefined }) ?? refuseRanges(keyspace, path);
   if (refused !== undefined) return refused;
-  const responses = run(keyspace, path);
+  const responses = yield* run(keyspace, path);
   const { succeeded } = path;
   return { type: "txn", revision: keyspace.currentRevision, succeeded, responses };
 }
@@ -102,7 +103,7 @@ function refuseRange(keyspace: Keyspace, revision: number): Failure | undefined 
   return checkRevision(keyspace, revision);
 }
 
-function run(keyspace: Keyspace, path: Path): OpResult[] {
+function* run(keyspace: Keyspace, path: Path): Work<OpResult[]> {
   const responses: OpResult[] = [];
   let next = 0;
   for (const op of path.ops) {
@@ -116,12 +117,17 @@ function run(keyspace: Keyspace, path: Path): OpResult[] {
         responses.push(put(keyspace, op.put));
         break;
       case "deleteRange":
-        responses.push(deleteRange(keyspace, op.deleteRange));
+        responses.push(yield* deleteRange(keyspace, op.deleteRange));
         break;
       case "txn": {
         const nested = path.nested[next++]!;
         const { succeeded } = nested;
-        responses.push({ type: "txn", revision: 0, succeeded, responses: run(keyspace, nested) });
+        responses.push({
+          type: "txn",
+          revision: 0,
+          succeeded,
+          responses: yield* run(keyspace, nested),
+        });
         break;
       }
       case "none":

@@ -179,7 +179,7 @@ export class Connection {
       return done();
     }
     if (type === Read.ping) {
-      this.reply(PING_XID, this.tree.store.zxid, Code.ok);
+      this.reply(PING_XID, this.tree.store.finishedZxid, Code.ok);
       return done();
     }
     if (type === Read.auth) {

@@ -4,7 +4,7 @@
  */
 
 import { type Clock, GroupCalls, type Outcome, Quota } from "@quorate/service";
-import type { Group } from "@quorate/host";
+import type { Group, ReadLevel } from "@quorate/host";
 import type { PeerWarnings } from "@quorate/net";
 
 import { isFenced } from "../state/commands.ts";
@@ -132,9 +132,10 @@ export class ReplicatedTree {
   /**
    * Calls back once the local tree contains all writes that were committed before the call; with
    * false if that failed.
+   * @param level - `local` waits only for the end of a command that is being applied.
    */
-  synchronize(onCurrent: (isCurrent: boolean) => void): void {
-    this.calls.read("linearizable", (outcome) => {
+  synchronize(onCurrent: (isCurrent: boolean) => void, level: ReadLevel = "linearizable"): void {
+    this.calls.read(level, (outcome) => {
       this.notify();
       onCurrent(outcome.type === "done");
     });

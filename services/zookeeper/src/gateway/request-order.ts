@@ -4,6 +4,7 @@
  * Writes go to the log at once, many at a time, and the log keeps their order. A read is served as soon as the request
  * before it is answered. If that is a write, the tree contains no later command at that moment (replica-S13). A
  * barrier, `sync` or `reconfig`, does not end at a position in the log, so later writes are held back until it is ready.
+ * A read is a barrier, too, if it arrives while a large command is being applied.
  */
 
 import type { StoreResult } from "../state/results.ts";
@@ -52,7 +53,8 @@ export class RequestOrder {
 
   /** Adds a request that this server answers by itself. */
   read(request: PendingRequest): void {
-    this.pending.push(request);
+    if (this.tree.store.isUnfinished) this.barrier(request);
+    else this.pending.push(request);
     this.finish(request);
   }
 
@@ -72,6 +74,11 @@ export class RequestOrder {
 
   /** A request is ready for its reply. */
   finish(request: PendingRequest): void {
+    if (this.tree.store.isUnfinished) {
+      const retry = (isOver: boolean): void =>
+        isOver ? this.finish(request) : this.replier.abort();
+      return this.tree.synchronize(retry, "local");
+    }
     request.isReady = true;
     this.advance();
     if (this.held.length > 0) this.release();

@@ -29,11 +29,9 @@ const NOT_ACCEPTED =
  * must begin to read it.
  * @param hasZxid - Whether the file ends with the last zxid.
  */
-export function exportTree(
-  { tree, zxid }: ZooKeeperStore,
-  hasZxid: boolean,
-): AsyncIterable<Uint8Array> {
-  return piecesOf(new TreeCut(tree), hasZxid ? zxid : undefined);
+export function exportTree(store: ZooKeeperStore, hasZxid: boolean): AsyncIterable<Uint8Array> {
+  store.finish();
+  return piecesOf(new TreeCut(store.tree), hasZxid ? store.zxid : undefined);
 }
 
 async function* piecesOf(cut: TreeCut, lastZxid: number | undefined): AsyncIterable<Uint8Array> {

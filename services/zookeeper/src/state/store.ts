@@ -10,9 +10,11 @@ import {
   type Applied,
   RowSnapshotSink,
   RowSnapshotSource,
+  Slices,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type Work,
 } from "@quorate/consensus";
 import { type Codec, MalformedInput, unreachable } from "@quorate/kernel";
 
@@ -43,6 +45,8 @@ export const CLOSE_SESSION = 245;
 
 /** The first zxid, as in a new ZooKeeper ensemble. */
 const FIRST_ZXID = 0x1_0000_0000;
+/** The number of nodes that one slice of a command deletes. */
+const SLICE_NODES = 1000;
 export const CONFIG_NODE = "/zookeeper/config";
 
 export class ZooKeeperStore implements StateMachine<StoreResult> {
@@ -81,6 +85,12 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   zxid: number = FIRST_ZXID;
   /** Sessions that ended or got another connection since the last {@link takeReleased}, if events are recorded. */
   private released: number[] = [];
+  /** Sessions that the current command has ended. */
+  private readonly ended: { readonly id: number; readonly zxid: number }[] = [];
+  /** By this replica, in any command. */
+  private deletedEphemerals = 0;
+  /** The command that is being applied in slices, and the zxid before it. */
+  private unfinished: { readonly before: number; readonly slices: Slices<StoreResult> } | undefined;
   /** Hash over all results: equal on replicas that have applied the same commands. */
   private history = 0;
   private quotas: Quotas = new Quotas(this.tree);
@@ -109,11 +119,49 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     }
   }
 
-  apply(command: Uint8Array, { timeMs }: Applied): StoreResult {
+  apply(command: Uint8Array, at: Applied): StoreResult {
+    return Slices.finish(this.applyInSlices(command, at));
+  }
+
+  applyInSlices(command: Uint8Array, { timeMs }: Applied): StoreResult | Slices<StoreResult> {
     const before = this.zxid;
     this.applied.observe(command.length);
     const result =
       command[0] === REQUEST ? this.request(command, timeMs) : this.serve(command, timeMs);
+    if (this.ended.length === 0) return this.conclude(before, result);
+    const begun = Slices.begin(this.deleteEphemerals(before, result));
+    if (begun instanceof Slices) this.unfinished = { before, slices: begun };
+    return begun;
+  }
+
+  /** Whether the tree shows only a part of a command. Clients must not read it then. */
+  get isUnfinished(): boolean {
+    return this.unfinished !== undefined;
+  }
+
+  /** The zxid of the last change that the tree shows completely. */
+  get finishedZxid(): number {
+    return this.unfinished?.before ?? this.zxid;
+  }
+
+  /** Completes the command at once, for a reader that cannot wait. */
+  finish(): void {
+    Slices.finish(this.unfinished?.slices);
+  }
+
+  /** Deletes the nodes of each session that the command has ended, with the zxid of that end. */
+  private *deleteEphemerals(before: number, result: StoreResult): Work<StoreResult> {
+    for (const { id, zxid } of this.ended.splice(0)) {
+      for (const path of this.tree.ephemeralsOf(id)) {
+        this.operations.remove(this.tree.find(path)!, zxid);
+        if (++this.deletedEphemerals % SLICE_NODES === 0) yield;
+      }
+    }
+    this.unfinished = undefined;
+    return this.conclude(before, result);
+  }
+
+  private conclude(before: number, result: StoreResult): StoreResult {
     this.history =
       Math.imul(this.history ^ result.code ^ result.zxid, 0x01000193) + this.tree.bytes;
     this.digests.observe(before, this.zxid, this.digest());
@@ -232,11 +280,9 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
       : { zxid, code: Code.ok, session };
   }
 
-  /** Ends a session and deletes its ephemeral nodes with one zxid. */
+  /** Ends a session. Its ephemeral nodes are deleted at the end of the command. */
   private end(id: number, { zxid }: Moment): void {
-    for (const path of this.tree.ephemeralsOf(id)) {
-      this.operations.remove(this.tree.find(path)!, zxid);
-    }
+    this.ended.push({ id, zxid });
     this.sessions.delete(id);
     this.release(id);
   }

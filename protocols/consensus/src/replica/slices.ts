@@ -1,0 +1,40 @@
+/**
+ * A command that is too large for one step, such as the deletion of a million keys. Its replica runs one slice in each
+ * step, so that heartbeats are sent in between (replica-S19).
+ *
+ * A generator is not plain data (kernel K2), so a model checker cannot copy a replica in the middle of such a command.
+ */
+
+/** Pauses after a few milliseconds of work at most. It must not throw, and must be deterministic apart from its pauses. */
+export type Work<Result> = Generator<undefined, Result>;
+
+export class Slices<Result> {
+  private readonly work: Work<Result>;
+  private last: IteratorResult<undefined, Result> | undefined;
+
+  /** Runs the first slice. Returns the result if that was the only one. */
+  static begin<Result>(work: Work<Result>): Result | Slices<Result> {
+    const first = work.next();
+    return first.done === true ? first.value : new Slices(work);
+  }
+
+  /** Runs all remaining slices at once, if there are any. */
+  static finish<Result>(begun: Result | Slices<Result>): Result {
+    if (!(begun instanceof Slices)) return begun;
+    while (begun.last?.done !== true) begun.step();
+    return begun.last.value;
+  }
+
+  private constructor(work: Work<Result>) {
+    this.work = work;
+  }
+
+  get isDone(): boolean {
+    return this.last?.done === true;
+  }
+
+  /** Runs the next slice. */
+  step(): void {
+    if (!this.isDone) this.last = this.work.next();
+  }
+}

@@ -1,0 +1,109 @@
+/** Deletions of 40,000 keys. A member answers in the middle of one, but shows clients all keys or none. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { type Cluster, withCluster } from "@quorate/testkit/cluster";
+import { DEADLINE_MS } from "@quorate/testkit/wait";
+
+import { create, EPHEMERAL, multi } from "../../../services/zookeeper/dist/client/requests.js";
+import { Read } from "../../../services/zookeeper/dist/gateway/opcodes.js";
+import { post, zookeeperAt } from "./requests.ts";
+
+const KEYS = 40_000;
+const AT_ONCE = 2000;
+const CLOSE_SESSION = -11;
+/** The timeout is far above the pauses of a busy machine. */
+const FLAGS = ["--election-ms", "10000"];
+
+/**
+ * @param stat - The figure in the status of a node that counts the keys.
+ * @param count - Reads their number as a client.
+ */
+async function assertSliced(
+  cluster: Cluster,
+  stat: string,
+  remove: () => Promise<unknown>,
+  count: () => Promise<number>,
+): Promise<void> {
+  await cluster.caughtUp(...cluster.names);
+  const { term, stats } = (await cluster.status("n1")).group;
+  const [before, after] = [stats[stat]!, stats[stat]! - KEYS];
+  const sizes = new Set<number>();
+  const deadline = performance.now() + DEADLINE_MS;
+  const watched = cluster.names.map(async (name) => {
+    for (let size = before; size > after; sizes.add(size)) {
+      assert.ok(performance.now() < deadline, `${name} deletes the keys`);
+      const { group } = await cluster.status(name).catch(() => ({ group: { term, stats } }));
+      assert.equal(group.term, term);
+      size = group.stats[stat]!;
+    }
+  });
+  const readAll = async (): Promise<void> => {
+    for (let seen = await count(); seen !== 0; seen = await count()) assert.equal(seen, KEYS);
+  };
+  await Promise.all([remove(), readAll(), ...watched]);
+  assert.ok(
+    [...sizes].some((size) => size > after && size < before),
+    "a member has answered between two slices",
+  );
+}
+
+function* batches<T>(item: (number: number) => T): Generator<T[]> {
+  for (let first = 0; first < KEYS; first += AT_ONCE) {
+    yield Array.from({ length: AT_ONCE }, (_, i) => item(first + i));
+  }
+}
+
+test("etcd deletes a prefix and the keys of a lease in slices, and compacts them, without an election", () =>
+  withCluster(
+    { services: "etcd", flags: [...FLAGS, "--max-txn-ops", `${AT_ONCE}`] },
+    async (cluster) => {
+      const call = (path: string, request: object) =>
+        post(`${cluster.etcd("n1")}/v3/${path}`, request);
+      const all = { key: btoa("k"), range_end: btoa("l") };
+      const count = async () => {
+        return Number(
+          (await call("kv/range", { ...all, serializable: true, count_only: true }))["count"] ?? 0,
+        );
+      };
+      const { term } = (await cluster.status("n1")).group;
+      await call("lease/grant", { ID: 7, TTL: 600 });
+      for (const remove of [
+        () => call("kv/deleterange", all),
+        () => call("lease/revoke", { ID: 7 }),
+      ]) {
+        for (const success of batches((i) => ({ request_put: { key: btoa(`k${i}`), lease: 7 } }))) {
+          await call("kv/txn", { success });
+        }
+        await assertSliced(cluster, "keys", remove, count);
+      }
+      const { revision } = (await cluster.status("n1")).group.stats;
+      await call("kv/compaction", { revision, physical: true });
+      assert.equal((await cluster.status("n1")).group.term, term);
+    },
+  ));
+
+test("ZooKeeper deletes the nodes of a session in slices, without an election", (t) =>
+  withCluster({ services: "zookeeper", flags: FLAGS }, async (cluster) => {
+    const [owner, reader] = [
+      await zookeeperAt(t, cluster, "n1"),
+      await zookeeperAt(t, cluster, "n2"),
+    ];
+    for (const nodes of [
+      [create("/k")],
+      ...batches((i) => create(`/k/${i}`, { flags: EPHEMERAL })),
+    ]) {
+      const { op, record } = multi(...nodes);
+      owner.begin(op, record);
+      await owner.reply();
+    }
+    const remove = () => {
+      owner.begin(CLOSE_SESSION, new Uint8Array(0));
+      return owner.reply();
+    };
+    await assertSliced(cluster, "nodes", remove, async () => {
+      reader.begin(Read.getAllChildrenNumber, (out) => out.text("/k"));
+      return (await reader.reply()).body.int();
+    });
+  }));
