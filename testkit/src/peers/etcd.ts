@@ -59,13 +59,16 @@ export class EtcdCluster extends Servers<string> {
     return (this.options.portBase ?? 2379) + 2 * this.names.indexOf(name);
   }
 
-  /** Starts a member with the data that it has. Does not wait until it serves. */
-  launch(name: string): void {
+  /**
+   * Starts a member with the data that it has. Does not wait until it serves.
+   * @param peerPort - At which it listens, if a proxy has the port that the others dial.
+   */
+  launch(name: string, peerPort: number = this.port(name) + 1): void {
     const client = `http://${this.endpoint(name)}`;
     const urls = argumentsOf({
       "--listen-client-urls": client,
       "--advertise-client-urls": client,
-      "--listen-peer-urls": this.peerUrl(name),
+      "--listen-peer-urls": `http://${this.host}:${peerPort}`,
     });
     const flags = [...this.memberFlags(name), ...urls, ...(this.options.flags ?? [])];
     this.add(name, this.spawn(name, [this.program("etcd"), ...flags]));
