@@ -69,8 +69,6 @@ export interface RunningNodeOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Time for the running calls of a service when the node stops. */
-const CALLS_MS = 500;
 const UPKEEP_MS = 1000;
 const HTTP_TIMEOUT_MS = 700;
 /** Half of them from one address. Each session of the lock service needs one. */
@@ -268,15 +266,14 @@ export class RunningNode {
     this.supervisor.fail(name, error);
   }
 
-  /** Transfers leadership within `graceMs`, finishes running calls, stops. Safe to call twice. */
+  /** Finishes running calls and transfers leadership, each within `graceMs`, and stops. Safe to call twice. */
   async stop(graceMs: number = 0): Promise<void> {
     this.reporter.phase = "stopping";
     this.history.stop();
     clearInterval(this.upkeep);
     this.stopping.abort();
-    const callsMs = Math.min(graceMs, CALLS_MS);
     try {
-      await this.supervisor.close(callsMs);
+      await this.supervisor.close(graceMs);
     } finally {
       try {
         await this.node.stop({ graceMs });

@@ -19,6 +19,7 @@ import {
 } from "@quorate/kernel";
 import type { Turn } from "@quorate/net";
 
+import { StallWatch } from "./stall-watch.ts";
 import { Timers } from "./timers.ts";
 
 /** Messages and other effects that may wait for the disk; further messages are dropped. */
@@ -60,6 +61,8 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly onOutput: (value: V["Output"]) => void;
   readonly onNote: (note: V["Note"]) => void;
+  /** Called when {@link Driver.fault} has changed. */
+  readonly onFault?: () => void;
   /** Receives errors thrown by callbacks of requests. They are faults of the caller and do not end the process. */
   readonly onError: (error: unknown) => void;
   /** The process has thrown, and is stopped. */
@@ -83,6 +86,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   private readonly options: DriverOptions<V>;
   private readonly timers: Timers<V["Timer"]>;
+  private readonly stall = new StallWatch();
   private readonly writer = new Writer();
   private readonly aside = new Writer();
   private readonly asked = new PendingMap<RequestId, (response: V["Response"]) => void>();
@@ -110,6 +114,11 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.timers = new Timers((timer) => this.step((process) => process.onTimer?.(this, timer)));
   }
 
+  /** Why the process cannot serve clients although it runs; "" if it can. */
+  get fault(): string {
+    return this.stall.fault;
+  }
+
   /** Recovers one record of the log. Call before {@link start}. */
   recover(record: V["Record"]): void {
     this.options.process.recover?.(record);
@@ -118,6 +127,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   start(): void {
     if (this.stopped) return;
     this.running = true;
+    this.stall.start(
+      () => this.places.length > 0,
+      () => this.options.onFault?.(),
+    );
     this.step((process) => process.onStart(this));
   }
 
@@ -126,6 +139,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.running = false;
     this.stopped = true;
     this.timers.clear();
+    this.stall.stop();
     this.held.clear();
     this.waiting.length = 0;
   }
@@ -185,6 +199,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     if (count === 0 || this.stopped) return;
     places.splice(0, count);
     this.durable += count;
+    this.stall.progress();
     this.busy = true;
     this.release();
     this.end();

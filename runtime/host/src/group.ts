@@ -72,7 +72,7 @@ export interface Member {
 type GroupDriver<Result> = Pick<
   Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>,
   "request" | "now"
->;
+> & { readonly fault?: string };
 
 /** The simulator compares the states of services itself, so its replicas have no fault. */
 type GroupReplica<Result> = Replica<VirtualLogVocabulary, Result> & { readonly fault?: string };
@@ -137,9 +137,9 @@ export class Group<Result> {
     return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
   }
 
-  /** Why the state on this node must not be shown to clients; "" if it may. Commands and reads are rejected meanwhile. */
+  /** Why this node must send its clients to others; "" if it may serve them. Its state is wrong, or its disk hangs. */
   get fault(): string {
-    return this.replica.fault ?? "";
+    return this.replica.fault || (this.driver.fault ?? "");
   }
 
   /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
@@ -334,11 +334,11 @@ export class Group<Result> {
 
   /**
    * Opens the present state on this node, from which the group of another cluster can begin.
-   * @throws HostError `rejected` if it has a {@link fault}.
+   * @throws HostError `rejected` if it is wrong.
    */
   openState(): OpenGroupState {
-    if (this.fault !== "")
-      throw new HostError({ code: "rejected", reason: this.fault, definite: true });
+    const { fault: reason = "" } = this.replica;
+    if (reason !== "") throw new HostError({ code: "rejected", reason, definite: true });
     return groupState(this.id, this.name, this.replica, this.generation);
   }
 

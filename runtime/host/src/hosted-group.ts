@@ -98,6 +98,13 @@ export function hostGroup<Result>(
     logger.error({ err: error }, "a call or a listener failed");
   };
   const repeated = new PeerWarnings((_type, text, fact) => logger.info(fact, text));
+  const onFault = (isPermanent: boolean): void => {
+    const { fault: reason } = group;
+    group.emit({ type: "fault", reason, isPermanent });
+    if (isPermanent) node.onFatal(new HostError({ code: "halted", group: name, reason }));
+    else if (reason === "") logger.info("serves clients again");
+    else logger.error(`serves no client: ${reason}`);
+  };
   const hosted = new HostedProcess<GroupVocabulary<Result>>({
     self: node.self,
     group: id,
@@ -111,13 +118,10 @@ export function hostGroup<Result>(
     turn: node.turn,
     onOutput: (output: ReplicaOutput) => {
       if (output.type === "configuration") node.onMembers(output.committed);
-      group.emit(output);
-      if (output.type !== "fault") return;
-      if (output.isPermanent)
-        node.onFatal(new HostError({ code: "halted", group: name, reason: output.reason }));
-      else if (output.reason === "") logger.info("serves clients again");
-      else logger.error(`serves no client: ${output.reason}`);
+      if (output.type === "fault") onFault(output.isPermanent);
+      else group.emit(output);
     },
+    onFault: () => onFault(false),
     onNote: (note) => {
       const fact = note.type === "log" ? note.note : note;
       node.metrics.noted(name, fact.type);

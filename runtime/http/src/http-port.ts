@@ -40,8 +40,9 @@ export class HttpPort {
     return this.port.listen(address);
   }
 
-  async close(): Promise<void> {
+  /** Stops listening. Running requests may end within `graceMs`, then connections are cut. */
+  async close(graceMs: number = 0): Promise<void> {
+    await this.port.close(graceMs);
     this.connections.close();
-    await this.port.close();
   }
 }

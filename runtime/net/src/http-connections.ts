@@ -50,6 +50,8 @@ export class HttpConnections {
   private readonly server: Server;
   private readonly warnings: PeerWarnings | undefined;
   private readonly open = new Map<Socket, Incoming>();
+  private readonly latest = new WeakMap<Socket, ServerResponse>();
+  private isDraining = false;
   private readonly pipelined = new WeakMap<Socket, number>();
 
   constructor(options: HttpOptions) {
@@ -65,6 +67,8 @@ export class HttpConnections {
     };
     this.server = createServer(limits, (request, response) => {
       this.open.get(request.socket)?.handshakeDone();
+      this.latest.set(request.socket, response);
+      if (this.isDraining) response.shouldKeepAlive = false;
       const fail = (error: unknown): void => {
         warnings?.warn(endpoint(request.socket), "a request could not be handled", error);
         response.destroy();
@@ -102,7 +106,7 @@ export class HttpConnections {
     const { socket } = connection;
     this.open.set(socket, connection);
     socket.once("close", () => this.open.delete(socket));
-    connection.onDrain = () => this.server.closeIdleConnections();
+    connection.onDrain = () => this.drain(socket);
     if (first !== undefined && first.length > 0) socket.unshift(first);
     this.server.emit("connection", socket);
     socket.resume();
@@ -112,6 +116,14 @@ export class HttpConnections {
   close(): void {
     this.server.close();
     for (const socket of this.open.keys()) socket.destroy();
+  }
+
+  /** Closes a connection now if it is idle, and otherwise after its last response. */
+  private drain(socket: Socket): void {
+    const response = this.latest.get(socket);
+    if (response !== undefined) response.shouldKeepAlive = false;
+    if (!this.isDraining) this.server.closeIdleConnections();
+    this.isDraining = true;
   }
 
   /** Handles a pipelined request when the responses before it are sent. Otherwise a few bytes could order gigabytes. */

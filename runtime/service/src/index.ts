@@ -1,4 +1,5 @@
 export { type Clock, systemClock } from "./clock.ts";
+export { drain } from "./drain.ts";
 export { type ExpiringGroup, type ExpiringSet, Expiry } from "./expiry.ts";
 export {
   type CallableGroup,

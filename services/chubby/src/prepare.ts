@@ -21,7 +21,8 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
   const names = new NameServer(cell, () => group.fault !== "");
   return {
     listen: async () => ({ dns: await names.listen(host.listenAt("dns")) }),
-    close: async () => {
+    close: async (graceMs) => {
+      await server.drain(graceMs);
       server.close();
       await names.close();
     },

@@ -41,7 +41,7 @@ function prepareDevelopment(
       });
       return { ethereum: await chain.listen(listenAt("ethereum")) };
     },
-    close: async () => chain?.close(),
+    close: async (graceMs) => chain?.close(graceMs),
     stats: () => chain?.stats() ?? {},
     operations: ethereumOperations(() => chain?.inspection),
   };
@@ -83,7 +83,7 @@ async function prepareNetwork(
   });
   return {
     listen: async () => ({ ethereum: await chain.listen(listenAt("ethereum")) }),
-    close: () => chain.close(),
+    close: (graceMs) => chain.close(graceMs),
     stats: () => chain.stats(),
     stall: () => {
       const { secondsSinceBlock: seconds = 0 } = chain.stats();

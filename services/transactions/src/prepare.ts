@@ -45,7 +45,7 @@ export function prepare(
       return { ...(bound && { keyspaces: bound }), ...Object.fromEntries(ports) };
     },
     close: async (graceMs) => {
-      await server.close();
+      await server.close(graceMs);
       await Promise.all(Array.from(spaces.values(), (space) => space.close(graceMs)));
     },
     stats: () => server.stats(),

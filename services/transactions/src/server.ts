@@ -29,6 +29,7 @@ import type { Group, Node } from "@quorate/host";
 import type { Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";
 
+import { Admission } from "./coordinator/admission.ts";
 import { clientRoutes } from "./coordinator/client-routes.ts";
 import { withoutForeignBranches } from "./coordinator/foreign-branches.ts";
 import { GroupReplica } from "./coordinator/group-replica.ts";
@@ -73,6 +74,7 @@ export class TransactionServer {
   private readonly coordinator: Coordinator;
   private readonly participants: Participants;
   private readonly recovery: Recovery;
+  private readonly admission: Admission;
   private readonly ticker: NodeJS.Timeout;
   private readonly metrics: TransactionMetrics;
 
@@ -111,7 +113,8 @@ export class TransactionServer {
     });
     this.ticker = setInterval(() => this.recovery.tick(), recoveryMs / 4).unref();
     this.metrics = new TransactionMetrics(node.metrics.registry, this.coordinator, this.recovery);
-    this.routes = clientRoutes(this.coordinator, keyspaces, denialOf, () => options.group.fault);
+    this.admission = new Admission(() => group.fault);
+    this.routes = this.admission.guard(clientRoutes(this.coordinator, keyspaces, denialOf));
   }
 
   /** Counters for the status of the node. */
@@ -276,7 +279,9 @@ export class TransactionServer {
     }
   }
 
-  async close(): Promise<void> {
+  /** Rejects new requests of clients, and answers running ones within `graceMs`. */
+  async close(graceMs: number = 0): Promise<void> {
+    await this.admission.close(graceMs);
     clearInterval(this.ticker);
     this.replica.close();
     this.metrics.close();

@@ -2,13 +2,24 @@
 
 import assert from "node:assert/strict";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
 import { works } from "../etcd/checks.ts";
-import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import {
+  type Cluster,
+  type ClusterOptions,
+  type NodeName,
+  withCluster,
+} from "@quorate/testkit/cluster";
 import { mountFreezable, moveToDisk } from "./disk.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
+import { Transactions } from "@quorate/transactions/client";
+import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
+import { connect } from "../etcd/client.ts";
+import { post, zookeeperAt } from "./requests.ts";
+
+type Freezable = NonNullable<ReturnType<typeof mountFreezable>>;
 
 /** The status of `/health` at the http port and at the etcd port, with the reasons. */
 async function health(cluster: Cluster, name: NodeName): Promise<readonly string[]> {
@@ -20,10 +31,14 @@ async function health(cluster: Cluster, name: NodeName): Promise<readonly string
   return Promise.all(answers);
 }
 
-test("a voter with a disk that hangs is not part of a quorum, and both health checks name the disk", async (t) => {
-  await withCluster({}, async (cluster) => {
-    const leader = await cluster.leader();
-    const victim = cluster.others(leader)[0]!;
+/** Runs `body` with a follower on a disk that it can freeze. */
+function withFreezable(
+  t: TestContext,
+  options: ClusterOptions,
+  body: (cluster: Cluster, victim: NodeName, disk: Freezable) => Promise<void>,
+): Promise<void> {
+  return withCluster(options, async (cluster) => {
+    const victim = cluster.others(await cluster.leader())[0]!;
     const dataDir = cluster.dataDir(victim);
     await cluster.process(victim).killed();
     const image = path.join(cluster.directory, "image");
@@ -31,22 +46,58 @@ test("a voter with a disk that hangs is not part of a quorum, and both health ch
     if (disk === undefined) return t.skip("this user may not mount a disk");
     try {
       await cluster.start(victim);
-      disk.freeze();
-      await works(cluster, leader);
-      await until("both ports report the disk", async () => {
-        const hangs = `the disk of ${dataDir} has not completed a write for`;
-        const answers = await health(cluster, victim);
-        return answers.every((answer) => answer.startsWith("503") && answer.includes(hangs));
-      });
-      const { stdout } = await quorate("status", ...cluster.endpointsFor("status"));
-      assert.match(stdout, /2 of 3 voters available/);
-      disk.thaw();
-      await cluster.serving(victim);
-      for (const answer of await health(cluster, victim)) assert.match(answer, /^200/);
+      await body(cluster, victim, disk);
     } finally {
       disk.thaw();
       await cluster.process(victim).killed();
       disk.unmount();
     }
   });
-});
+}
+
+test("a voter with a disk that hangs is not part of a quorum, and both health checks name the disk", (t) =>
+  withFreezable(t, {}, async (cluster, victim, disk) => {
+    disk.freeze();
+    await works(cluster, await cluster.leader());
+    await until("both ports report the disk", async () => {
+      const hangs = `the disk of ${cluster.dataDir(victim)} has not completed a write for`;
+      const answers = await health(cluster, victim);
+      return answers.every((answer) => answer.startsWith("503") && answer.includes(hangs));
+    });
+    const { stdout } = await quorate("status", ...cluster.endpointsFor("status"));
+    assert.match(stdout, /2 of 3 voters available/);
+    disk.thaw();
+    await cluster.serving(victim);
+    for (const answer of await health(cluster, victim)) assert.match(answer, /^200/);
+  }));
+
+test("a member with a disk that hangs sends its clients away, and serves again afterwards", (t) =>
+  withFreezable(t, { services: "etcd,zookeeper,transactions" }, async (cluster, victim, disk) => {
+    const other = cluster.others(victim)[0]!;
+    const etcd = connect(cluster.etcd(victim));
+    const transactions = new Transactions({ endpoints: [cluster.http(other)] });
+    t.after(() => Promise.all([etcd.close(), transactions.close()]));
+    const watch = await etcd.watch().key("a").create();
+    let reason = "";
+    watch.on("disconnected", (error) => (reason ||= error.message)).on("error", () => {});
+    const session = await zookeeperAt(t, cluster, victim);
+    const committed = () => post(`${cluster.http(victim)}/transactions/committed`, { key: "a" });
+
+    disk.freeze();
+    await zookeeperAt(t, cluster, other);
+    await transactions.run((tx) => tx.keyspace("etcd").put("b", "1"), { key: "a" });
+    await until("the watch and the connection end", () => reason !== "" && session.isClosed);
+    assert.match(reason, /the disk of this node/);
+    await assert.rejects(etcd.get("a").exec(), /the disk of this node/);
+    await assert.rejects(RawClient.connect(t, cluster.base(victim) + 3, { host: cluster.host }));
+    await until("transactions are refused", () =>
+      committed().then(
+        () => false,
+        (error) => /the disk/.test(String(error)),
+      ),
+    );
+
+    disk.thaw();
+    await cluster.serving(victim);
+    await Promise.all([works(cluster, victim), zookeeperAt(t, cluster, victim), committed()]);
+  }));

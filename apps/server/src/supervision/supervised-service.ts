@@ -95,8 +95,10 @@ export class SupervisedService {
     this.restarting = this.restart(isPermanent);
   }
 
-  async close(graceMs: number): Promise<void> {
+  /** @param usersClosed - The service serves until then. */
+  async close(graceMs: number, usersClosed: Promise<unknown>): Promise<void> {
     this.stopping.abort();
+    await usersClosed;
     // A restart that waits for its service to serve ends when that is closed.
     await this.service?.close(graceMs);
     await this.restarting;

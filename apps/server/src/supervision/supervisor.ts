@@ -107,9 +107,14 @@ export class Supervisor {
   }
 
   async close(graceMs: number): Promise<void> {
-    const closed = Array.from(this.all.values(), (service) => service.close(graceMs));
+    const closed = new Map<SupervisedService, Promise<void>>();
+    // A service serves until the running calls of its users have ended, which come after it.
+    for (const [name, service] of [...this.all].toReversed()) {
+      const users = [...this.users.get(name)!].map((user) => closed.get(user) ?? Promise.resolve());
+      closed.set(service, service.close(graceMs, Promise.allSettled(users)));
+    }
     this.onStarted();
-    await Promise.all(closed);
+    await Promise.all(closed.values());
   }
 
   private supervise(definition: Service): SupervisedService {

@@ -4,9 +4,11 @@
  */
 
 import type { Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import {
   type Clock,
+  drain,
   GroupCalls,
   type HeldLock,
   LISTED_LOCKS,
@@ -51,6 +53,8 @@ interface PendingCall {
   readonly open: Set<number> | undefined;
   /** Reserved in the quota. */
   readonly bytes: number;
+  /** Other calls may wait without a limit. */
+  readonly isShort: boolean;
   readonly onAnswer: (answer: Answer) => void;
 }
 
@@ -76,6 +80,7 @@ export class ChubbyServer {
   private lastCall = 0;
   private effects: Effect[] = [];
   private isPerforming = false;
+  private isDraining = false;
 
   constructor(options: ChubbyServerOptions) {
     const { group, cell, clock = systemClock, settings = SESSION_DEFAULTS, timeoutMs } = options;
@@ -139,6 +144,16 @@ export class ChubbyServer {
     return new Promise((resolve) => this.ask({ type: "break", path }, undefined, resolve));
   }
 
+  /** Sends clients with new calls to another node, and answers running calls within `graceMs`. */
+  async drain(graceMs: number): Promise<void> {
+    this.isDraining = true;
+    const isBusy = (): boolean => [...this.pending.values()].some(({ isShort }) => isShort);
+    await drain(() => this.calls.size > 0 || isBusy(), graceMs);
+    this.run((step) => this.server.onRole(step, false));
+    // The last answers leave at the end of this turn.
+    await nextTurn();
+  }
+
   close(): void {
     for (const close of this.closing) close();
     this.calls.close();
@@ -150,6 +165,9 @@ export class ChubbyServer {
     return (body, caller, reply) => {
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
+      // A running write may wait for a KeepAlive that acknowledges an invalidation.
+      if (this.isDraining && call.type !== "keepAlive")
+        return reply(responseTo({ type: "notMaster" }));
       if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
       this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
     };
@@ -185,7 +203,8 @@ export class ChubbyServer {
     open?.add(id);
     const bytes = growthBy(call);
     this.quota.reserve(bytes);
-    this.pending.set(id, { open, bytes, onAnswer });
+    const isShort = call.type !== "keepAlive" && call.type !== "acquire";
+    this.pending.set(id, { open, bytes, isShort, onAnswer });
     this.run((step) => this.server.onCall(step, id, call));
   }
 

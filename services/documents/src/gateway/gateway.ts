@@ -67,8 +67,7 @@ export class DocumentGateway {
       this.rooms.onUpdate(name, update);
     };
     const stopListening = group.listen(({ type }) => {
-      // New clients wait for a read, which the replica rejects meanwhile.
-      if (type === "fault" && group.fault !== "") this.sendAway("the state of this node differs");
+      if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
       if (type !== "restored") return;
       this.bytes = documents.bytes;
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
@@ -88,6 +87,7 @@ export class DocumentGateway {
     const { rooms, editing, calls } = this;
     const connection = new Connection({ ...this.options, socket, rooms, editing, calls, schema });
     this.connections.set(socket, connection);
+    if (this.options.group.fault !== "") socket.close(CLOSE.tryLater, this.options.group.fault);
     return connection;
   }
 

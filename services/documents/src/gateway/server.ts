@@ -10,7 +10,7 @@ import type { Driver, Group, ServiceNode } from "@quorate/host";
 import type { AcceptUpgrade } from "@quorate/http";
 import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
-import { systemClock } from "@quorate/service";
+import { drain, systemClock } from "@quorate/service";
 
 import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
@@ -136,10 +136,7 @@ export class DocumentServer {
   /** Waits for edits that are being stored, then sends the clients to other nodes. */
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;
-    const deadline = performance.now() + graceMs;
-    while (this.gateway.editing.isBusy && performance.now() < deadline) {
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+    await drain(() => this.gateway.editing.isBusy, graceMs);
     this.gateway.close();
     this.stopPinging();
     this.metrics.close();

@@ -1,7 +1,7 @@
 /**
  * Registers the methods of etcd's services. Clients can require a leader (metadata `hasleader:
  * true`). Then calls fail while this member has no leader, and streams end after some time without
- * one, so that clients try another member. While the state of this member has a fault,
+ * one, so that clients try another member. While this member has a fault,
  * all calls fail. Malformed requests are rejected here, too.
  */
 
@@ -26,6 +26,7 @@ export interface StreamHandler extends CallHandler {
 
 /** etcd's message while there is no leader. */
 const NO_LEADER = "etcdserver: no leader";
+const STOPPED = "etcdserver: server stopped";
 /** Number of ticks without a leader after which streams end, as in etcd. */
 const PATIENCE = 3;
 
@@ -37,9 +38,10 @@ export class LeaderGate {
   /** Why no call is served; "" if they are. */
   private fault = "";
   /** Open streams; ended ones stay until the next tick. */
-  private readonly streams = new Map<ServerCall, StreamHandler>();
+  private readonly streams = new Map<ServerCall, Pick<StreamHandler, "end">>();
   private readonly stopWatching: () => void;
   private leaderless = 0;
+  private isDraining = false;
 
   /** @param tickMs - A third of the time after which streams without a leader end. */
   constructor(server: Router, hasLeader: () => boolean, tickMs: number, clock: Clock) {
@@ -60,9 +62,24 @@ export class LeaderGate {
     });
   }
 
+  /** Registers a call that may wait without a limit, such as for a lock. It ends when streams do. */
+  waiting(path: string, handler: UnaryHandler): void {
+    this.unary(path, (call, message) => {
+      if (this.isDraining) return call.finish(Status.unavailable, STOPPED);
+      const end = (reason: string): void => {
+        const { onCancel } = call;
+        call.finish(Status.unavailable, reason);
+        onCancel?.();
+      };
+      this.streams.set(call, { end });
+      handler(call, message);
+    });
+  }
+
   stream(path: string, open: (call: ServerCall) => StreamHandler): void {
     this.server.stream(path, (call) => {
-      if (this.refuses(call)) return refused;
+      if (this.isDraining) call.finish(Status.unavailable, STOPPED);
+      if (this.isDraining || this.refuses(call)) return refused;
       const handler = open(call);
       this.streams.set(call, handler);
       return handler;
@@ -72,13 +89,22 @@ export class LeaderGate {
   /** Ends all streams and rejects all calls, until `fault` is "" again. */
   onFault(fault: string): void {
     this.fault = fault && `etcdserver: this member serves no client: ${fault}`;
-    if (fault === "") return;
-    for (const [call, handler] of this.streams) if (!call.done) handler.end(this.fault);
-    this.streams.clear();
+    if (fault !== "") this.endStreams(this.fault);
+  }
+
+  /** Ends all streams and rejects new ones, since they would outlast a planned stop. Other calls are still served. */
+  drain(): void {
+    this.isDraining = true;
+    this.endStreams(STOPPED);
   }
 
   close(): void {
     this.stopWatching();
+    this.streams.clear();
+  }
+
+  private endStreams(message: string): void {
+    for (const [call, handler] of this.streams) if (!call.done) handler.end(message);
     this.streams.clear();
   }
 

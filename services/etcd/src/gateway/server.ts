@@ -3,7 +3,7 @@
  * and pending calls, but no data.
  */
 
-import { type Clock, systemClock } from "@quorate/service";
+import { type Clock, drain, systemClock } from "@quorate/service";
 import {
   type CallObserver,
   GrpcServer,
@@ -166,13 +166,15 @@ export class EtcdServer {
     return this.http.listenForMetrics(address, tls);
   }
 
-  /** Rejects new calls, lets running ones finish for `graceMs`, then closes. */
+  /** Sends clients away, answers the calls that they have sent within `graceMs`, then closes. */
   async close(graceMs: number): Promise<void> {
     this.health.set("", Health.notServing);
     this.compaction?.close();
     const closed = this.server.close(graceMs);
+    this.core.gate.drain();
+    // Commands may outlast their calls, such as the release of a place in a lock's queue.
+    await Promise.all([closed, drain(() => this.core.pending > 0, graceMs)]);
     this.core.close();
-    await closed;
     await this.http.close();
     this.tokens.close();
     await this.passwords.close();

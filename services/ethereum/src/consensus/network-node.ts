@@ -209,7 +209,10 @@ export class NetworkNode {
       onBug: (method, error) => host.logger.error({ err: error, method }, "a call has failed"),
     });
     this.inform();
-    this.repeating = setInterval(() => this.inform(), ENVIRONMENT_MS);
+    this.repeating = setInterval(() => {
+      this.inform();
+      this.endpoint?.setFault(this.consensus.fault);
+    }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
     await this.caughtUp(client);
     return this.endpoint.listen(address);
@@ -271,12 +274,12 @@ export class NetworkNode {
     return { ownPower, neededPower: total - Math.floor(mayFail) };
   }
 
-  async close(): Promise<void> {
+  async close(graceMs: number = 0): Promise<void> {
     this.isClosed = true;
     clearInterval(this.repeating);
     clearTimeout(this.awaitingClock);
     await this.miner.close();
-    await this.endpoint?.close();
+    await this.endpoint?.close(graceMs);
     // Outputs of the engine wait for the data, which was never opened otherwise.
     if (this.open === undefined) return;
     await this.link.close();

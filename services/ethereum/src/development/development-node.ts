@@ -104,9 +104,9 @@ export class DevelopmentNode {
     return { height, transactionsWaiting: pool.size, subscribers: this.endpoint.connections };
   }
 
-  async close(): Promise<void> {
+  async close(graceMs: number = 0): Promise<void> {
     this.chain.close();
-    await this.endpoint.close();
+    await this.endpoint.close(graceMs);
     await this.client.close();
   }
 }

@@ -57,10 +57,15 @@ export class Endpoint {
     return this.server.listen(address);
   }
 
-  async close(): Promise<void> {
+  /** See {@link RpcServer.setFault}. */
+  setFault(fault: string): void {
+    this.server.setFault(fault);
+  }
+
+  async close(graceMs: number = 0): Promise<void> {
     this.metrics?.close();
+    await this.server.close(graceMs);
     this.filters.close();
-    await this.server.close();
   }
 
   private observe(registry: Registry, { client }: RpcNode): SampledMetrics {

@@ -38,6 +38,8 @@ const IN_FLIGHT = 100;
  * makes the request fail.
  */
 const KEEP_ALIVE_MS = 75_000;
+/** The status code of WebSocket for a server that cannot serve now. */
+const TRY_LATER = 1013;
 
 export class RpcServer {
   private readonly options: RpcServerOptions;
@@ -46,6 +48,10 @@ export class RpcServer {
   private readonly pages: AllowedPages;
   private readonly unread = new UnreadResponses();
   private readonly sockets: WebSocketPort;
+  /** Each closes a WebSocket connection after the responses to its running calls. */
+  private readonly clients = new Set<(reason: string) => void>();
+  /** Why no call is served; "" if they are. */
+  private fault = "";
 
   constructor(options: RpcServerOptions) {
     this.options = options;
@@ -77,9 +83,18 @@ export class RpcServer {
     return this.port.listen(address);
   }
 
-  async close(): Promise<void> {
+  /** Sends the clients to other nodes until it is called with "". */
+  setFault(fault: string): void {
+    this.fault = fault;
+    if (fault !== "") for (const leave of this.clients) leave(fault);
+  }
+
+  /** Stops listening, and answers running calls within `graceMs`. */
+  async close(graceMs: number = 0): Promise<void> {
+    const closed = this.port.close(graceMs);
+    for (const leave of this.clients) leave("this node is stopping");
+    await closed;
     this.sockets.terminate();
-    await this.port.close();
   }
 
   private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -100,6 +115,7 @@ export class RpcServer {
       response.setHeader("Access-Control-Max-Age", "600");
       return end(response, 204, "");
     }
+    if (this.fault !== "") return end(response, 503, `${this.fault}\n`);
     if (method !== "POST") return end(response, 200, "");
     const text = await readText(request, REQUEST_BYTES);
     if (typeof text !== "string") {
@@ -124,7 +140,15 @@ export class RpcServer {
     const send = (text: string): void => socket.write(textFrame(text));
     const subscriptions = new Subscriptions(client, send, this.subscribed);
     let running = 0;
+    let farewell = "";
+    const leave = (reason: string): void => {
+      farewell = reason;
+      if (running === 0 || this.fault !== "") socket.close(TRY_LATER, reason);
+    };
+    if (this.fault !== "") return leave(this.fault);
+    this.clients.add(leave);
     const answer = async (request: string): Promise<void> => {
+      if (farewell !== "") return;
       running++;
       if (running >= IN_FLIGHT) connection.pause();
       let onAnswered = (): void => {};
@@ -134,10 +158,14 @@ export class RpcServer {
       if (connection.isPaused) connection.resume();
       if (response !== undefined) send(response);
       onAnswered();
+      if (farewell !== "") leave(farewell);
     };
     // ws passes text as a Buffer by default.
     connection.on("message", (data: Buffer) => void answer(data.toString("utf8")));
-    connection.on("close", () => subscriptions.close());
+    connection.on("close", () => {
+      this.clients.delete(leave);
+      subscriptions.close();
+    });
   }
 }
 

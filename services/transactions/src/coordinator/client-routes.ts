@@ -76,13 +76,11 @@ const commitAllSchema = v.strictObject({
 /**
  * @param keyspaces - With all their branches, also those of other clusters.
  * @param denialOf - The reason why a client is not an operator. Only operators may read the addresses of participants.
- * @param faultOf - Why the ledger of this node must not be used; "" if it may.
  */
 export function clientRoutes(
   coordinator: Coordinator,
   keyspaces: ReadonlyMap<string, Keyspace>,
   denialOf: OperatorDenial,
-  faultOf: () => string,
 ): ReadonlyMap<string, Route> {
   const { ledger } = coordinator;
   const known = keyspaceName(keyspaces);
@@ -126,7 +124,7 @@ export function clientRoutes(
     ],
     ...branchRoutes(ledger, keyspaces),
   ]);
-  return new Map(Array.from(routes, ([path, route]) => [path, forLedger(ledger, faultOf, route)]));
+  return new Map(Array.from(routes, ([path, route]) => [path, forLedger(ledger, route)]));
 }
 
 /** The description of the cluster: as this node has it, and with all changes before the request. */
@@ -198,14 +196,9 @@ function branchRoutes(
   ];
 }
 
-/** Rejects requests that name another ledger, and all while this one has a fault. */
-function forLedger(
-  ledger: Pick<Coordinator["ledger"], "name">,
-  faultOf: () => string,
-  route: Route,
-): Route {
+/** Rejects requests that name another ledger. */
+function forLedger(ledger: Pick<Coordinator["ledger"], "name">, route: Route): Route {
   const answer: Route["answer"] = (request) => {
-    if (faultOf() !== "") return json(503, { error: faultOf(), code: "unavailable" });
     const wanted = request.headers[LEDGER_HEADER] ?? ledger.name;
     if (wanted === ledger.name) return route.answer(request);
     return ledger.name === ""

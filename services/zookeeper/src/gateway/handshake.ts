@@ -59,6 +59,7 @@ export function openSession(
   const { server, minSessionMs, maxSessionMs, localSessions, randomBytes } = settings;
   const { lastZxid, session, password, acceptsReadOnly } = handshake;
   const timeoutMs = Math.min(Math.max(handshake.timeoutMs, minSessionMs), maxSessionMs);
+  if (tree.hasFault) return onOpened(undefined);
   // A leader may have been elected since the last check.
   if (tree.isCutOff) tree.checkLeader();
   if (tree.isCutOff) {

@@ -119,11 +119,11 @@ export class ZooKeeperServer {
     this.metrics.push(registerMetrics(registry, () => this.view));
   }
 
-  /** Ends all connections; sessions continue and can be resumed at another server. */
+  /** Answers running requests within `graceMs`, and ends all connections; sessions continue and can be resumed at another server. */
   async close(graceMs: number = 0): Promise<void> {
     for (const unregister of this.metrics.splice(0)) unregister();
-    this.gateway.close();
     await Promise.all(this.ports.map((port) => port.close(graceMs)));
+    this.gateway.close();
   }
 
   private start(): void {

@@ -54,7 +54,7 @@ export class ElectionService {
 
   register(gate: LeaderGate): void {
     const path = (method: string): string => `/v3electionpb.Election/${method}`;
-    gate.unary(path("Campaign"), (call, message) => this.campaign(call, message));
+    gate.waiting(path("Campaign"), (call, message) => this.campaign(call, message));
     gate.unary(path("Proclaim"), (call, message) => this.proclaim(call, message));
     gate.unary(path("Resign"), (call, message) => this.resign(call, message));
     gate.unary(path("Leader"), (call, message) => this.leader(call, message));

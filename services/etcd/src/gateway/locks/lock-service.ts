@@ -31,7 +31,7 @@ export class LockService {
   }
 
   register(gate: LeaderGate): void {
-    gate.unary("/v3lockpb.Lock/Lock", (call, message) => this.lock(call, message));
+    gate.waiting("/v3lockpb.Lock/Lock", (call, message) => this.lock(call, message));
     gate.unary("/v3lockpb.Lock/Unlock", (call, message) => this.unlock(call, message));
   }
 
