@@ -5,7 +5,7 @@ import { TAG } from "../../../services/etcd/dist/state/commands.js";
 import { EtcdStore } from "../../../services/etcd/dist/state/store.js";
 
 const store = EtcdStore.prototype;
-const { apply, versionOf } = Object.getOwnPropertyDescriptors(store);
+const { applyInSlices, versionOf } = Object.getOwnPropertyDescriptors(store);
 
 /** Lets the commands for users and roles need this version. */
 function requireForAuth(version) {
@@ -24,9 +24,9 @@ const releases = {
   },
   /** Stores a wrong value. */
   faulty() {
-    store.apply = function (command, at) {
+    store.applyInSlices = function (command) {
       const text = Buffer.from(command).toString("latin1").replace("right", "wrong");
-      return apply.value.call(this, Buffer.from(text, "latin1"), at);
+      return applyInSlices.value.call(this, Buffer.from(text, "latin1"));
     };
   },
 };

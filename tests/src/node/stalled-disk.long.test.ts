@@ -16,7 +16,6 @@ import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 import { Transactions } from "@quorate/transactions/client";
 import { RawClient } from "../../../services/zookeeper/dist/gateway/server.fixture.js";
-import { connect } from "../etcd/client.ts";
 import { post, zookeeperAt } from "./requests.ts";
 
 type Freezable = NonNullable<ReturnType<typeof mountFreezable>>;
@@ -74,21 +73,22 @@ test("a voter with a disk that hangs is not part of a quorum, and both health ch
 test("a member with a disk that hangs sends its clients away, and serves again afterwards", (t) =>
   withFreezable(t, { services: "etcd,zookeeper,transactions" }, async (cluster, victim, disk) => {
     const other = cluster.others(victim)[0]!;
-    const etcd = connect(cluster.etcd(victim));
     const transactions = new Transactions({ endpoints: [cluster.http(other)] });
-    t.after(() => Promise.all([etcd.close(), transactions.close()]));
-    const watch = await etcd.watch().key("a").create();
-    let reason = "";
-    watch.on("disconnected", (error) => (reason ||= error.message)).on("error", () => {});
+    t.after(() => transactions.close());
+    const [etcd, key] = [`${cluster.etcd(victim)}/v3`, btoa("a")];
+    const body = JSON.stringify({ create_request: { key } });
+    const watch = await fetch(`http://${etcd}/watch`, { method: "POST", body });
+    let events = "";
+    void watch.text().then((text) => (events = text), String);
     const session = await zookeeperAt(t, cluster, victim);
     const committed = () => post(`${cluster.http(victim)}/transactions/committed`, { key: "a" });
 
     disk.freeze();
     await zookeeperAt(t, cluster, other);
     await transactions.run((tx) => tx.keyspace("etcd").put("b", "1"), { key: "a" });
-    await until("the watch and the connection end", () => reason !== "" && session.isClosed);
-    assert.match(reason, /the disk of this node/);
-    await assert.rejects(etcd.get("a").exec(), /the disk of this node/);
+    await until("the watch and the connection end", () => events !== "" && session.isClosed);
+    assert.match(events, /the disk of this node/);
+    await assert.rejects(post(`${etcd}/kv/range`, { key }), /the disk of this node/);
     await assert.rejects(RawClient.connect(t, cluster.base(victim) + 3, { host: cluster.host }));
     await until("transactions are refused", () =>
       committed().then(

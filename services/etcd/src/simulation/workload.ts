@@ -1,5 +1,6 @@
 /** The gateways and the clients of one run. */
 
+import { Slices } from "@quorate/consensus";
 import type { NodeId, Random } from "@quorate/kernel";
 import {
   type GatewayHost,
@@ -140,8 +141,8 @@ class ObservedStore extends EtcdStore {
     this.observer = observer;
   }
 
-  override apply(command: Uint8Array): EtcdResult {
-    const result = super.apply(command);
+  override applyInSlices(command: Uint8Array): EtcdResult {
+    const result = Slices.finish(super.applyInSlices(command));
     this.observer.onApplied(this, command, result);
     return result;
   }

@@ -11,7 +11,11 @@ async function serve(t: TestContext) {
   const running: (() => void)[] = [];
   const answer = (text: string) => new Promise((resolve) => running.push(() => resolve(text)));
   // Calls without subscriptions use nothing else.
-  const options = { dispatcher: { answer }, client: {}, origins: [] } as unknown as RpcServerOptions;
+  const options = {
+    dispatcher: { answer },
+    client: {},
+    origins: [],
+  } as unknown as RpcServerOptions;
   const server = new RpcServer(options);
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 });
   t.after(() => server.close());

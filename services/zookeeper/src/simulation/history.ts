@@ -3,7 +3,7 @@
  * each zxid, with which replicas and replies are compared.
  */
 
-import type { Applied } from "@quorate/consensus";
+import { type Applied, Slices } from "@quorate/consensus";
 import type { ServiceRun } from "@quorate/simulation";
 
 import { decodeServerCommand, LoggedRequest, REQUEST } from "../state/commands.ts";
@@ -158,9 +158,9 @@ export class History {
 /** The production store, which reports each command to the history. */
 export function observedStore(history: History): ZooKeeperStore {
   const store = new ZooKeeperStore();
-  const apply = store.apply.bind(store);
-  store.apply = (command: Uint8Array, at: Applied) => {
-    const result = apply(command, at);
+  const apply = store.applyInSlices.bind(store);
+  store.applyInSlices = (command: Uint8Array, at: Applied) => {
+    const result = Slices.finish(apply(command, at));
     history.onApplied(store, command, result);
     return result;
   };
