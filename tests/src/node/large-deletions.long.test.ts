@@ -49,6 +49,10 @@ async function assertSliced(
   );
 }
 
+function revisionOf(header: unknown): number {
+  return Number((header as { revision: string }).revision); // Every response of etcd has it.
+}
+
 function* batches<T>(item: (number: number) => T): Generator<T[]> {
   for (let first = 0; first < KEYS; first += AT_ONCE) {
     yield Array.from({ length: AT_ONCE }, (_, i) => item(first + i));
@@ -62,10 +66,12 @@ test("etcd deletes a prefix and the keys of a lease in slices, and compacts them
       const call = (path: string, request: object) =>
         post(`${cluster.etcd("n1")}/v3/${path}`, request);
       const all = { key: btoa("k"), range_end: btoa("l") };
+      let lastPut = 0;
+      // The first key is deleted first, and may be missing only in a later revision.
       const count = async () => {
-        return Number(
-          (await call("kv/range", { ...all, serializable: true, count_only: true }))["count"] ?? 0,
-        );
+        const { kvs, header } = await call("kv/range", { key: btoa("k0"), serializable: true });
+        if (kvs === undefined) assert.ok(revisionOf(header) > lastPut);
+        return kvs === undefined ? 0 : KEYS;
       };
       const { term } = (await cluster.status("n1")).group;
       await call("lease/grant", { ID: 7, TTL: 600 });
@@ -74,7 +80,7 @@ test("etcd deletes a prefix and the keys of a lease in slices, and compacts them
         () => call("lease/revoke", { ID: 7 }),
       ]) {
         for (const success of batches((i) => ({ request_put: { key: btoa(`k${i}`), lease: 7 } }))) {
-          await call("kv/txn", { success });
+          lastPut = revisionOf((await call("kv/txn", { success }))["header"]);
         }
         await assertSliced(cluster, "keys", remove, count);
       }

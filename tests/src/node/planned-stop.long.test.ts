@@ -28,7 +28,8 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
     const [http, json] = [cluster.http(name), `${cluster.etcd(name)}/v3`];
     const etcd = connect(cluster.etcd(name));
     const transactions = new Transactions({ endpoints: [http] });
-    t.after(() => Promise.all([etcd.close(), transactions.close()]));
+    t.after(() => etcd.close());
+    t.after(() => transactions.close());
     const zookeeper = await zookeeperAt(t, cluster, name);
     await transactions.run((tx) => tx.keyspace("etcd").put("first", "1"));
     const lock = { name: btoa("lock") };

@@ -17,7 +17,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import type { Entry, Index, SnapshotMeta } from "../log/entry.ts";
+import type { Index, SnapshotMeta } from "../log/entry.ts";
 import {
   isSnapshot,
   type LogOutput,
@@ -408,13 +408,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   /** Applies committed entries, in steps of limited size so that heartbeats are not delayed. */
   private apply(ctx: Ctx<L, R>): void {
     const { execution } = this;
-    if (execution.next === undefined) return;
+    const [before, wasUnfinished] = [this.applied, execution.isUnfinished];
     let budget = this.config.applyBytes;
-    for (
-      let entry: Entry | undefined = execution.next;
-      entry && budget > 0;
-      entry = execution.next
-    ) {
+    for (let entry = execution.next; entry && budget > 0; entry = execution.next) {
       budget -= entry.data.length + 1;
       if (!execution.isUnfinished) this.checkpoints.logged(entry.data.length);
       const wasOpen = this.seal === undefined;
@@ -427,6 +423,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       if (wasOpen) this.endIfSealed(ctx);
       if (execution.isUnfinished) return ctx.setTimer("apply", 0);
     }
+    if (this.applied === before && !wasUnfinished) return;
     if (execution.next !== undefined) ctx.setTimer("apply", 0);
     ctx.outputEagerly({ type: "applied", index: this.applied });
   }

@@ -12,7 +12,7 @@ export interface LogletFactory {
   /** Whether nodes repeat their votes during an election, so that a lost one does not make it fail. */
   readonly repeatsVotes?: boolean;
   /** See `Process.urgent`. */
-  urgent?(message: LogVocabulary["Message"]): LogVocabulary["Message"] | undefined;
+  urgent?(message: LogVocabulary["Message"]): LogVocabulary["Message"];
 }
 
 export interface VirtualLogConfig {

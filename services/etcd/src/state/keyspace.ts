@@ -16,10 +16,11 @@ import { LeaseTable } from "./leases.ts";
 import { ChangeLog, isPut, type Place } from "./log.ts";
 import { PreparedTable } from "./prepared.ts";
 import { type Change } from "./segment.ts";
-import { STEP_KEYS } from "./sort.ts";
 import { KeyTree } from "./tree.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
+/** About 10 ms of deletions. Shorter slices would leave a busy member too little time for them. */
+const SLICE_KEYS = 5000;
 
 export class Keyspace {
   /** Revision of the last change. An empty store is at 1. */
@@ -51,7 +52,7 @@ export class Keyspace {
   /** Counts such keys. Returns whether the command must pause. */
   spend(keys: number): boolean {
     this.examined += keys;
-    if (this.examined < STEP_KEYS) return false;
+    if (this.examined < SLICE_KEYS) return false;
     this.examined = 0;
     return true;
   }

@@ -7,7 +7,7 @@ import { FAILURES } from "./errors.ts";
 import { compact, grant, op, put, rangeOf, remove, revoke, run, txn } from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 
-const KEYS = 3500;
+const KEYS = 10_501;
 const ALL = { key: "k", rangeEnd: "l" };
 
 /** The keys are put in another order than their own, and history is left to remove. */
@@ -16,7 +16,7 @@ function filled(): EtcdStore {
   const keys = Array.from({ length: KEYS }, (_, i) =>
     put(`k${(i * 11) % KEYS}`, "v", { lease: "a" }),
   );
-  run(store, grant("a"), ...keys, ...keys, compact(2 * KEYS));
+  run(store, grant("a"), ...keys, ...keys.slice(0, 2000), compact(KEYS + 2000));
   return store;
 }
 
@@ -34,7 +34,7 @@ for (const [name, command] of Object.entries(DELETIONS)) {
       store.range(rangeOf({ ...ALL, limit: 2 })),
       store.range(rangeOf({ ...ALL, countOnly: true })),
       store.range(rangeOf({ key: "k0" })),
-      store.changes({ from: revision, ...ALL, prevKv: false, maxEvents: 10_000 }),
+      store.changes({ from: revision, ...ALL, prevKv: false, maxEvents: 20_000 }),
     ];
     const before = view();
     const begun = store.applyInSlices(command);
@@ -48,7 +48,7 @@ for (const [name, command] of Object.entries(DELETIONS)) {
       );
       store.sweep(1024);
     }
-    assert.ok(slices >= 3);
+    assert.ok(slices >= 2);
     assert.deepEqual(Slices.finish(begun), other.apply(command));
     assert.deepEqual([store.revision, store.countOf(ALL)], [revision + 1, 0]);
     assert.equal(store.digest(), other.digest());

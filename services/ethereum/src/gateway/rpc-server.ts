@@ -145,10 +145,11 @@ export class RpcServer {
       farewell = reason;
       if (running === 0 || this.fault !== "") socket.close(TRY_LATER, reason);
     };
+    const isLeaving = (): boolean => farewell !== "";
     if (this.fault !== "") return leave(this.fault);
     this.clients.add(leave);
     const answer = async (request: string): Promise<void> => {
-      if (farewell !== "") return;
+      if (isLeaving()) return;
       running++;
       if (running >= IN_FLIGHT) connection.pause();
       let onAnswered = (): void => {};
@@ -158,7 +159,7 @@ export class RpcServer {
       if (connection.isPaused) connection.resume();
       if (response !== undefined) send(response);
       onAnswered();
-      if (farewell !== "") leave(farewell);
+      if (isLeaving()) leave(farewell);
     };
     // ws passes text as a Buffer by default.
     connection.on("message", (data: Buffer) => void answer(data.toString("utf8")));

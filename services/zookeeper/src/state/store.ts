@@ -46,7 +46,7 @@ export const CLOSE_SESSION = 245;
 /** The first zxid, as in a new ZooKeeper ensemble. */
 const FIRST_ZXID = 0x1_0000_0000;
 /** The number of nodes that one slice of a command deletes. */
-const SLICE_NODES = 1000;
+const SLICE_NODES = 2000;
 export const CONFIG_NODE = "/zookeeper/config";
 
 export class ZooKeeperStore implements StateMachine<StoreResult> {
