@@ -70,6 +70,8 @@ export interface RunningNodeOptions {
 }
 
 const UPKEEP_MS = 1000;
+/** Shorter turns or writes never make a node slow: a garbage collection can take as long. */
+const MIN_SLOW_MS = 250;
 const HTTP_TIMEOUT_MS = 700;
 /** Half of them from one address. Each session of the lock service needs one. */
 const HTTP_CONNECTIONS = 24_000;
@@ -131,6 +133,7 @@ export class RunningNode {
       settings: sharedSettings(settings),
       dataDir: settings.dataDir,
       disk: options.disk,
+      slowMs: Math.max(settings.electionMs / 2, MIN_SLOW_MS),
       tls: settings.hostTls ?? settings.peerTls,
       logger: this.logger,
       onEvent: (event) => this.history.note(event),
