@@ -39,16 +39,21 @@ export function toCommonJs(file, text, isProgram) {
     .replaceAll("import.meta.url", `${load("node:url")}.pathToFileURL(__filename).href`);
   const start = `${shebang}"use strict";${hostImport(code, statements)}${imports.join("")}`;
   if (isProgram) return `${start}(async()=>{${code}})();`;
+  if (declaredIn(statements).has("module")) throw new Error(`${file} declares the name module`);
   // Node finds the names for `import` only in this form.
   return `${start}${code};module.exports={${exported.join(",")}};`;
 }
 
 /** Imports the names of host-globals.cjs that a chunk uses, and so shadows the global ones. */
 function hostImport(code, statements) {
-  const declared = statements.flatMap((each) => each.declarations ?? each.specifiers ?? each);
-  const own = new Set(declared.map(({ id, local }) => (id ?? local)?.name));
+  const own = declaredIn(statements);
   const names = Object.keys(hostGlobals).filter((name) => code.includes(name) && !own.has(name));
   return names.length === 0 ? "" : `const{${names.join()}}=require("./host-globals.cjs");`;
+}
+
+function declaredIn(statements) {
+  const declared = statements.flatMap((each) => each.declarations ?? each.specifiers ?? each);
+  return new Set(declared.map(({ id, local }) => (id ?? local)?.name));
 }
 
 function importText({ source, specifiers }) {

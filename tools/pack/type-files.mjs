@@ -16,7 +16,10 @@ export function writeTypeFiles(directory, entries, peers) {
   for (const { types } of entries) files.keepAll(types);
   for (const [file, text] of files.texts()) {
     mkdirSync(path.dirname(path.join(directory, file)), { recursive: true });
-    writeFileSync(path.join(directory, file), text);
+    writeFileSync(
+      path.join(directory, file),
+      text.replaceAll(/^(?: {4})+/gm, (all) => "\t".repeat(all.length / 4)),
+    );
   }
   // An ES module needs types that are one, too. Those behind it can be of either kind.
   for (const { name } of entries.filter(({ isPortable }) => isPortable)) {

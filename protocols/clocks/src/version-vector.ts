@@ -85,6 +85,11 @@ export class VersionVector {
 
   /** The union of both: the least upper bound. */
   merge(other: VersionVector): VersionVector {
+    // Usually both have the same actors, and then the result shares their list.
+    if (areSame(this.actors, other.actors)) {
+      const highest = this.counters.map((counter, i) => Math.max(counter, other.counters[i]!));
+      return areSame(highest, this.counters) ? this : new VersionVector(this.actors, highest);
+    }
     if (this.includes(other)) return this;
     if (other.includes(this)) return other;
     const actors: Actor[] = [];
@@ -113,9 +118,9 @@ export class VersionVector {
     if (this === other) return true;
     if (other.size > this.size) return false;
     for (let i = 0, j = 0; j < other.actors.length; i++, j++) {
-      while (i < this.actors.length && this.actors[i]! < other.actors[j]!) i++;
-      if (this.actors[i] !== other.actors[j] || this.counters[i]! < other.counters[j]!)
-        return false;
+      // Equality of strings is much faster than their order.
+      while (i < this.actors.length && this.actors[i] !== other.actors[j]) i++;
+      if (i === this.actors.length || this.counters[i]! < other.counters[j]!) return false;
     }
     return true;
   }
@@ -159,6 +164,10 @@ export class VersionVector {
     }
     return low;
   }
+}
+
+function areSame<T>(left: readonly T[], right: readonly T[]): boolean {
+  return left.length === right.length && left.every((each, i) => each === right[i]);
 }
 
 /** Visits the actors of both vectors in order. */

@@ -91,7 +91,7 @@ export interface Shape {
 
 /**
  * Joins `theirs` into `mine`. A dot survives if both stores have it, or if one has it and the other
- * replica has not observed it.
+ * replica has not observed it. Leaves of `theirs` may become part of `mine`.
  *
  * @param seen - The context of `mine`.
  * @param heard - The context of `theirs`.
@@ -107,14 +107,7 @@ export function join(
   if (mine instanceof Leaf) return joinLeaf(shape, mine, theirs as Leaf, seen, heard);
   let changed = false;
   const { children, whole } = theirs as Node;
-  for (const [key, their] of children) {
-    const childShape = shape.child(key);
-    const child = mine.children.get(key) ?? (childShape.leaf ? new Leaf() : new Node());
-    if (!join(childShape, child, their, seen, heard)) continue;
-    changed = true;
-    if (isEmpty(child)) mine.children.delete(key);
-    else mine.children.set(key, child);
-  }
+  // First, so that this does not visit the keys that are added below.
   if (whole) {
     for (const [key, child] of mine.children) {
       if (children.has(key) || !purge(child, heard)) continue;
@@ -122,13 +115,30 @@ export function join(
       if (isEmpty(child)) mine.children.delete(key);
     }
   }
+  for (const [key, their] of children) {
+    const childShape = shape.child(key);
+    const known = mine.children.get(key);
+    if (known === undefined && their instanceof Leaf && isNew(their, seen)) {
+      mine.children.set(key, their);
+      changed = true;
+      continue;
+    }
+    const child = known ?? (childShape.leaf ? new Leaf() : new Node());
+    if (!join(childShape, child, their, seen, heard)) continue;
+    changed = true;
+    if (isEmpty(child)) mine.children.delete(key);
+    else mine.children.set(key, child);
+  }
   if (changed) outdate(mine);
   return changed;
 }
 
-/**
- * Merges both ascending lists in one pass. The decoded arrays belong to the caller and may be kept.
- */
+/** Whether a leaf has dots, and only such that were not observed. */
+function isNew({ dots }: Leaf, seen: CausalContext): boolean {
+  return dots.length > 0 && !dots.some((dot) => seen.has(dot));
+}
+
+/** Merges both ascending lists in one pass. */
 function joinLeaf(
   shape: Shape,
   mine: Leaf,
@@ -136,15 +146,6 @@ function joinLeaf(
   seen: CausalContext,
   heard: CausalContext,
 ): boolean {
-  if (
-    mine.dots.length === 0 &&
-    theirs.dots.length > 0 &&
-    !theirs.dots.some((dot) => seen.has(dot))
-  ) {
-    mine.dots = theirs.dots;
-    mine.items = theirs.items;
-    return true;
-  }
   const joined = new Leaf();
   const take = (from: Leaf, at: number): void => {
     joined.dots.push(from.dots[at]!);
