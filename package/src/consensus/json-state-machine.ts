@@ -48,7 +48,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
    * @throws TypeError if `initial` is not JSON.
    */
   constructor(initial: State, apply: (state: State, command: Command) => Result) {
-    if (typeof initial !== "object" || initial === null) {
+    if (Object(initial) !== initial) {
       throw new TypeError("initial must be an object or an array");
     }
     this.stored = { state: jsonCopy(initial, ["initial"]), digest: 0 };

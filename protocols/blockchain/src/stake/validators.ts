@@ -17,7 +17,7 @@ const NEWCOMER_EIGHTHS = 9;
 /** Selects some of the validators. */
 type Members = (validator: Validator) => boolean;
 
-export function totalPower(validators: readonly Validator[]): number {
+function totalPower(validators: readonly Validator[]): number {
   return validators.reduce((sum, { power }) => sum + power, 0);
 }
 

@@ -9,7 +9,6 @@ import { SharedArray } from "./list.ts";
 import { SharedMap } from "./map.ts";
 import { Nested } from "./nested.ts";
 import { SharedText } from "./text.ts";
-import { XmlFragment } from "./xml.ts";
 
 export interface Root<View extends object, Read> {
   readonly View: ViewClass<View>;
@@ -41,12 +40,6 @@ export const arrayRoot: Root<SharedArray, Value> = Object.freeze({
 export const mapRoot: Root<SharedMap, Value> = Object.freeze({
   View: SharedMap,
   read: (view: SharedMap) => view.toJSON(),
-});
-
-/** XML as its source. */
-export const xmlRoot: Root<XmlFragment, string> = Object.freeze({
-  View: XmlFragment,
-  read: (view: XmlFragment) => view.toString(),
 });
 
 /** Adjacent parts with equal attributes are one run, whatever marks are between them. */
