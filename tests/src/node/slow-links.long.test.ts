@@ -1,4 +1,4 @@
-/** Large writes on links of 10 Mbit/s: no election, and no value on a link twice. */
+/** Large writes on links of 10 Mbit/s or less: no election, and no value on a link twice. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,9 +8,9 @@ import { type Cluster, type NodeName, testOnEngines, withCluster } from "@quorat
 import { installsSnapshot } from "../etcd/checks.ts";
 import { post } from "./requests.ts";
 
-/** A message with one value of 1.5 MB takes 1.2 s, longer than the election timeout, which is that of etcd. */
 const SPEED = { bitsPerSecond: 10e6, delayMs: 20 };
-const FLAGS = ["--election-ms", "1000"];
+/** The timeout is far above the pauses of a busy machine. */
+const FLAGS = ["--election-ms", "2000"];
 const MB = 1_000_000;
 
 function put(cluster: Cluster, name: NodeName, bytes: number): Promise<unknown> {
@@ -35,12 +35,14 @@ testOnEngines("large writes cross a slow link once, and cause no election", (eng
     const leader = await cluster.leader();
     const follower = cluster.others(leader)[0]!;
     const { term } = (await cluster.status(leader)).group;
+    // The value takes 4 s, which is twice the election timeout.
+    cluster.network.throttle({ ...SPEED, bitsPerSecond: 3e6 });
+    await put(cluster, leader, 1.5 * MB);
+    await assertCalm(cluster, term, 1.5 * MB);
     cluster.network.throttle(SPEED);
-    await Promise.all([1, 2].map(() => put(cluster, leader, 1.5 * MB)));
-    await assertCalm(cluster, term, 3 * MB);
     const sizes = [1.5 * MB, ...Array.from({ length: 5 }, () => MB / 10)];
     await Promise.all(sizes.map((bytes) => put(cluster, follower, bytes)));
-    await assertCalm(cluster, term, 5 * MB);
+    await assertCalm(cluster, term, 3.5 * MB);
   }),
 );
 

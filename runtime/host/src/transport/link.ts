@@ -167,6 +167,8 @@ export class Link {
     const connection = new FramedConnection(incoming, {
       decode: lengthPrefixed,
       frameBytes: HANDSHAKE_BYTES,
+      // Reading must not pause while this link's own data waits in the socket.
+      unsentBytes: Infinity,
       warnings: this.options.warnings,
       onFrame: (body, done) => {
         // Frames may follow an answer that this node has rejected.

@@ -3,10 +3,12 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 
-import { encode, uint, Writer } from "@quorate/kernel";
-import { type Address, beginFrame, endFrame, PeerWarnings, Turn } from "@quorate/net";
+import { bytes, encode, uint, Writer } from "@quorate/kernel";
+import { type Address, beginFrame, endFrame, parseAddress, PeerWarnings, Turn } from "@quorate/net";
 import { Authority } from "@quorate/testkit/authority";
+import { TcpProxy } from "@quorate/testkit/proxy";
 import { until } from "@quorate/testkit/wait";
+import { Wire } from "@quorate/testkit/wire";
 
 import { DisksInMemory, freshDisk } from "../known-disks.fixture.ts";
 import type { PeerTls } from "./certificates.ts";
@@ -111,6 +113,25 @@ test("a node receives the durable position of the member that it dials", async (
   } finally {
     await Promise.all([other.transport.close(), member.transport.close()]);
   }
+});
+
+test("urgent messages pass in both directions while much data waits for a slow link", async (t) => {
+  const [toSender, toReceiver] = [new Map([["n1", LOOPBACK]]), new Map([["n2", LOOPBACK]])];
+  const [sender, receiver] = [new End("n1", toReceiver), new End("n2", toSender)];
+  const wire = new Wire();
+  const proxy = await TcpProxy.open(await receiver.transport.listen(), wire);
+  t.after(() => Promise.all([sender.transport.close(), receiver.transport.close(), proxy.close()]));
+  toReceiver.set("n2", parseAddress(proxy.address)!);
+  toSender.set("n1", await sender.transport.listen());
+  for (const end of [sender, receiver]) end.transport.connect();
+  await Promise.all([sender.isUp(), receiver.isUp()]);
+  wire.speed = { bitsPerSecond: 1e5 };
+  const data = new Uint8Array(900);
+  for (let i = 0; i < 30_000; i++) sender.transport.send("n2", GROUP + 1, bytes, data);
+  sender.transport.send("n2", GROUP, uint, 1, true);
+  assert.deepEqual(await receiver.has(1), [1]);
+  receiver.transport.send("n1", GROUP, uint, 2, true);
+  assert.deepEqual(await sender.has(1), [2]);
 });
 
 test("a connection that delivers nothing any more is replaced", async () => {
