@@ -9,10 +9,12 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { type Cluster, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { Cluster, NAMES, type NodeName } from "@quorate/testkit/cluster";
 import { manyMaps, storeUpdate } from "@quorate/testkit/large-document";
 import { COMMAND, commandIn } from "@quorate/testkit/node-process";
 import { callPairings, PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
+import { withServers } from "@quorate/testkit/servers";
+import { until } from "@quorate/testkit/wait";
 import { HDNodeWallet, JsonRpcProvider } from "ethers";
 
 import { OTHER_CHECKOUT } from "../beside.ts";
@@ -21,7 +23,8 @@ import { report, type Row } from "../report.ts";
 const PHRASE = `${"test ".repeat(11)}junk`;
 /** Time for the other members to do the same work. */
 const SETTLE_MS = 6000;
-const ASK_MS = 5;
+const ASK_MS = 20;
+const DEADLINE_MS = 300_000;
 
 const document = manyMaps(45_000);
 const chainUrl = (cluster: Cluster): string => `http://${cluster.host}:${cluster.base("n1") + 7}`;
@@ -32,7 +35,7 @@ const WORK: Readonly<Record<string, (cluster: Cluster) => Promise<unknown>>> = {
     const provider = new JsonRpcProvider(chainUrl(cluster));
     const wallet = HDNodeWallet.fromPhrase(PHRASE).connect(provider);
     const tx = { to: PAIRING_CONTRACT, data: pairingInput(400), gasLimit: 16_000_000 };
-    await (await wallet.sendTransaction(tx)).wait(1, 120_000);
+    await (await wallet.sendTransaction(tx)).wait(1, DEADLINE_MS);
     provider.destroy();
   },
   "call with 1,200 pairings": (cluster) => callPairings(chainUrl(cluster), 1200),
@@ -57,20 +60,28 @@ async function longestTurnMs(cluster: Cluster, name: NodeName, end: AbortSignal)
 }
 
 async function measure(checkout: string, cluster: Cluster): Promise<Row[]> {
+  /** The sum of the terms of all groups, once all nodes serve. */
   const terms = async (): Promise<number> => {
-    await cluster.serving(...NAMES);
-    return (await cluster.status("n1")).groups.reduce((sum, { term }) => sum + term, 0);
+    const all = async () => {
+      const statuses = await Promise.all(NAMES.map((name) => cluster.status(name)));
+      return statuses.every(({ healthy }) => healthy) ? statuses : undefined;
+    };
+    const [first] = await until("all nodes serve", all, DEADLINE_MS);
+    return first!.groups.reduce((sum, { term }) => sum + term, 0);
   };
+  for (const name of NAMES) cluster.launch(name);
   const rows: Row[] = [];
   for (const [work, run] of Object.entries(WORK)) {
     const before = await terms();
     const end = new AbortController();
     const turns = Promise.all(NAMES.map((name) => longestTurnMs(cluster, name, end.signal)));
-    await run(cluster);
+    // A busy machine may fail the work; its turns count nevertheless.
+    const outcome = await run(cluster).then(() => "done", () => "failed");
     await pause(SETTLE_MS);
     end.abort();
     const longestMs = Math.round(Math.max(...(await turns)));
-    rows.push({ checkout, work, "longest turn, ms": longestMs, elections: (await terms()) - before });
+    const elections = (await terms()) - before;
+    rows.push({ checkout, work, outcome, "longest turn, ms": longestMs, elections });
   }
   return rows;
 }
@@ -78,6 +89,7 @@ async function measure(checkout: string, cluster: Cluster): Promise<Row[]> {
 const programs = { this: COMMAND, ...(OTHER_CHECKOUT && { other: commandIn(OTHER_CHECKOUT) }) };
 const rows: Row[] = [];
 for (const [checkout, program] of Object.entries(programs)) {
-  rows.push(...(await withCluster({ services: "all", program }, (each) => measure(checkout, each))));
+  const cluster = new Cluster({ services: "etcd,zookeeper,ethereum,documents", program });
+  rows.push(...(await withServers(cluster, () => measure(checkout, cluster))));
 }
 report("The longest turn of the main thread", rows);
