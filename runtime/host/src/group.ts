@@ -9,6 +9,7 @@
  */
 
 import {
+  type ComparingReplica,
   type Configuration,
   type EngineName,
   type Generation,
@@ -20,7 +21,6 @@ import {
   type Once,
   type OrderedLog,
   type PeerStatus,
-  type Replica,
   type ReplicaOutput,
   type ReplicaResponse,
   type ReplicaVocabulary,
@@ -74,9 +74,6 @@ type GroupDriver<Result> = Pick<
   "request" | "now"
 > & { readonly fault?: string };
 
-/** The simulator compares the states of services itself, so its replicas have no fault. */
-type GroupReplica<Result> = Replica<VirtualLogVocabulary, Result> & { readonly fault?: string };
-
 const DEFAULT_TIMEOUT_MS = 10_000;
 
 export class Group<Result> {
@@ -88,7 +85,7 @@ export class Group<Result> {
   /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
   isStopped = false;
   private readonly driver: GroupDriver<Result>;
-  private readonly replica: GroupReplica<Result>;
+  private readonly replica: ComparingReplica<VirtualLogVocabulary, Result>;
   private readonly virtualLog: VirtualLog;
   private readonly clock: LogClock;
   private readonly listeners = new Set<(output: ReplicaOutput) => void>();
@@ -98,7 +95,7 @@ export class Group<Result> {
     id: number,
     name: string,
     driver: GroupDriver<Result>,
-    replica: GroupReplica<Result>,
+    replica: ComparingReplica<VirtualLogVocabulary, Result>,
     virtualLog: VirtualLog,
     onError: (error: unknown) => void,
     time: TimeSource,

@@ -88,8 +88,10 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.compared.delete(node);
   }
 
-  stepped(node: NodeId, { host, replica: { applied } }: ServiceNode): Broken | undefined {
+  stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
     this.service.stepped?.(host);
+    // The replica would hide the difference by fetching a snapshot.
+    if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
     if (this.connections.hasFaults) this.applied = Math.max(this.applied, applied);
     if (applied % DIGEST_EVERY !== 0 || this.compared.get(node) === applied) return undefined;
     this.compared.set(node, applied);

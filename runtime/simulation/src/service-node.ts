@@ -6,7 +6,7 @@
  */
 
 import {
-  Replica,
+  ComparingReplica,
   type ReplicaConfig,
   type VirtualLog,
   type VirtualLogVocabulary,
@@ -34,7 +34,7 @@ export interface NodeParts {
 }
 
 export class ServiceNode implements Process<NodeVocabulary> {
-  readonly replica: Replica<VirtualLogVocabulary, unknown>;
+  readonly replica: ComparingReplica<VirtualLogVocabulary, unknown>;
   // These four are set by `onStart`.
   host!: GatewayHost<AnyMachine>;
   private driver!: GroupDriver;
@@ -45,7 +45,7 @@ export class ServiceNode implements Process<NodeVocabulary> {
 
   constructor(parts: NodeParts) {
     this.parts = parts;
-    this.replica = new Replica(parts.log, parts.machine, parts.config);
+    this.replica = new ComparingReplica(parts.log, parts.machine, parts.config);
   }
 
   recover(record: NodeVocabulary["Record"]): void {

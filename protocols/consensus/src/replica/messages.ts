@@ -82,7 +82,7 @@ export type ReplicaNote =
   | Discarded;
 
 /** The state is wrong, until a snapshot replaces it. */
-export interface Discarded {
+interface Discarded {
   readonly type: "discarded";
   readonly reason: string;
 }

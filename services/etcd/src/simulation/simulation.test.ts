@@ -2,4 +2,4 @@ import { testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
-testService(subject, 12, { "compaction-overtakes-watchers": 24, "leases-age-without-leader": 97 });
+testService(subject, 12, { "compaction-overtakes-watchers": 24, "leases-age-without-leader": 239 });

@@ -2,4 +2,4 @@ import { testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
-testService(subject, 100, { "snapshot-keeps-connections": 4, "timeout-keeps-later-writes": 22 });
+testService(subject, 100, { "snapshot-keeps-connections": 48, "timeout-keeps-later-writes": 91 });
