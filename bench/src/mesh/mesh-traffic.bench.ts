@@ -1,6 +1,6 @@
 /**
  * Bytes that a member of the mesh sends, in the simulator, before TLS: for one change at 30 and at 1,000 members, and
- * while idle with little and with much data. Every member has written before. Takes about two minutes; `--quick` has
+ * while idle with little and with much data. Every member has written before. Takes some minutes; `--quick` has
  * 200 members instead of 1,000.
  *
  *     npm run bench -w bench -- mesh-traffic
