@@ -103,7 +103,7 @@ export class RunningNode {
 
   constructor(options: RunningNodeOptions) {
     const { settings } = options;
-    const { name, cluster, founders, host, portOf } = settings;
+    const { name, cluster } = settings;
     if (settings.membership === "joining") {
       throw new ServerError({
         code: "node",
@@ -124,29 +124,7 @@ export class RunningNode {
     this.definitions = servicesNamed(settings.services);
     this.logger = createLogger(name, settings.logLevel);
     this.rules = operatorRules(settings, (text) => this.logger.warn(text));
-    this.node = new Node({
-      name,
-      members: new Map(cluster.map((member) => [member.name, member])),
-      founders: founders.map((founder) => founder.name),
-      listen: { host, port: portOf(PEER) },
-      clusterToken: settings.clusterToken,
-      settings: sharedSettings(settings),
-      dataDir: settings.dataDir,
-      disk: options.disk,
-      slowMs: Math.max(settings.electionMs / 2, MIN_SLOW_MS),
-      tls: settings.hostTls ?? settings.peerTls,
-      logger: this.logger,
-      onEvent: (event) => this.history.note(event),
-      onThrown: (id, error) => {
-        const service = this.supervisor.ownerOf(id);
-        service?.fail(error);
-        return service !== undefined;
-      },
-      onFatal: (error) => {
-        this.reporter.phase = "failed";
-        options.onFatal(error);
-      },
-    });
+    this.node = this.createNode();
     this.history = new History(this.node);
     this.supervisor = new Supervisor({
       node: this.node,
@@ -312,6 +290,35 @@ export class RunningNode {
     const { dataDir, kept, joinedCluster } = this.options.settings;
     saveKept(dataDir, kept);
     if (joinedCluster !== undefined) saveCluster(dataDir, joinedCluster);
+  }
+
+  private createNode(): Node {
+    const { options } = this;
+    const { settings } = options;
+    const { name, cluster, founders, host, portOf } = settings;
+    return new Node({
+      name,
+      members: new Map(cluster.map((member) => [member.name, member])),
+      founders: founders.map((founder) => founder.name),
+      listen: { host, port: portOf(PEER) },
+      clusterToken: settings.clusterToken,
+      settings: sharedSettings(settings),
+      dataDir: settings.dataDir,
+      disk: options.disk,
+      slowMs: Math.max(settings.electionMs / 2, MIN_SLOW_MS),
+      tls: settings.hostTls ?? settings.peerTls,
+      logger: this.logger,
+      onEvent: (event) => this.history.note(event),
+      onThrown: (id, error) => {
+        const service = this.supervisor.ownerOf(id);
+        service?.fail(error);
+        return service !== undefined;
+      },
+      onFatal: (error) => {
+        this.reporter.phase = "failed";
+        options.onFatal(error);
+      },
+    });
   }
 
   private async prepare(definition: Service, supervision: Supervision): Promise<PreparedService> {
