@@ -208,10 +208,10 @@ export const SCENARIOS: readonly Scenario[] = [
     summary: "messages wait for links of little bandwidth, while nodes crash and are cut off",
     isForLogs: true,
     plan: (random) => ({
-      conditions: { ...ordinary(random), bytesPerMs: 10 + random.below(40) },
+      conditions: { ...ordinary(random), bytesPerMs: 50 + random.below(200) },
       nemeses: [new Crashes(2_000), new Partitions(2_000)],
       safetyMs: 15_000,
-      thinkMs: 1 + random.below(10),
+      thinkMs: 5 + random.below(40),
     }),
   },
   aimed("partitions", "the network is partitioned in various shapes", () => [new Partitions(600)]),

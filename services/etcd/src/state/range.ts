@@ -47,7 +47,7 @@ export function range(keyspace: Keyspace, request: RangeRequest): RangeResult | 
  * Executes a range request in steps of bounded length, between which the store may change: the result is that of the
  * first step.
  */
-export function* rangeInSteps(
+function* rangeInSteps(
   keyspace: Keyspace,
   request: RangeRequest,
 ): Generator<undefined, RangeResult | Failure> {
