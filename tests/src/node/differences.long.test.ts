@@ -174,7 +174,7 @@ test("no service shows a discarded state to its clients", (t) =>
       return !asked.includes(false);
     });
     await left;
-    await until("the editor is sent away", () => received.includes("differs"));
+    await until("the editor is sent away", () => received.includes("has discarded"));
     await assert.rejects(resolver.resolve4("web.example"), { code: "ESERVFAIL" });
     assert.match(await page(cluster, "n2", "/transactions"), /has discarded the state/);
 
