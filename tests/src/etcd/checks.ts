@@ -78,7 +78,9 @@ async function hashKv(client: Etcd3, revision: string): Promise<number> {
   const { client: calls } = client.maintenance as unknown as {
     readonly client: ICallable<unknown>;
   };
-  const { hash } = (await calls.exec("Maintenance", "hashKv", { revision })) as {
+  // A hash reads the whole history, so it takes longer than other calls.
+  const options = { deadline: Date.now() + 60_000 };
+  const { hash } = (await calls.exec("Maintenance", "hashKv", { revision }, options)) as {
     readonly hash: number;
   };
   assert.ok(hash > 0, "a hash of something");
