@@ -84,16 +84,13 @@ export class Pruning implements Progress {
     const { generation: mine } = replica;
     const { generation } = theirs;
     if (generation.id === mine.id) return "join";
-    // Between equal sides a pruning stands.
-    let lead = weight - this.weight;
-    if (follows(generation, mine)) {
-      if (keepsAll(generation, replica.version)) return "join";
-      lead += this.periodMs / 2;
-    } else if (follows(mine, generation)) {
-      if (keepsAll(mine, theirs.version)) return "ignore";
-      lead -= this.periodMs / 2;
-    }
-    return (lead || generation.id - mine.id) > 0 ? "rebase" : "ignore";
+    const [isLater, isEarlier] = [follows(generation, mine), follows(mine, generation)];
+    if (isLater && keepsAll(generation, replica.version)) return "join";
+    if (isEarlier && keepsAll(mine, theirs.version)) return "ignore";
+    // The weights of equal sides overtake each other with each tick. So a pruning, or else the higher id, has a head start.
+    const favour = Number(isLater) - Number(isEarlier) || Math.sign(generation.id - mine.id);
+    const lead = weight - this.weight + (favour * this.periodMs) / 2;
+    return (lead || favour) > 0 ? "rebase" : "ignore";
   }
 
   /** An amendment adds no actor, so members that come and go cannot delay the pruning for ever. */

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { VersionVector } from "@quorate/clocks";
+
+import { FIRST, successor } from "./generation.ts";
+import { Pruning } from "./pruning.ts";
+import { Replica } from "./replica.ts";
+
+const DAY_MS = 86_400_000;
+const CONFIG = {
+  name: "a",
+  seeds: [],
+  wallMs: 0,
+  pruneAfterMs: DAY_MS,
+  intervalMs: 1000,
+  bufferBytes: 1000,
+  isDurable: false,
+};
+
+/** A replica that has pruned one actor. */
+function without(actor: string): Replica {
+  const replica = new Replica(CONFIG.bufferBytes);
+  replica.prune(successor(FIRST, 1, VersionVector.of([[actor, 1]]), []));
+  return replica;
+}
+
+/** What two sides that have pruned each other decide if each sees the other one ahead by `leadMs`. */
+function decisions(leadMs: number): readonly string[] {
+  const sides = [without("1-a"), without("2-b")];
+  return sides
+    .map((side, at) => new Pruning(CONFIG).decide(side, sides[1 - at]!.snapshot(), leadMs))
+    .toSorted();
+}
+
+test("one of two equal sides prevails, although each sees the other one some ticks ahead", () => {
+  assert.deepEqual(decisions(5000), ["ignore", "rebase"]);
+  assert.deepEqual(decisions(-5000), ["ignore", "rebase"]);
+});
+
+test("the side with clearly more weight prevails, whatever its id", () => {
+  assert.deepEqual(decisions(DAY_MS), ["rebase", "rebase"]);
+  assert.deepEqual(decisions(-DAY_MS), ["ignore", "ignore"]);
+});
