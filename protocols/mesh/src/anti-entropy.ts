@@ -5,6 +5,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
+import { FIRST } from "./generation.ts";
 import type { Pruning } from "./pruning.ts";
 import type { Replica } from "./replica.ts";
 import type { Ctx, Digest, MeshMessage } from "./vocabulary.ts";
@@ -15,8 +16,11 @@ const DIFFERENCES = 4;
 const PULL_INTERVALS = 10;
 
 export class AntiEntropy {
-  /** Whether this member has had all changes of another one since its start. */
+  /** Whether this member has had all changes of another one since its start. One without data does not count. */
   hasCaughtUp = false;
+  /** Whether a digest has shown a member with data. */
+  private hasFoundData = false;
+  private replies = 0;
   private readonly intervalMs: number;
   private changedAt = -Infinity;
   private differences = 0;
@@ -24,6 +28,11 @@ export class AntiEntropy {
 
   constructor(intervalMs: number) {
     this.intervalMs = intervalMs;
+  }
+
+  /** Whether this number of digests, and at least one, were answered without showing any data. */
+  hasFoundNoData(digests: number): boolean {
+    return this.replies >= Math.max(1, digests) && !this.hasFoundData;
   }
 
   /** The version has changed. */
@@ -46,7 +55,10 @@ export class AntiEntropy {
   }
 
   onDigest(ctx: Ctx, from: NodeId, theirs: Digest, replica: Replica, pruning: Pruning): void {
-    if (!theirs.isReply) this.sendDigest(ctx, from, replica, pruning, true);
+    if (theirs.isReply) this.replies++;
+    else this.sendDigest(ctx, from, replica, pruning, true);
+    const hasData = theirs.version !== 0 || theirs.generation !== FIRST.id;
+    this.hasFoundData ||= hasData;
     if (theirs.generation !== replica.generation.id) {
       // A member with this generation as its proposal is about to prune.
       if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.pull(ctx, from);
@@ -57,7 +69,7 @@ export class AntiEntropy {
       ctx.sendEagerly(from, { type: "proposal", proposal: pruning.proposal, ageMs: pruning.ageMs });
     }
     if (!theirs.isReply) return;
-    if (theirs.version === replica.digest) return this.onCaughtUp();
+    if (theirs.version === replica.digest) return hasData ? this.onCaughtUp() : undefined;
     const isSettled = theirs.isQuiet && this.isQuiet(ctx);
     if (this.hasCaughtUp && !isSettled && ++this.differences < DIFFERENCES) return;
     this.sendVersion(ctx, from, replica, false);

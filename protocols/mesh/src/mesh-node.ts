@@ -58,6 +58,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   private tickedAt = 0;
   private savedAt = 0;
   private joining: RequestId[] = [];
+  /** The number of seeds that have answered, once the others have failed. */
+  private answered = Infinity;
   private leaving: RequestId[] = [];
 
   constructor(config: MeshConfig, parts: MeshParts = {}) {
@@ -169,7 +171,7 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   onTimer(ctx: Ctx, timer: MeshVocabulary["Timer"]): void {
     if (timer === "tick") return this.onTick(ctx);
-    if (timer === "join") return this.endJoin(ctx, { type: "done" });
+    if (timer === "join") return this.endJoin(ctx, { type: "incomplete" });
     if (timer === "confirm") return this.confirmations.onTimer();
     // The rest of the name is that of the part's timer.
     const name = timer.slice(timer.indexOf(":") + 1);
@@ -184,11 +186,12 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   /** Sends the writes of this turn, and reports what has changed in it. */
   onIdle(ctx: Ctx): void {
-    const { replica, membership } = this;
+    const { replica, membership, antiEntropy } = this;
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
     this.flush(ctx);
     this.confirmations.settle(ctx, this.actor, replica, membership);
-    if (this.antiEntropy.hasCaughtUp && this.members.size > 1) this.endJoin(ctx, { type: "done" });
+    const isComplete = antiEntropy.hasCaughtUp || antiEntropy.hasFoundNoData(this.answered);
+    if (isComplete && this.members.size > 1) this.endJoin(ctx, { type: "done" });
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
     }
@@ -229,6 +232,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     const actors = new Set<Actor>();
     for (const event of events) {
       if (event.type === "contacted") {
+        this.answered = this.config.seeds.length - event.failures.length;
         if (this.members.size === 1) this.endJoin(ctx, { type: "alone", failures: event.failures });
       } else if (event.type === "left") {
         for (const id of this.leaving.splice(0)) ctx.replyEagerly(id, { type: "done" });

@@ -85,7 +85,7 @@ export type MeshRecord =
   | ({ readonly type: "progress"; readonly actor: Actor } & Progress);
 
 export type MeshRequest =
-  /** Answered when this member has the data of another one, or no seed has answered. */
+  /** Answered when this member has the data of another one, or no seed that answers has any. */
   | { readonly type: "join" }
   /** Takes effect in its step, and is answered at once. */
   | ({ readonly type: "write" } & Write)
@@ -98,6 +98,8 @@ export type MeshResponse =
   | { readonly type: "done" }
   /** No seed has answered. The member works alone, and tries them again. */
   | { readonly type: "alone"; readonly failures: readonly JoinFailure[] }
+  /** The data has not arrived in the time for a join. The member works without it until then. */
+  | { readonly type: "incomplete" }
   | { readonly type: "timeout"; readonly replicas: number }
   /** This member was pruned in the meantime. */
   | { readonly type: "pruned" }

@@ -241,13 +241,13 @@ export class MeshPresence<T = Json> {
   }
 
   /**
-   * Removes this member's entry for a key. Those of other members stay.
+   * Removes this member's entry for a key. Those of other members stay. Does nothing after `leave`, which removes all.
    *
    * @example
    * socket.on("close", () => mesh.presence("room/1").untrack("u7"));
    */
   untrack(key: string): void {
-    this.place.write(key, undefined);
+    if (this.place.member.closed === undefined) this.place.write(key, undefined);
   }
 }
 

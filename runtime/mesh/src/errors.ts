@@ -7,7 +7,7 @@ export type MeshErrorCode =
   | "tooLarge"
   /** No seed has answered, or a connection was rejected. Only reported as a warning. */
   | "unreachable"
-  /** Too few replicas have confirmed in time. The writes stay, and may still reach them. */
+  /** Too few replicas have confirmed in time; the writes stay, and may still reach them. Or a join has ended without the data. */
   | "timeout"
   /** This member was pruned, and its writes may be lost. */
   | "pruned"

@@ -41,6 +41,25 @@ test("a member has the data when its join resolves, and observes changes and mem
   await assert.rejects(a.replicated(1), { code: "closed" });
 });
 
+test("a join waits for a seed with data, although a new member answers first", async (t) => {
+  const [fresh, old] = await Promise.all([member(t, "fresh"), member(t, "old")]);
+  old.set("revoked").add("t1");
+  const mesh = await member(t, "a", { seeds: [fresh.address, old.address] });
+  assert.deepEqual(mesh.set("revoked").values, ["t1"]);
+});
+
+test("handlers of connections that close at shutdown can untrack", async (t) => {
+  const a = await member(t, "a");
+  const room = a.presence("room");
+  room.track("u7", {});
+  const leaving = a.leave();
+  room.untrack("u7");
+  await leaving;
+  room.untrack("u7");
+  assert.deepEqual(room.list, []);
+  assert.throws(() => room.track("u8", {}), { code: "closed" });
+});
+
 test("concurrent writes are siblings, and an add wins over a concurrent delete", async (t) => {
   const a = await member(t, "a");
   a.set("users").add("u7");

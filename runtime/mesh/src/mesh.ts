@@ -80,8 +80,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Starts a member, and resolves when it has the data of another one, or after 30 seconds. If no seed answers, it
-   * begins alone with a warning, and keeps trying them.
+   * Starts a member, and resolves when it has the data of another one, or with a warning after 30 seconds. If no
+   * seed answers, it begins alone with a warning, and keeps trying them.
    *
    * @throws TypeError for invalid options; MeshError `wrongSecret`; an error if the port or `dataDir` is in use.
    * @example
@@ -192,6 +192,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     await this.member.start();
     const response = await this.member.request({ type: "join" });
     if (response.type === "stopped") throw this.member.closed!;
+    if (response.type === "incomplete")
+      this.warn(new MeshError("timeout", "the data of the other members has not arrived yet"));
     if (response.type !== "alone" || response.failures.length === 0) return;
     if (this.wrongSecret !== undefined) throw this.wrongSecret;
     const seeds = response.failures
