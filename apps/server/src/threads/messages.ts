@@ -45,7 +45,7 @@ export interface Figures {
   readonly metrics: string;
 }
 
-export interface Upgrade {
+interface Upgrade {
   readonly path: string;
   /** Of its stream in the tunnel. */
   readonly id: number;
