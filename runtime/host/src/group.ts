@@ -334,7 +334,7 @@ export class Group<Result> {
    * @throws HostError `rejected` if it is wrong.
    */
   openState(): OpenGroupState {
-    const { fault: reason = "" } = this.replica;
+    const reason = this.replica.fault;
     if (reason !== "") throw new HostError({ code: "rejected", reason, definite: true });
     return groupState(this.id, this.name, this.replica, this.generation);
   }
