@@ -91,14 +91,7 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
   }
   simulation.heal();
   for (const id of everyone) if (simulation.process(id) === undefined) simulation.start(id);
-  const until = simulation.now + 60_000;
-  // All nodes retry within seconds, so a run with more steps is a livelock.
-  const budget = simulation.steps + 200_000;
-  while (simulation.now < until && simulation.steps < budget && simulation.step());
-  assert.ok(
-    simulation.steps < budget,
-    "a run without faults ends within its steps: there is no livelock",
-  );
+  recover(simulation);
   assert.equal(checker.check(up()), undefined);
   const logs = up().map(([, log]) => log);
   const leaders = logs.filter(({ role }) => role === "leader");
@@ -109,6 +102,38 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
       assert.deepEqual(subject.dataAt(log, index), command(data), "nothing acknowledged is lost");
     }
   }
+}
+
+/**
+ * Runs a healed cluster for a minute in which links still lose messages, and then without any fault. While messages are
+ * lost, a leader may lose its quorum at any time, so the logs must agree at some time in the second half of that minute.
+ */
+function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
+  simulation: Simulation<L, P>,
+): void {
+  // All nodes retry within seconds, so a run with more steps is a livelock.
+  const budget = simulation.steps + 200_000;
+  const runFor = (ms: number, onStep: () => void = () => {}): void => {
+    const until = simulation.now + ms;
+    while (simulation.now < until && simulation.steps < budget && simulation.step()) onStep();
+    assert.ok(
+      simulation.steps < budget,
+      "a healed run ends within its steps: there is no livelock",
+    );
+  };
+  let hasAgreed = false;
+  runFor(30_000);
+  runFor(30_000, () => (hasAgreed ||= agree(simulation.processes)));
+  assert.ok(hasAgreed, "one leader is elected and all logs are equal, although messages are lost");
+  simulation.choices.calm();
+  runFor(10_000);
+}
+
+function agree<L extends LogVocabulary>(logs: readonly OrderedLog<L>[]): boolean {
+  const [leader, rival] = logs.filter(({ role }) => role === "leader");
+  return (
+    rival === undefined && logs.every(({ commitIndex }) => commitIndex === leader?.commitIndex)
+  );
 }
 
 /** A summary of a run, which must be the same for the same seed. */
