@@ -10,6 +10,7 @@ import { writeRevision, writeStoredPair } from "./backend-pairs.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { isPut, type Place } from "./log.ts";
+import { STEP_COST } from "./segment.ts";
 
 export interface HashResult {
   readonly type: "hash";
@@ -22,7 +23,7 @@ export interface HashResult {
 
 /**
  * Hashes history up to a revision, 0 for the current one. Reads all changes, which takes seconds
- * for gigabytes, in steps of a segment.
+ * for gigabytes, in steps of bounded cost.
  */
 export function* hashInSteps(
   keyspace: Keyspace,
@@ -40,6 +41,7 @@ export function* hashInSteps(
   keyspace.pins++;
   try {
     for (const segment of log.segments) {
+      let cost = 0;
       for (let slot = 0; slot < segment.count; slot++) {
         const mod = segment.modAt(slot);
         if (mod > hashRevision) break;
@@ -53,6 +55,10 @@ export function* hashInSteps(
         writer.length = 0;
         writeBackendPair(writer, keyspace, { segment, slot });
         hash = crc32c(writer.bytes, 0, writer.length, hash);
+        cost += segment.readCostAt(slot);
+        if (cost < STEP_COST) continue;
+        cost = 0;
+        yield;
       }
       yield;
     }

@@ -19,6 +19,8 @@ import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 export const SEGMENT_SLOTS = 1024;
 /** A segment is full when its keys and values have this many bytes. */
 export const SEGMENT_BYTES = 262_144;
+/** A step of a long read ends when its changes have this {@link Segment.readCostAt}. */
+export const STEP_COST: number = 1 << 20;
 
 /** Columns of `numbers`: number in the revision, end of the key and end of the value in `bytes`, and hash. */
 const NUMBERS = 4;
@@ -192,6 +194,11 @@ export class Segment {
 
   valueLengthAt(slot: number): number {
     return this.numbers[slot * NUMBERS + END]! - this.numbers[slot * NUMBERS + KEY_END]!;
+  }
+
+  /** The work of reading the key and the value of a slot, in bytes. */
+  readCostAt(slot: number): number {
+    return this.keyLengthAt(slot) + this.valueLengthAt(slot);
   }
 
   /** The value of a slot, as a view that stays valid, since buffers are never reused. */
