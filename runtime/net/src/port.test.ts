@@ -39,6 +39,18 @@ async function ask(socket: Socket, text = "hello"): Promise<string> {
   return answer.toString();
 }
 
+test("a listener that throws ends its connection, and no other", async () => {
+  const onConnection = ({ socket }: Incoming): void => {
+    socket.on("data", (chunk) => socket.write(chunk.length > 1 ? chunk : assert.fail("a bug")));
+  };
+  const { port, warned, connect } = await echo({ onConnection });
+  const [failing, other] = [await connect(), await connect()];
+  await once(failing.end("!").resume(), "close");
+  assert.match(warned.join(), /serving it failed .*a bug/);
+  assert.equal(await ask(other), "hello");
+  await port.close();
+});
+
 test("port 0 selects a free port, and the error names a port that is in use", async () => {
   const { port, address } = await echo();
   assert.notEqual(address.port, 0);

@@ -7,6 +7,7 @@
  *   it expires, the socket is destroyed.
  * - At a limit the oldest connection without a first message is closed in favour of a new one:
  *   idle connections cannot keep clients out.
+ * - A listener that throws ends its connection, not the process.
  * - TCP keepalive ends the connections of machines that have vanished without closing them.
  */
 
@@ -235,12 +236,17 @@ export class Port {
   private serve(connection: Open, socket: Socket): void {
     if (socket !== connection.tcp) socket.on("error", () => socket.destroy());
     const handshakeDone = (): void => this.endHandshake(connection);
-    connection.incoming = { socket, from: endpoint(connection.tcp), handshakeDone };
+    const from = endpoint(connection.tcp);
+    connection.incoming = { socket, from, handshakeDone };
+    const fail = (error: unknown): void => {
+      this.warn(from, `closed: serving it failed (${String(error)})`);
+      connection.tcp.destroy();
+    };
+    catchListeners(socket, fail);
     try {
       this.options.onConnection(connection.incoming);
     } catch (error) {
-      this.warn(connection.incoming.from, `closed: serving it failed (${String(error)})`);
-      connection.tcp.destroy();
+      fail(error);
     }
   }
 
@@ -315,4 +321,16 @@ export function originOf(address: string, isExact: boolean): string {
   const missing = Math.max(0, 8 - front.length - tail.split(":").length);
   const zeros = Array.from({ length: missing }, () => "0");
   return [...front, ...zeros, tail].slice(0, 4).join(":");
+}
+
+function catchListeners(socket: Socket, fail: (error: unknown) => void): void {
+  const emit: (event: string, ...values: unknown[]) => boolean = socket.emit.bind(socket);
+  socket.emit = (event: string, ...values: unknown[]) => {
+    try {
+      return emit(event, ...values);
+    } catch (error) {
+      fail(error);
+      return true;
+    }
+  };
 }
