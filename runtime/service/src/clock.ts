@@ -30,3 +30,20 @@ export const systemClock: Clock = {
     return () => clearImmediate(immediate);
   },
 };
+
+/** The clock of the system, with timers that pass what they throw to `fail`. */
+export function guardedClock(fail: (error: unknown) => void): Clock {
+  const guarded = (task: () => void) => (): void => {
+    try {
+      task();
+    } catch (error) {
+      fail(error);
+    }
+  };
+  return {
+    ...systemClock,
+    every: (ms, tick) => systemClock.every(ms, guarded(tick)),
+    after: (ms, task) => systemClock.after(ms, guarded(task)),
+    soon: (task) => systemClock.soon(guarded(task)),
+  };
+}

@@ -1,4 +1,4 @@
-export { type Clock, systemClock } from "./clock.ts";
+export { type Clock, guardedClock, systemClock } from "./clock.ts";
 export { drain } from "./drain.ts";
 export { type ExpiringGroup, type ExpiringSet, Expiry } from "./expiry.ts";
 export {

@@ -8,6 +8,7 @@ import type { AcceptUpgrade, Route } from "@quorate/http";
 import type { Address, OperatorDenial, PortTls } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 
+import type { Clock } from "./clock.ts";
 import { type HeldLock } from "./lock-queues.ts";
 import type { Operation } from "./operation.ts";
 import { type SettingTable } from "./settings/setting.ts";
@@ -65,6 +66,8 @@ export interface ServiceHost {
    * message to operators, and starts it again from the disk, unless the error has the property `isPermanent: true`.
    */
   readonly fail: (error: unknown) => void;
+  /** For the timers of the gateway: one that throws fails the service, not the node. */
+  readonly clock: Clock;
 }
 
 /** What a service with a thread of its own has of its host. */

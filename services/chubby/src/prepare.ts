@@ -12,12 +12,13 @@ import { CELL_BYTES, ChubbyServer } from "./gateway/server.ts";
 import type { ChubbySettings } from "./settings.ts";
 
 export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings): PreparedService {
-  const { node, logger } = host;
+  const { node, logger, clock } = host;
   const cell = new Cell();
   const group = node.replicate({ ...host.group, machine: cell, quotaBytes: CELL_BYTES });
   const tokens = chubbyTokensFile === "" ? "" : readFileSync(chubbyTokensFile, "utf8");
   const onError = (error: unknown): void => logger.error({ err: error }, "a call has failed");
-  const server = new ChubbyServer({ group, cell, identities: new Identities(tokens), onError });
+  const identities = new Identities(tokens);
+  const server = new ChubbyServer({ group, cell, identities, clock, onError });
   const names = new NameServer(cell, () => group.fault !== "");
   return {
     listen: async () => ({ dns: await names.listen(host.listenAt("dns")) }),

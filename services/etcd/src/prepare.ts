@@ -37,6 +37,7 @@ export function prepare(
     node,
     group,
     store,
+    clock: host.clock,
     // Ids of founders are computed from these URLs, which must be unique and never change.
     members: new Map(
       founders.map((founder) => {

@@ -31,8 +31,8 @@ export function prepare(
   // The result of etcd's `prepare`.
   const main = host.uses(etcd.name) as EtcdService | undefined;
   const keyspaces = new Map(main === undefined ? own : [[etcd.name, main.keyspace], ...own]);
-  const { denialOf } = host;
-  const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf });
+  const { denialOf, clock } = host;
+  const server = new TransactionServer({ node, group, ledger, keyspaces, denialOf, clock });
   return {
     listen: async () => {
       if (first.port === 0 && names.length > 1) first = await freeBlock(first.host, names.length);

@@ -28,6 +28,7 @@ import {
 import type { Group, Node } from "@quorate/host";
 import type { Route } from "@quorate/http";
 import type { OperatorDenial } from "@quorate/net";
+import { type Clock, systemClock } from "@quorate/service";
 
 import { Admission } from "./coordinator/admission.ts";
 import { clientRoutes } from "./coordinator/client-routes.ts";
@@ -40,13 +41,15 @@ import type { Keyspace } from "./participants/keyspace.ts";
 import { type Candidate, openParticipant } from "./participants/open.ts";
 import { answerOf, type Participant, shutDown } from "./participants/participant.ts";
 import { isTemporary } from "./participants/temporary.ts";
-import { perform, systemTimers } from "./tasks.ts";
+import { perform } from "./tasks.ts";
 
 export interface TransactionServerOptions {
   readonly node: Pick<Node, "logger"> & {
     readonly clock: Pick<Node["clock"], "wallMs">;
     readonly metrics: Pick<Node["metrics"], "registry">;
   };
+  /** Default: that of the system. */
+  readonly clock?: Clock;
   readonly group: Group<LedgerResult>;
   readonly ledger: Ledger;
   /** Key spaces by the name that clients use. */
@@ -75,11 +78,11 @@ export class TransactionServer {
   private readonly participants: Participants;
   private readonly recovery: Recovery;
   private readonly admission: Admission;
-  private readonly ticker: NodeJS.Timeout;
+  private readonly stopTicking: () => void;
   private readonly metrics: TransactionMetrics;
 
   constructor(options: TransactionServerOptions) {
-    const { node, group, ledger, keyspaces, denialOf } = options;
+    const { node, group, ledger, keyspaces, denialOf, clock = systemClock } = options;
     const { recoveryMs = RECOVERY_DEFAULTS.intervalMs, graceMs = RECOVERY_DEFAULTS.graceMs } =
       options;
     const { logger } = node;
@@ -89,11 +92,11 @@ export class TransactionServer {
     const own = new Map(
       Array.from(keyspaces, ([name, each]) => [name, withoutForeignBranches(each)]),
     );
-    this.replica = new GroupReplica(group, ledger, { onError });
+    this.replica = new GroupReplica(group, ledger, { clock, onError });
     this.coordinator = new Coordinator({
       name: randomBytes(6).toString("hex"),
       replica: this.replica,
-      timers: { ...systemTimers, wallMs: node.clock.wallMs },
+      timers: { ...clock, wallMs: node.clock.wallMs },
       keyspaces: own,
       onError,
     });
@@ -111,7 +114,7 @@ export class TransactionServer {
       intervalMs: recoveryMs,
       graceMs,
     });
-    this.ticker = setInterval(() => this.recovery.tick(), recoveryMs / 4).unref();
+    this.stopTicking = clock.every(recoveryMs / 4, () => this.recovery.tick());
     this.metrics = new TransactionMetrics(node.metrics.registry, this.coordinator, this.recovery);
     this.admission = new Admission(() => group.fault);
     this.routes = this.admission.guard(clientRoutes(this.coordinator, keyspaces, denialOf));
@@ -282,7 +285,7 @@ export class TransactionServer {
   /** Rejects new requests of clients, and answers running ones within `graceMs`. */
   async close(graceMs: number = 0): Promise<void> {
     await this.admission.close(graceMs);
-    clearInterval(this.ticker);
+    this.stopTicking();
     this.replica.close();
     this.metrics.close();
     await this.participants.close();

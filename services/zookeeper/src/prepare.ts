@@ -75,12 +75,13 @@ export function machine(): ZooKeeperStore {
 }
 
 function settingsOn(
-  { node, logger, dataDir }: ServiceHost,
+  { node, logger, dataDir, clock }: ServiceHost,
   settings: ZooKeeperSettings,
   ensemble: Ensemble,
 ): ServerSettings {
   return {
     ...serverSettings(node.name, settings),
+    clock,
     warnings: node.warnings,
     logger,
     dataDir,

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { CellServer } from "@quorate/locks";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
@@ -51,6 +52,19 @@ test("a service that throws starts again from the disk, with those that use it",
   assert.match(metrics, /^quorate_service_failures_total\{service="etcd"\} 1$/m);
   assert.match(metrics, /^quorate_service_failures_total\{service="transactions"\} [1-9]/m);
   assert.match(metrics, /^quorate_service_failures_total\{service="chubby"\} 0$/m);
+});
+
+test("a timer of a gateway that throws fails its service alone", async (t) => {
+  const { get, serves } = await start(t, "etcd,chubby");
+  const onTick = t.mock.method(CellServer.prototype, "onTick");
+  onTick.mock.mockImplementationOnce(() => assert.fail("a bug"));
+  const failures = async (service: string) => {
+    const metrics = await get("/metrics");
+    return new RegExp(`failures_total{service="${service}"} (\\d+)`).exec(metrics)![1];
+  };
+  await until("chubby has failed", async () => (await failures("chubby")) === "1");
+  await serves();
+  assert.equal(await failures("etcd"), "0");
 });
 
 test("a service that has failed for good is reported, and the others serve", async (t) => {

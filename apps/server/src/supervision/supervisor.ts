@@ -3,13 +3,18 @@
 import type { Node } from "@quorate/host";
 import type { Address } from "@quorate/net";
 import { type Report, SampledMetrics } from "@quorate/net/metrics";
-import type { PreparedService, Service, ServiceHost } from "@quorate/service";
+import {
+  guardedClock,
+  type PreparedService,
+  type Service,
+  type ServiceHost,
+} from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
 
 import type { RunningService } from "../threads/service-thread.ts";
 import { SupervisedService } from "./supervised-service.ts";
 
-export type Supervision = Pick<ServiceHost, "uses" | "fail">;
+export type Supervision = Pick<ServiceHost, "uses" | "fail" | "clock">;
 
 export interface SupervisorOptions {
   readonly node: Node;
@@ -132,7 +137,7 @@ export class Supervisor {
       node,
       logger,
       started: this.started,
-      prepare: (fail) => prepare(definition, { uses, fail }),
+      prepare: (fail) => prepare(definition, { uses, fail, clock: guardedClock(fail) }),
       onServing: (addresses) => {
         this.update();
         if (supervised.failureCount > 0) onEvent(name, "serves again");

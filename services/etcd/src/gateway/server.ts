@@ -58,6 +58,8 @@ export interface EtcdServerOptions {
    * timeout.
    */
   readonly requestTimeoutMs?: number;
+  /** For all other timers. Default: that of the system. */
+  readonly clock?: Clock;
   /** Measures that timeout. Tests supply their own. */
   readonly requestClock?: Clock;
   /**
@@ -92,7 +94,7 @@ export class EtcdServer {
   private readonly compaction: AutoCompaction | undefined;
 
   constructor(options: EtcdServerOptions) {
-    const { node, group, store, registry = node.metrics.registry } = options;
+    const { node, group, store, clock = systemClock, registry = node.metrics.registry } = options;
     const limits = limitsOf(options);
     const { maxRequestBytes, maxTxnOps } = limits;
     const onError = (error: unknown): void => node.logger.error({ err: error }, "a call failed");
@@ -114,13 +116,13 @@ export class EtcdServer {
     const headers = new Headers(memberList, () => group.log.term);
     this.tokens = tokensFor(store, node.clock.wallMs, options.tokens);
     const callers = new Callers(store, this.tokens);
-    const clocks = { clock: systemClock, requestClock: options.requestClock };
+    const clocks = { clock, requestClock: options.requestClock };
     const parts = { router: this.server, group, store, headers, callers, onError, ...clocks };
     this.core = new GatewayCore(parts, limits);
     const { capacity } = this.core;
     this.http = new HttpService({ node, group, store, registry, capacity, gateway });
     this.compaction =
-      options.retention && new AutoCompaction(store, group, options.retention, systemClock);
+      options.retention && new AutoCompaction(store, group, options.retention, clock);
     registerAdministration(this.core, {
       store,
       group,
