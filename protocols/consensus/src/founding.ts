@@ -15,6 +15,7 @@ import { initialConfiguration } from "./membership/changes.ts";
 import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { SnapshotSource, StateMachine } from "./replica/state-machine.ts";
+import { isValuePiece } from "./values/value-pieces.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
 
 /** The state of a group after an entry of its log. */
@@ -39,6 +40,8 @@ export function openFoundation<L extends LogVocabulary, R>({
 
 /**
  * Loads the pieces of a state into an empty `machine`, calls `change`, and returns the pieces of the changed state.
+ * The values are passed on unread, so `change` must not use them.
+ *
  * @throws MalformedInput if they are not those of this machine.
  */
 export async function* changeFoundation(
@@ -47,12 +50,12 @@ export async function* changeFoundation(
   change: () => void,
 ): AsyncGenerator<Uint8Array, void> {
   const sink = machine.receive();
-  let first = true;
+  let isOfMachine = false;
   for await (const piece of pieces) {
-    // The first piece is the replica's own state.
-    if (first) yield piece;
-    else sink.write(piece);
-    first = false;
+    if (isOfMachine) sink.write(piece);
+    else yield piece;
+    // The replica's own state is between the values and the state machine.
+    isOfMachine ||= !isValuePiece(piece);
   }
   sink.finish?.();
   machine.install(sink);

@@ -64,3 +64,12 @@ export type {
   ReplicaVocabulary,
 } from "./replica/messages.ts";
 export { Slices, type Work } from "./replica/slices.ts";
+export {
+  type ValueDisk,
+  type ValueFile,
+  ValueLost,
+  type ValueRef,
+  type ValueSizes,
+} from "./values/value-disk.ts";
+export { type Hold, LARGE_VALUE_BYTES, Values } from "./values/values.ts";
+export { copyState, receiveWithValues, snapshotWithValues } from "./values/whole-state.ts";

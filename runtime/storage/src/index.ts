@@ -4,6 +4,7 @@ export { DataDirectory, type DataDirectoryOptions, type Identity } from "./data-
 export { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./disk.ts";
 export { type Owner, StorageError, type StorageFault } from "./errors.ts";
 export { MAX_RECORD_BYTES } from "./frame.ts";
+export { loadLmdb } from "./load-lmdb.ts";
 export { type ProcessIdentity, type Processes } from "./lock.ts";
 export { nodeDisk, unsyncedDisk } from "./node-disk.ts";
 export { replaceFile } from "./replace-file.ts";

@@ -7,6 +7,7 @@
 import { type Codec, invariant, type NodeId } from "@quorate/kernel";
 
 import type { Entry, Index } from "../log/entry.ts";
+import { ValueSource } from "../values/value-pieces.ts";
 import { type Batch, type Item, OPEN_SESSION, readBatch, WITHDRAWN } from "./batch.ts";
 import { type ClusterSettings, laterVersionText, readSettingsEntry } from "./cluster-settings.ts";
 import type { Digests } from "./digests.ts";
@@ -260,8 +261,13 @@ export class Execution<R> {
   // Snapshots.
 
   /** Opens a snapshot of the current state. */
-  snapshot(): StateSource {
-    return new StateSource(this.state.write(this.outcome), this.machine.snapshot());
+  snapshot(values: ValueSource | undefined = this.allValues()): StateSource {
+    return new StateSource(values, this.state.write(this.outcome), this.machine.snapshot());
+  }
+
+  private allValues(): ValueSource | undefined {
+    const { values } = this.machine;
+    return values && new ValueSource(values, 0);
   }
 
   /** The latest time of any batch. */
@@ -273,7 +279,8 @@ export class Execution<R> {
   snapshotForOthers(): StateSource {
     invariant(!this.isUnfinished, "replica-S19: a snapshot contains whole entries");
     const { state, outcome, machine } = this;
-    return new StateSource(state.write(outcome, new Sessions(Infinity)), machine.snapshot());
+    const head = state.write(outcome, new Sessions(Infinity));
+    return new StateSource(this.allValues(), head, machine.snapshot());
   }
 
   /** Begins to build a state from a snapshot. */
@@ -288,6 +295,7 @@ export class Execution<R> {
   /** Replaces the current state by a complete one, after the entry at `index`. Later entries stay queued. */
   install(index: Index, { state, machine }: StateSink<R>): void {
     this.machine.install(machine);
+    invariant(this.machine.values === machine.values, "a state is installed with its values");
     this.state = state;
     this.committed = this.committed.slice(this.done + index - this.applied);
     this.done = 0;

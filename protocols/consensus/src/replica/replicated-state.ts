@@ -1,6 +1,6 @@
 /**
  * The replicated state besides the state machine: sessions, the cluster's clock and settings, and
- * the end of the log. It is the first piece of a snapshot.
+ * the end of the log. In a snapshot it is the piece between the values and the state machine.
  */
 
 import {
@@ -17,6 +17,7 @@ import {
   Writer,
 } from "@quorate/kernel";
 
+import { isValuePiece, ValueSink, type ValueSource } from "../values/value-pieces.ts";
 import {
   type ClusterSettings,
   clusterSettingsCodec,
@@ -80,24 +81,28 @@ export class ReplicatedState<Result> {
 export class StateSource implements SnapshotSource {
   /** Bytes read so far. */
   length = 0;
+  private values: ValueSource | undefined;
   private head: Uint8Array | undefined;
   private machine: SnapshotSource | undefined;
 
-  constructor(head: Uint8Array, machine: SnapshotSource) {
+  constructor(values: ValueSource | undefined, head: Uint8Array, machine: SnapshotSource) {
+    this.values = values;
     this.head = head;
     this.machine = machine;
   }
 
   next(): Uint8Array | undefined {
-    const piece = this.head ?? this.machine?.next();
-    this.head = undefined;
+    const piece = this.values?.next() ?? this.head ?? this.machine?.next();
+    if (piece === this.head) [this.values, this.head] = [undefined, undefined];
     this.length += piece?.length ?? 0;
     return piece;
   }
 
   close(): void {
+    this.values?.close();
     this.machine?.close();
     // The last checkpoint keeps this object for its length, which must not keep the old state in memory.
+    this.values = undefined;
     this.machine = undefined;
     this.head = undefined;
   }
@@ -111,6 +116,8 @@ export class StateSink<Result> {
   readonly state: ReplicatedState<Result>;
   readonly machine: SnapshotSink;
   private readonly outcome: Codec<Outcome<Result>>;
+  private readonly values: ValueSink | undefined;
+  private hasHead = false;
 
   constructor(
     state: ReplicatedState<Result>,
@@ -120,19 +127,31 @@ export class StateSink<Result> {
     this.state = state;
     this.machine = machine;
     this.outcome = outcome;
+    this.values = machine.values && new ValueSink(machine.values);
   }
 
-  /** @throws MalformedInput for bytes that no snapshot contains. */
-  write(piece: Uint8Array): void {
-    if (this.length === 0) this.state.read(piece, this.outcome);
-    else this.machine.write(piece);
+  /**
+   * Returns what the node's log needs of this piece: in place of values, where they are stored.
+   *
+   * @param isOwn - Whether the piece is from that log.
+   * @throws MalformedInput for bytes that no snapshot contains.
+   */
+  write(piece: Uint8Array, isOwn: boolean = false): Uint8Array {
     this.length += piece.length;
     this.checksum = crc32c(piece, 0, piece.length, this.checksum);
+    if (this.hasHead) this.machine.write(piece);
+    else if (this.values && isValuePiece(piece)) return this.values.write(piece, isOwn);
+    else {
+      this.values?.finish();
+      this.state.read(piece, this.outcome);
+      this.hasHead = true;
+    }
+    return piece;
   }
 
   /** @throws MalformedInput if pieces are missing. */
   finish(): void {
-    if (this.length === 0) throw new MalformedInput("a snapshot without pieces");
+    if (!this.hasHead) throw new MalformedInput("a snapshot without pieces");
     this.machine.finish?.();
   }
 }

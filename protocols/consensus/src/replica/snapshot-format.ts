@@ -8,6 +8,7 @@
 
 import { crc32c, MalformedInput, Reader, uint, Writer } from "@quorate/kernel";
 
+import type { Values } from "../values/values.ts";
 import type { SnapshotSink, SnapshotSource } from "./state-machine.ts";
 
 /** Maximum size of a piece. */
@@ -39,6 +40,8 @@ export interface RowSource {
 /** Reads the content of a snapshot. Methods throw MalformedInput for invalid bodies. */
 export interface RowSink {
   readonly format: number;
+  /** See {@link SnapshotSink.values}. */
+  readonly values?: Values;
   readHeader(reader: Reader): void;
   readRow(kind: number, reader: Reader): void;
   readPadding?(reader: Reader): void;
@@ -138,6 +141,10 @@ export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
 
   constructor(rows: Rows) {
     this.rows = rows;
+  }
+
+  get values(): Values | undefined {
+    return this.rows.values;
   }
 
   write(piece: Uint8Array): void {

@@ -4,12 +4,13 @@
  *
  * A state machine is plain data like a process (kernel K2): no clock, random
  * source or closures. Values that differ between nodes, such as times and random
- * ids, are part of the command. The state is kept in memory; a restarted or
- * lagging replica is rebuilt from a snapshot.
+ * ids, are part of the command. The state is kept in memory, apart from its large
+ * `Values`; a restarted or lagging replica is rebuilt from a snapshot.
  */
 
 import type { Codec } from "@quorate/kernel";
 
+import type { Values } from "../values/values.ts";
 import type { Slices } from "./slices.ts";
 
 /** The position of a command in the log. */
@@ -25,7 +26,14 @@ export interface StateMachine<Result> {
   readonly results: Codec<Result>;
 
   /**
-   * Approximate size of the state in bytes; it may differ between replicas. While it grows, the next checkpoint is
+   * The large values of the current state. Each state has its own, and {@link install} takes those of the sink. A snapshot
+   * contains every reference that was not released when it was opened, and is written and read without reading a value:
+   * the replica adds them for followers and backups.
+   */
+  readonly values?: Values;
+
+  /**
+   * Approximate size of the state in bytes, without its {@link values}; it may differ between replicas. While it grows, the next checkpoint is
    * delayed by as many bytes of log, until the log is four times the last one. Read once per turn while the log is long.
    */
   readonly sizeBytes?: number;
@@ -81,6 +89,8 @@ export interface SnapshotSource {
 
 /** Takes the pieces of a snapshot in order. */
 export interface SnapshotSink {
+  /** The empty values of the new state, if the state machine has `values`. The replica fills them. */
+  readonly values?: Values | undefined;
   /** @throws MalformedInput for bytes that no snapshot contains. */
   write(piece: Uint8Array): void;
   /** Called after the last piece. @throws MalformedInput if the snapshot is incomplete. */

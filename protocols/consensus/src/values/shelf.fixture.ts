@@ -1,0 +1,75 @@
+/** The smallest state machine with large values: the first byte of a command is a key, and the whole is its value. */
+
+import { crc32c, type Reader, uint, type Writer } from "@quorate/kernel";
+
+import { RowSnapshotSink, RowSnapshotSource } from "../replica/snapshot-format.ts";
+import type { SnapshotSink, SnapshotSource, StateMachine } from "../replica/state-machine.ts";
+import type { ValueRef } from "./value-disk.ts";
+import { Values } from "./values.ts";
+
+class ShelfState {
+  readonly format = 1;
+  readonly values: Values = new Values();
+  readonly keys: Map<number, { readonly ref: ValueRef; readonly checksum: number }> = new Map();
+
+  readHeader(): void {}
+
+  readRow(_kind: number, reader: Reader): void {
+    this.keys.set(uint.read(reader), { ref: uint.read(reader), checksum: uint.read(reader) });
+  }
+
+  readEnd(): void {}
+}
+
+/** Answers a command with the checksum of the value that it replaces, which it reads; 0 if there is none. */
+export class Shelf implements StateMachine<number> {
+  readonly results = uint;
+  private state = new ShelfState();
+
+  get values(): Values {
+    return this.state.values;
+  }
+
+  get(key: number): Uint8Array | undefined {
+    const slot = this.state.keys.get(key);
+    return slot && this.values.read(slot.ref);
+  }
+
+  apply(command: Uint8Array): number {
+    const { keys, values } = this.state;
+    const key = command[0] ?? 0;
+    const former = this.get(key);
+    if (former !== undefined) values.release(keys.get(key)!.ref);
+    keys.set(key, { ref: values.append(command), checksum: crc32c(command) });
+    return former === undefined ? 0 : crc32c(former);
+  }
+
+  snapshot(): SnapshotSource {
+    const rows = [...this.state.keys];
+    const writeRow = (writer: Writer): number | undefined => {
+      const row = rows.pop();
+      if (row === undefined) return undefined;
+      for (const field of [row[0], row[1].ref, row[1].checksum]) uint.write(writer, field);
+      return 2;
+    };
+    return new RowSnapshotSource({
+      format: 1,
+      writeRow,
+      writeHeader() {},
+      writeEnd() {},
+      close() {},
+    });
+  }
+
+  receive(): SnapshotSink {
+    return new RowSnapshotSink(new ShelfState());
+  }
+
+  install(sink: SnapshotSink): void {
+    this.state = (sink as RowSnapshotSink<ShelfState>).rows; // `receive` has created it.
+  }
+
+  digest(): number {
+    return [...this.state.keys.values()].reduce((sum, { checksum }) => sum + checksum, 0);
+  }
+}

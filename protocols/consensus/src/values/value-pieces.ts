@@ -1,0 +1,242 @@
+/**
+ * The values of a state in its snapshot. They precede all other pieces, so a state machine writes only references, which
+ * stay the same at the receiver. The first byte of such a piece is its kind:
+ *
+ * - `BYTES`: parts of values in ascending order, each with its reference, the length of the value, and bytes.
+ * - `STORED`: in place of those in a node's own log: the name of the file that has them, and some of its references.
+ * - `LIVE`: the highest reference so far, and references that the state contains. All others are deleted.
+ *
+ * The kinds are odd, and the first byte of the piece after them is even, since it encodes a positive `int`.
+ */
+
+import { bytes, demand, int, Reader, text, uint, Writer } from "@quorate/kernel";
+
+import type { SnapshotSource } from "../replica/state-machine.ts";
+import type { RefList } from "./ref-list.ts";
+import type { ValueRef } from "./value-disk.ts";
+import type { Hold, Values } from "./values.ts";
+
+const BYTES = 1;
+const STORED = 3;
+const LIVE = 5;
+
+const PIECE_BYTES = 256 << 10;
+const PIECE_REFS = 32_768;
+/** Values are read ahead in groups of this many. */
+const AHEAD_REFS = 256;
+const MAX_VALUE_BYTES = 1 << 30;
+
+/** Whether a piece is about values, provided that all pieces before it were. */
+export function isValuePiece(piece: Uint8Array): boolean {
+  return (piece[0] ?? 0) % 2 === 1;
+}
+
+/** Reads the values with the references in a list, which may change meanwhile. */
+export class ValueReader {
+  readonly values: Values;
+  /** The last value that was begun. */
+  lastRef: ValueRef;
+  private readonly refs: RefList;
+  private value: Uint8Array = new Uint8Array(0);
+  /** Bytes of `value` that were returned. */
+  private offset = 0;
+  private valuesRead = 0;
+
+  constructor(values: Values, refs: RefList, after: ValueRef = 0) {
+    this.values = values;
+    this.refs = refs;
+    this.lastRef = after;
+  }
+
+  /** The next piece; undefined if the list has no further value now. @throws ValueLost */
+  next(): Uint8Array | undefined {
+    if (this.offset === this.value.length && !this.advance()) return undefined;
+    const writer = new Writer();
+    writer.reserve(PIECE_BYTES + 32);
+    writer.byte(BYTES);
+    do {
+      const part = this.value.subarray(this.offset, this.offset + PIECE_BYTES - writer.length);
+      this.offset += part.length;
+      uint.write(writer, this.lastRef);
+      uint.write(writer, this.value.length);
+      bytes.write(writer, part);
+    } while (writer.length < PIECE_BYTES && this.advance());
+    return writer.length < PIECE_BYTES ? writer.finish() : writer.view();
+  }
+
+  private advance(): boolean {
+    const [ref] = this.refs.after(this.lastRef, 1);
+    if (ref === undefined) return false;
+    if (this.valuesRead++ % AHEAD_REFS === 0) {
+      void this.values.prefetch(this.refs.after(ref, 2 * AHEAD_REFS).slice(AHEAD_REFS - 1));
+    }
+    this.value = this.values.read(ref);
+    this.offset = 0;
+    this.lastRef = ref;
+    return true;
+  }
+}
+
+/** The pieces about the values of a state, as it is when this is opened. */
+export class ValueSource implements SnapshotSource {
+  private readonly values: Values;
+  private readonly lastRef: ValueRef;
+  private readonly live: RefList;
+  private readonly hold: Hold | undefined;
+  private readonly reader: ValueReader | undefined;
+  /** Of a checkpoint that refers to a file: its generation, and the `STORED` references that were not returned. */
+  private readonly generation: number = 0;
+  private readonly garbage: ValueRef[] = [];
+  private isNamed = true;
+  /** The last `LIVE` reference that was returned; undefined before the first such piece. */
+  private listed: ValueRef | undefined;
+
+  /** @param after - The values up to this one are left out. `"stored"`: for a checkpoint, all that are in a file. */
+  constructor(values: Values, after: ValueRef | "stored") {
+    this.values = values;
+    this.lastRef = values.lastRef;
+    this.live = values.live.copy();
+    if (after === "stored" && values.file !== undefined) {
+      const { generation, garbage } = values.beginCheckpoint();
+      this.generation = generation;
+      this.garbage = garbage.flat();
+      this.isNamed = false;
+      return;
+    }
+    this.hold = values.hold();
+    this.reader = new ValueReader(values, this.live, after === "stored" ? 0 : after);
+    // A state without values needs no piece, unless earlier ones have contained released values.
+    if (values.count === 0 && this.reader.lastRef === 0) this.listed = 0;
+  }
+
+  /** Whether the file has all values that the pieces refer to. If not, it will soon. */
+  sync(): boolean {
+    return this.reader !== undefined || this.values.file!.sync(this.lastRef);
+  }
+
+  /** @throws ValueLost */
+  next(): Uint8Array | undefined {
+    if (!this.isNamed || this.garbage.length > 0) {
+      this.isNamed = true;
+      return storedPiece(this.values.file!.name, this.garbage.splice(-PIECE_REFS));
+    }
+    const piece = this.reader?.next();
+    if (piece !== undefined) return piece;
+    this.close();
+    const refs = this.live.after(this.listed ?? 0, PIECE_REFS);
+    if (refs.length === 0 && this.listed !== undefined) return undefined;
+    this.listed = refs.at(-1) ?? 0;
+    const writer = new Writer();
+    writer.byte(LIVE);
+    uint.write(writer, this.lastRef);
+    return withRefs(writer, refs);
+  }
+
+  close(): void {
+    this.hold?.end();
+  }
+
+  /** The checkpoint with these pieces is complete. */
+  completed(): void {
+    this.values.onCheckpoint(this.generation);
+  }
+}
+
+/** Writes the values in the pieces of a snapshot to an empty state. Methods throw MalformedInput for invalid pieces. */
+export class ValueSink {
+  private readonly values: Values;
+  /** References of values that were written, in this run or an earlier one. */
+  private stored: ValueRef[] = [];
+  /** The highest reference of the state, and the highest that it contains. */
+  private lastRef: ValueRef = 0;
+  private lastLive: ValueRef = 0;
+  /** The first parts of a value. */
+  private readonly parts: Writer = new Writer();
+  private isOfFile = false;
+
+  constructor(values: Values) {
+    this.values = values;
+  }
+
+  /**
+   * Returns what the node's log needs of this piece.
+   * @param isOwn - Whether the piece is from that log.
+   */
+  write(piece: Uint8Array, isOwn: boolean): Uint8Array {
+    const reader = new Reader(piece);
+    const kind = reader.byte();
+    if (kind === BYTES) {
+      demand(!this.isOfFile && this.lastRef === 0, "values precede their list");
+      const before = this.stored.length;
+      while (reader.left > 0) this.readPart(reader);
+      const { file } = this.values;
+      return file === undefined ? piece : storedPiece(file.name, this.stored.slice(before));
+    }
+    if (kind === LIVE) this.readLive(reader);
+    else {
+      demand(kind === STORED && isOwn, "an unknown piece about values");
+      this.isOfFile = true;
+      this.values.open(text.read(reader));
+      for (const ref of readRefs(reader)) this.stored.push(ref);
+    }
+    return piece;
+  }
+
+  /** Called after the last piece about values. */
+  finish(): void {
+    const { values, lastRef } = this;
+    const garbage = this.stored.filter((ref) => !values.live.has(ref));
+    if (this.isOfFile) {
+      const file = values.file!;
+      if (file.lastRef < this.lastLive) values.damage = `value ${this.lastLive} is missing`;
+      // The log has the commands that wrote these, and they get new references.
+      for (let ref = lastRef + 1; ref <= file.lastRef; ref++) garbage.push(ref);
+      values.lastRef = file.lastRef;
+    } else {
+      const isComplete = this.stored.length - garbage.length === values.count;
+      demand(isComplete && this.parts.length === 0, "the snapshot lacks values");
+    }
+    values.lastRef = Math.max(values.lastRef, lastRef);
+    values.delete(garbage);
+    this.stored = [];
+  }
+
+  private readPart(reader: Reader): void {
+    const { parts, values } = this;
+    const [ref, length, part] = [uint.read(reader), uint.read(reader), bytes.read(reader)];
+    const left = length - parts.length - part.length;
+    demand(ref > values.lastRef && left >= 0 && length <= MAX_VALUE_BYTES, "an impossible value");
+    if (part.length < length) parts.raw(part);
+    if (left > 0) return;
+    values.store(ref, part.length < length ? parts.detach(new Uint8Array(0)) : part);
+    this.stored.push(ref);
+  }
+
+  private readLive(reader: Reader): void {
+    this.lastRef = uint.read(reader);
+    for (const ref of readRefs(reader)) {
+      demand(ref > this.lastLive && ref <= this.lastRef, "references ascend");
+      this.values.live.push(ref);
+      this.lastLive = ref;
+    }
+  }
+}
+
+function storedPiece(file: string, refs: readonly ValueRef[]): Uint8Array {
+  const writer = new Writer();
+  writer.byte(STORED);
+  text.write(writer, file);
+  return withRefs(writer, refs);
+}
+
+/** Ends a piece with the differences between references. */
+function withRefs(writer: Writer, refs: readonly ValueRef[]): Uint8Array {
+  refs.forEach((ref, index) => int.write(writer, ref - (refs[index - 1] ?? 0)));
+  return writer.finish();
+}
+
+function readRefs(reader: Reader): ValueRef[] {
+  const refs: ValueRef[] = [];
+  while (reader.left > 0) refs.push((refs.at(-1) ?? 0) + int.read(reader));
+  return refs;
+}

@@ -1,0 +1,186 @@
+/**
+ * The large values of one state of a state machine, which keeps only references to them. They are in memory until the
+ * replica attaches a disk. Rules replica-S20–replica-S23 of PROTOCOL.md.
+ *
+ * A released value is deleted when nothing can read it any more: no hold that began before its release, and no restart from
+ * a checkpoint of before its release. So each hold and each checkpoint begins a generation, and values are deleted by the
+ * generation in which they were released.
+ */
+
+import { invariant } from "@quorate/kernel";
+
+import { RefList } from "./ref-list.ts";
+import {
+  type ValueDisk,
+  type ValueFile,
+  ValueLost,
+  type ValueRef,
+  type ValueSizes,
+} from "./value-disk.ts";
+
+/** Smaller values cost less within the state than on the disk. */
+export const LARGE_VALUE_BYTES = 256;
+
+/** Keeps values readable that are released after its beginning. */
+export interface Hold {
+  /** May be called twice. */
+  end(): void;
+}
+
+/**
+ * Digests and results must not depend on references, which differ between replicas.
+ *
+ * @example
+ * const values = new Values();
+ * const ref = values.append(new Uint8Array(1000));
+ * values.read(ref).length; // 1000
+ * values.release(ref);
+ */
+export class Values {
+  /** The references that were not released. */
+  readonly live: RefList = new RefList();
+  /** The highest reference so far. */
+  lastRef: ValueRef = 0;
+  /** Bytes of all calls of {@link append}. */
+  appendedBytes = 0;
+  /** Why a value could not be read; "" if all could. The replica then fetches the state from another member. */
+  damage = "";
+  file: ValueFile | undefined;
+  private disk: ValueDisk | undefined;
+  /** The values while there is no file. */
+  private readonly memory: Map<ValueRef, Uint8Array> = new Map();
+  private memoryBytes = 0;
+  private generation = 0;
+  /** Values that are not deleted yet, by the generation of their release. */
+  private readonly released: Map<number, ValueRef[]> = new Map();
+  /** The generations that began with a hold that has not ended, oldest first. */
+  private readonly holds: Set<number> = new Set();
+  /** The generation that began with the last complete checkpoint. */
+  private checkpointed = 0;
+  private isDropped = false;
+
+  // For state machines.
+
+  /** Number of values that were not released. */
+  get count(): number {
+    return this.live.size;
+  }
+
+  /** Stores a copy of `bytes`. */
+  append(bytes: Uint8Array): ValueRef {
+    this.store(this.lastRef + 1, bytes);
+    this.live.push(this.lastRef);
+    this.appendedBytes += bytes.length;
+    return this.lastRef;
+  }
+
+  /**
+   * The bytes of a value. They stay valid, and must not be changed.
+   * @throws ValueLost, which a command must not catch.
+   */
+  read(ref: ValueRef): Uint8Array {
+    try {
+      const bytes = this.file === undefined ? this.memory.get(ref) : this.file.read(ref);
+      invariant(bytes !== undefined, "a released value is read only under an earlier hold");
+      return bytes;
+    } catch (error) {
+      if (error instanceof ValueLost) this.damage ||= error.message;
+      throw error;
+    }
+  }
+
+  /** Gives up a value, once. Allowed outside of commands, too. */
+  release(ref: ValueRef): void {
+    invariant(this.live.delete(ref), "a value is released once");
+    const released = this.released.get(this.generation);
+    if (released === undefined) this.released.set(this.generation, [ref]);
+    else released.push(ref);
+    if (this.file === undefined) this.collect();
+  }
+
+  /** For a reader that takes several steps. It also outlasts the installation of another state. */
+  hold(): Hold {
+    const generation = ++this.generation;
+    this.holds.add(generation);
+    return {
+      end: () => {
+        if (this.holds.delete(generation)) this.collect();
+      },
+    };
+  }
+
+  /**
+   * Loads values that are about to be read, without blocking the thread. Undefined if there is nothing to wait for, as
+   * in the simulator. Never rejects.
+   */
+  prefetch(refs: readonly ValueRef[]): Promise<void> | undefined {
+    return this.file?.prefetch(refs);
+  }
+
+  /** Differs between replicas. */
+  sizes(): ValueSizes {
+    return this.file?.sizes() ?? { memoryBytes: this.memoryBytes, diskBytes: 0, usedBytes: 0 };
+  }
+
+  // For the replica.
+
+  /** Keeps all further values on this disk. Call it before the first one. */
+  attach(disk: ValueDisk | undefined): void {
+    invariant(this.lastRef === 0, "a disk is attached before the first value");
+    this.disk = disk;
+  }
+
+  /** Continues with a file of an earlier run. */
+  open(name: string): void {
+    invariant(this.disk !== undefined, "a replica with values on a disk is given that disk");
+    this.file ??= this.disk.open(name);
+  }
+
+  /** Writes a value of a snapshot, under a reference above {@link lastRef}. */
+  store(ref: ValueRef, bytes: Uint8Array): void {
+    if (this.lastRef === 0) this.file ??= this.disk?.create();
+    this.lastRef = ref;
+    if (this.file !== undefined) return this.file.write(ref, bytes);
+    this.memory.set(ref, new Uint8Array(bytes));
+    this.memoryBytes += bytes.length;
+  }
+
+  /** Deletes at once what no checkpoint refers to. */
+  delete(refs: readonly ValueRef[]): void {
+    if (refs.length === 0) return;
+    if (this.file !== undefined) return this.file.delete(refs);
+    for (const ref of refs) {
+      this.memoryBytes -= this.memory.get(ref)?.length ?? 0;
+      this.memory.delete(ref);
+    }
+  }
+
+  /** Returns the generation that begins with a checkpoint, and the released values that the file may still contain. */
+  beginCheckpoint(): { generation: number; garbage: (readonly ValueRef[])[] } {
+    const garbage = [...(this.file?.undeleted ?? []), ...this.released.values()];
+    return { generation: ++this.generation, garbage };
+  }
+
+  /** No restart will begin before the checkpoint of this generation. */
+  onCheckpoint(generation: number): void {
+    this.checkpointed = Math.max(this.checkpointed, generation);
+    this.collect();
+  }
+
+  /** Removes the file after the last hold, since no restart will need this state. */
+  drop(): void {
+    this.isDropped = true;
+    this.collect();
+  }
+
+  private collect(): void {
+    const [held = Infinity] = this.holds;
+    if (this.isDropped) return held === Infinity ? this.file?.remove() : undefined;
+    const needed = this.file === undefined ? held : Math.min(held, this.checkpointed);
+    for (const [generation, refs] of this.released) {
+      if (generation >= needed) return;
+      this.released.delete(generation);
+      this.delete(refs);
+    }
+  }
+}
