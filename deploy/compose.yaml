@@ -9,13 +9,13 @@ x-member: &member
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
   stop_grace_period: 15s
-  # Three times the quota, plus 512 MiB.
+  # Three times the quota on memory, plus 512 MiB.
   mem_limit: 2g
 
 x-environment: &environment
   QUORATE_CLUSTER: n1=n1:7001,n2=n2:7001,n3=n3:7001
   QUORATE_SERVICES: etcd
-  QUORATE_QUOTA_BYTES: "536870912"
+  QUORATE_QUOTA_MEMORY_BYTES: "536870912"
   # A member takes part again after the loss of its volume.
   QUORATE_REJOIN: "true"
   QUORATE_INSECURE: "true"

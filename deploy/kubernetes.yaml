@@ -94,7 +94,7 @@ spec:
             - name: QUORATE_CLUSTER
               value: quorate-0=quorate-0.quorate:7001,quorate-1=quorate-1.quorate:7001,quorate-2=quorate-2.quorate:7001
             - { name: QUORATE_SERVICES, value: etcd }
-            - { name: QUORATE_QUOTA_BYTES, value: "536870912" }
+            - { name: QUORATE_QUOTA_MEMORY_BYTES, value: "536870912" }
             - { name: QUORATE_REJOIN, value: "true" }
             - { name: QUORATE_INSECURE, value: "true" }
           ports:
@@ -115,7 +115,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
-            # Three times the quota, plus 512 MiB.
+            # Three times the quota on memory, plus 512 MiB.
             requests: { cpu: 500m, memory: 2Gi }
             limits: { memory: 2Gi }
           securityContext:
@@ -136,4 +136,5 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
+            # Four times the quota of 2 GiB, and the log.
             storage: 10Gi

@@ -144,6 +144,11 @@ export class Group<Result> {
     return this.replica.execution.settings.quotaBytes || undefined;
   }
 
+  /** As {@link quotaBytes}, for the part of the state that is in memory. */
+  get memoryQuotaBytes(): number | undefined {
+    return this.replica.execution.settings.memoryQuotaBytes || undefined;
+  }
+
   /** Whether this node has the duties of a leader, which must not follow from a state with a {@link fault}. */
   get isLeader(): boolean {
     return this.replica.log.role === "leader" && !this.isStopped && this.fault === "";

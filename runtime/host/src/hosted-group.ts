@@ -45,6 +45,8 @@ export interface GroupOptions<Result> {
   readonly engine?: EngineName | undefined;
   /** The quota that this member asks for: see {@link Group.quotaBytes}. */
   readonly quotaBytes?: number | undefined;
+  /** The same for {@link Group.memoryQuotaBytes}. */
+  readonly memoryQuotaBytes?: number | undefined;
   readonly log?: LogSettings;
   readonly replica?: Partial<ReplicaConfig>;
 }
@@ -92,7 +94,8 @@ export function hostGroup<Result>(
   const firstCandidate = founders[(id - 1) % founders.length];
   const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
   const config = { ...REPLICA_DEFAULTS, ...options.replica };
-  const replica = new ComparingReplica(log, machine, config, options.quotaBytes);
+  const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
+  const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
   const logger = node.logger.child({ group: name });
   const onError = (error: unknown): void => {
     logger.error({ err: error }, "a call or a listener failed");

@@ -9,6 +9,7 @@ export {
   type Refusal,
   type Reply,
 } from "./group-calls.ts";
+export { heapBudget } from "./heap-budget.ts";
 export { type HeldLock, LISTED_LOCKS, LockQueues } from "./lock-queues.ts";
 export { Quota } from "./quota.ts";
 export { done, type Operation, operation, type OperationOutcome, refused } from "./operation.ts";

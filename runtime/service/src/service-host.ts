@@ -92,10 +92,16 @@ export type ThreadService = Pick<
   "listen" | "close" | "stats" | "stall" | "size" | "upgrades" | "operations"
 >;
 
-/** The memory that the state of a service takes on a node. Beyond the maximum, calls that add data are refused. */
+/** The size of a group's state on a node. Beyond a maximum, calls that add data are refused. */
 export interface StateSize {
+  /** In memory and on disk. */
   readonly bytes: number;
   readonly maxBytes: number;
+  /** The part in memory. Default: all. */
+  readonly memoryBytes?: number | undefined;
+  readonly maxMemoryBytes?: number | undefined;
+  /** Size of the file with the values on disk, with its free space. */
+  readonly fileBytes?: number | undefined;
 }
 
 /** A service and its group, before and after the node has started. */
@@ -126,7 +132,8 @@ export interface PreparedService {
    * the node still votes, and they do not prevent changes of the members.
    */
   readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
-  readonly size?: () => StateSize | undefined;
+  /** @param group - Its name; default: that of the service. */
+  readonly size?: (group?: string) => StateSize | undefined;
   /** Some of the held locks. */
   readonly locks?: () => readonly HeldLock[];
   /** The members' states, if the service knows them: name → status. */

@@ -2,7 +2,7 @@
 
 import { memberAddress } from "@quorate/host";
 import { type Address, formatAddress, formatUrl, isTrusted } from "@quorate/net";
-import type { Member, PreparedService, ServiceHost } from "@quorate/service";
+import { heapBudget, type Member, type PreparedService, type ServiceHost } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import { type Registry } from "prom-client";
 
@@ -28,10 +28,15 @@ export function prepare(
   settings: EtcdSettings,
   registry: Registry = host.node.metrics.registry,
 ): EtcdService {
-  const { quotaBytes, etcdClientsAreOperators } = settings;
+  const { quotaBytes, quotaMemoryBytes, etcdClientsAreOperators } = settings;
   const { node, clusterToken, changeMembers, founders, peersUseTls } = host;
   const store = new EtcdStore();
-  const group = node.replicate({ ...host.group, machine: store, quotaBytes });
+  const group = node.replicate({
+    ...host.group,
+    machine: store,
+    quotaBytes,
+    memoryQuotaBytes: quotaMemoryBytes,
+  });
   const peerScheme = peersUseTls ? "https" : "http";
   const server = new EtcdServer({
     node,
@@ -63,16 +68,18 @@ export function prepare(
     host.logger.error({ err: error }, "a call of a distributed transaction failed");
   };
   const keyspace = new AtomicKeyspace(store, group, (bytes) => server.isFull(bytes), onError);
+  const leaveHeap = heapBudget.add(() => store.sizes().heap);
   return {
     listen: () => listen(server, host, settings),
     close: async (graceMs) => {
+      leaveHeap();
       await server.close(graceMs);
       keyspace.close();
     },
     keyspace,
     clientUrls: settings.etcdAdvertiseUrls.map(formatUrl),
     alarms: () => [[group.name, server.alarms]],
-    size: () => ({ bytes: store.sizes().total, maxBytes: group.quotaBytes ?? quotaBytes }),
+    size: () => server.size,
     locks: () => store.locks(),
     stats: () => {
       const { keys, leases, live } = store.sizes();

@@ -17,6 +17,7 @@ const urls = parsedText(
 
 export interface EtcdSettings {
   readonly quotaBytes: number;
+  readonly quotaMemoryBytes: number;
   readonly authToken: string;
   readonly etcdAddresses: readonly Address[];
   readonly etcdAdvertiseUrls: readonly ServerUrl[];
@@ -31,7 +32,15 @@ export interface EtcdSettings {
 export const settings: SettingTable<EtcdSettings> = {
   quotaBytes: {
     argument: "<bytes>",
-    description: "size of the etcd state, history included, above which writes are rejected",
+    description:
+      "size of the etcd state in memory and on disk, history included, above which writes are rejected",
+    ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
+    fallback: 2 ** 31,
+    isCompared: true,
+  },
+  quotaMemoryBytes: {
+    argument: "<bytes>",
+    description: "the same for its part in memory: keys, small values and leases",
     ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
     fallback: 2 ** 31,
     isCompared: true,

@@ -50,6 +50,7 @@ export function prepare(
     },
     stats: () => server.stats(),
     alarms: () => [...spaces.values()].flatMap((space) => space.alarms()),
+    size: (of) => [...spaces].find(([name]) => KEYSPACE_PREFIX + name === of)?.[1].size?.(),
     routes: server.routes,
     operations: transactionOperations(server),
   };

@@ -75,6 +75,14 @@ const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
     /^quotas: n3 has 1024 MiB .*etcd 2048 MiB => give it 6656 MiB/,
   ],
   [{ group: { size: { bytes: GIB, maxBytes: GIB } } }, /^quotas: etcd uses 1024 MiB of 1024 MiB/],
+  [
+    {
+      group: {
+        size: { bytes: 2 * GIB, maxBytes: 999 * GIB, memoryBytes: GIB, maxMemoryBytes: GIB },
+      },
+    },
+    /^quotas: etcd uses 1024 MiB of 1024 MiB in memory/,
+  ],
 ];
 
 test("each fault of one member is one finding, with its remedy", () => {

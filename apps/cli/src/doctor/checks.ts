@@ -4,8 +4,9 @@ import type { NodeReport } from "@quorate/server/client";
 
 import { wrongClocks } from "../status/clocks.ts";
 import { upgradesOf } from "../status/status.ts";
+import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
 import type { Survey } from "../status/survey.ts";
-import { counted, duration } from "../terminal/units.ts";
+import { counted, duration, mebibytes } from "../terminal/units.ts";
 
 interface Finding {
   readonly problem: string;
@@ -26,7 +27,7 @@ type Reports = readonly NodeReport[];
 
 /** An election timeout should last at least so many round trips or syncs. The remedies propose twice as many, as etcd does. */
 const PER_TIMEOUT = 5;
-/** A node needs so many times its quotas in memory, and {@link BASE_BYTES} more (docs/operating/deployment.md). */
+/** A node needs so many times its quotas on memory, and {@link BASE_BYTES} more (docs/operating/deployment.md). */
 const PER_QUOTA = 3;
 const BASE_BYTES = 512 * 2 ** 20;
 /** Part of a quota from which it counts as nearly used. */
@@ -170,20 +171,23 @@ function quotas(reports: Reports): Result {
   let summary = "";
   for (const { name, groups, counters } of reports) {
     const { memoryBytes = Infinity } = counters;
-    const limited = groups.flatMap(({ name: group, size }) => (size ? [{ group, ...size }] : []));
-    const total = limited.reduce((sum, { maxBytes }) => sum + maxBytes, 0);
+    const limited = groups.flatMap(({ name: group, size }) => (size ? [{ group, size }] : []));
+    const total = limited.reduce((sum, { size }) => sum + memoryOf(size).maxBytes, 0);
     summary = `${mebibytes(total)} in all, with ${mebibytes(memoryBytes)} of memory`;
     const neededBytes = PER_QUOTA * total + BASE_BYTES;
     if (neededBytes > memoryBytes) {
-      const parts = limited.map(({ group, maxBytes }) => `${group} ${mebibytes(maxBytes)}`);
+      const parts = limited.map(
+        ({ group, size }) => `${group} ${mebibytes(memoryOf(size).maxBytes)}`,
+      );
       findings.push({
         problem: `${name} has ${mebibytes(memoryBytes)} of memory, and could run out of it within its quotas: ${parts.join(", ")}`,
-        remedy: `give it ${mebibytes(neededBytes)}, or lower --quota-bytes or --documents-bytes on all members`,
+        remedy: `give it ${mebibytes(neededBytes)}, or lower --quota-memory-bytes or --documents-bytes on all members`,
       });
     }
-    for (const { group, bytes, maxBytes } of limited) {
-      if (bytes > maxBytes * NEARLY_FULL)
-        nearlyFull.set(group, `${mebibytes(bytes)} of ${mebibytes(maxBytes)}`);
+    for (const { group, size } of limited) {
+      if (isNearlyFull(size)) nearlyFull.set(group, usedOf(size));
+      else if (isNearlyFull(memoryOf(size)))
+        nearlyFull.set(group, `${usedOf(memoryOf(size))} in memory`);
     }
   }
   for (const [group, used] of nearlyFull) {
@@ -194,6 +198,10 @@ function quotas(reports: Reports): Result {
   return { summary, findings };
 }
 
+function isNearlyFull({ bytes, maxBytes }: Size): boolean {
+  return bytes > maxBytes * NEARLY_FULL;
+}
+
 /** `1 on n1, 2 on n2`; undefined if all nodes have the same value. */
 function differing(reports: Reports, valueOf: (report: NodeReport) => string): string | undefined {
   if (new Set(reports.map(valueOf)).size < 2) return undefined;
@@ -202,8 +210,4 @@ function differing(reports: Reports, valueOf: (report: NodeReport) => string): s
 
 function longerTimeout(ms: number): string {
   return `set --election-ms ${Math.ceil(ms / 500) * 500} on all members`;
-}
-
-function mebibytes(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
 }

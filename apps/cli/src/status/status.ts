@@ -11,6 +11,7 @@ import { type Cell, type Column, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { counted, duration, timeOfDay } from "../terminal/units.ts";
 import { wrongClocks } from "./clocks.ts";
+import { sizeLines } from "./sizes.ts";
 import { type GroupSurvey, type Survey, survey } from "./survey.ts";
 
 export interface StatusFlags extends ClusterFlags {
@@ -157,6 +158,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
     reason === undefined ? [] : [`${name} at ${endpoint}: ${reason}`],
   );
   const verdicts = seen.groups.map((group) => verdict(group, alarmsOf(seen, group.name), paint));
+  verdicts.push(...sizeLines(seen));
   const chain = chainOf(seen);
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];

@@ -83,6 +83,17 @@ test("of two leaders, the one with the newer term counts", () => {
   assert.deepEqual([group?.leader, group?.able], ["n2", ["n2", "n3"]]);
 });
 
+test("a state with values on disk is shown with its parts", () => {
+  const MIB = 2 ** 20;
+  const memory = { memoryBytes: 10 * MIB, maxMemoryBytes: 50 * MIB };
+  const size = { bytes: 110 * MIB, maxBytes: 200 * MIB, ...memory, fileBytes: 130 * MIB };
+  const nodes = [leader, answered("n2", { size })];
+  assert.match(
+    statusText({ nodes, groups: groupsOf(nodes) }, painter(false)),
+    /^etcd uses 110 MiB of 200 MiB: 10 MiB of 50 MiB in memory, 100 MiB in a file of 130 MiB$/m,
+  );
+});
+
 test("the table shows lagging nodes and those that do not answer", () => {
   const nodes = [leader, follower, silent];
   const text = statusText({ nodes, groups: groupsOf(nodes) }, painter(false));

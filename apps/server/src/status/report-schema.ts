@@ -39,8 +39,16 @@ const groupSchema = v.object({
   fault: v.optional(text, ""),
   /** Stats of the service. */
   stats: v.record(v.string(), count),
-  /** Size of its state on this node, and the limit. */
-  size: v.optional(v.object({ bytes: count, maxBytes: count })),
+  /** Size of its state on this node, and the limits. */
+  size: v.optional(
+    v.object({
+      bytes: count,
+      maxBytes: count,
+      memoryBytes: v.optional(count),
+      maxMemoryBytes: v.optional(count),
+      fileBytes: v.optional(count),
+    }),
+  ),
   /** The alarms because of which this node rejects writes. */
   alarms: v.optional(v.array(text)),
   /** Held locks, with their sessions or leases. */

@@ -2,7 +2,7 @@
 
 import type { Node, NodeGroup } from "@quorate/host";
 import { formatAddress, memoryBytes } from "@quorate/net";
-import type { Member, PreparedService, Service } from "@quorate/service";
+import type { Member, PreparedService, Service, StateSize } from "@quorate/service";
 
 import type { ClusterMembers } from "../members/cluster-members.ts";
 import { HTTP, PEER } from "../ports.ts";
@@ -11,6 +11,7 @@ import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
 import { CertificateEnds } from "./certificate-ends.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
+import { observeSizes } from "./size-metrics.ts";
 import { RecentSyncs } from "./syncs.ts";
 
 export type Phase = "starting" | "serving" | "stopping" | "failed";
@@ -62,6 +63,7 @@ export class Reporter {
     this.supervisor = supervisor;
     this.certificates = new CertificateEnds(node);
     node.metrics.syncListeners.add(this.syncs.add);
+    observeSizes(node, () => this.sizes());
   }
 
   /** Why each service that has failed does not serve, by its name. The node is healthy while another one runs. */
@@ -157,13 +159,24 @@ export class Reporter {
     };
   }
 
+  /** By the name of the group. */
+  private sizes(): ReadonlyMap<string, StateSize> {
+    return new Map(
+      this.node.groups.flatMap(({ id, name }) => {
+        const size = this.supervisor.ownerOf(id)?.service?.size?.(name);
+        return size === undefined ? [] : [[name, size] as const];
+      }),
+    );
+  }
+
   private groups(): readonly GroupReport[] {
+    const sizes = this.sizes();
     const raised = this.alarms();
     return this.node.groups.map((group) => {
       const status = group.status();
       const service = this.services.get(status.name);
       const stats = service?.stats() ?? {};
-      const size = service?.size?.();
+      const size = sizes.get(status.name);
       const locks = service?.locks?.().map(({ name, mode, holders, waiting }) => {
         return { name: name.slice(0, LOCK_NAME_LENGTH), mode, holders, waiting };
       });

@@ -2,20 +2,38 @@
 
 import { type Codec, decode, decodes, encode, struct, uint } from "@quorate/kernel";
 
-export interface ClusterSettings {
+/** Sizes above which members reject commands that add data; 0 for none. */
+export interface Quotas {
+  /** Of the whole state, in memory and on disk. */
+  readonly quotaBytes: number;
+  /** Of its part in memory. */
+  readonly memoryQuotaBytes: number;
+}
+
+export const NO_QUOTAS: Quotas = Object.freeze({ quotaBytes: 0, memoryQuotaBytes: 0 });
+
+export interface ClusterSettings extends Quotas {
   /** The cluster version: the latest version of the state machine that all members have supported. It never decreases. */
   readonly version: number;
-  /** Size of the state above which members reject commands that add data; 0 if the log has none. */
-  readonly quotaBytes: number;
 }
 
 /** Of a log that has no entry with settings. */
-export const FIRST_SETTINGS: ClusterSettings = Object.freeze({ version: 1, quotaBytes: 0 });
+export const FIRST_SETTINGS: ClusterSettings = Object.freeze({ version: 1, ...NO_QUOTAS });
 
 export const clusterSettingsCodec: Codec<ClusterSettings> = struct<ClusterSettings>({
   version: uint,
   quotaBytes: uint,
+  // Settings of earlier builds end before it.
+  memoryQuotaBytes: { ...uint, read: (reader) => (reader.left > 0 ? uint.read(reader) : 0) },
 });
+
+export function areEqual(a: ClusterSettings, b: ClusterSettings): boolean {
+  return (
+    a.version === b.version &&
+    a.quotaBytes === b.quotaBytes &&
+    a.memoryQuotaBytes === b.memoryQuotaBytes
+  );
+}
 
 /** The first byte of an entry with settings. That of a batch is the length of a node's name. */
 const MARK = 0;

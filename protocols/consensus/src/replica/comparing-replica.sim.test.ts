@@ -60,7 +60,11 @@ class Cluster {
       create: (node) => {
         const machine = new VersionedJournal(this.releases.get(node) ?? OLD);
         const log = virtualLog(engine, { voters: nodes }, {});
-        return new ComparingReplica(log, machine, config, this.quotas.get(node) ?? 100);
+        const quotaBytes = this.quotas.get(node) ?? 100;
+        return new ComparingReplica(log, machine, config, {
+          quotaBytes,
+          memoryQuotaBytes: 2 * quotaBytes,
+        });
       },
       latencyMs: [1, [5, 40][(seed >> 1) % 2]!],
       lossPermille: [0, 20, 100][seed % 3]!,
@@ -252,7 +256,9 @@ for (const engine of Object.keys(engines) as EngineName[]) {
       cluster.quotas.set(node, quota);
       cluster.ask(node, { type: "checkpoint" });
       cluster.restart(node);
-      return cluster.at(node).execution.settings.quotaBytes;
+      const { quotaBytes, memoryQuotaBytes } = cluster.at(node).execution.settings;
+      assert.equal(memoryQuotaBytes, 2 * quotaBytes);
+      return quotaBytes;
     };
     assert.deepEqual([quotaAfter("a", 1), quotaAfter("a", 900)], [100, 100]);
     cluster.sim.crash("c");

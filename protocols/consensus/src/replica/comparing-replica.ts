@@ -13,7 +13,13 @@ import type { Context, NodeId, RequestId } from "@quorate/kernel";
 
 import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { members } from "../membership/quorum.ts";
-import { laterVersionText, settingsEntry } from "./cluster-settings.ts";
+import {
+  areEqual,
+  laterVersionText,
+  NO_QUOTAS,
+  type Quotas,
+  settingsEntry,
+} from "./cluster-settings.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
 import type {
@@ -37,7 +43,7 @@ const DISPUTE_INTERVALS = 3;
 export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   /** Why this replica serves no client; "" if it does. */
   fault = "";
-  private readonly quotaBytes: number;
+  private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
   /** Successive intervals in which another voter has differed and no digest has had a majority, and the details. */
   private dispute: { readonly intervals: number; readonly reason: string } | undefined;
@@ -46,15 +52,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   /** Members for which the log has wanted a snapshot while this replica had no usable state. */
   private readonly unsent: NodeId[] = [];
 
-  /** @param quotaBytes - The quota that this member asks for; 0 for none. */
+  /** @param quotas - Those that this member asks for. */
   constructor(
     log: OrderedLog<L>,
     machine: StateMachine<R>,
     config: ReplicaConfig,
-    quotaBytes: number = 0,
+    quotas: Quotas = NO_QUOTAS,
   ) {
     super(log, machine, config);
-    this.quotaBytes = quotaBytes;
+    this.quotas = { ...quotas };
     this.execution.digests = new Digests();
   }
 
@@ -136,7 +142,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       type: "report",
       supported,
       version: settings.version,
-      quotaBytes: this.quotaBytes,
+      ...this.quotas,
       isUsable,
       digests: isUsable ? [...(digests?.latest ?? [])] : [],
     };
@@ -155,7 +161,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.log.configuration,
       settings,
     );
-    if (next.version === settings.version && next.quotaBytes === settings.quotaBytes) return;
+    if (areEqual(next, settings)) return;
     this.hasProposed = true;
     this.report(ctx, { type: "propose", data: settingsEntry(next) });
   }

@@ -6,6 +6,7 @@ import type { Context, NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogResponse, LogVocabulary } from "../log/ordered-log.ts";
+import type { Quotas } from "./cluster-settings.ts";
 import type { Digest } from "./digests.ts";
 
 export type ReplicaRequest =
@@ -87,15 +88,13 @@ interface Discarded {
   readonly reason: string;
 }
 
-/** What each member regularly sends to the others. */
-export interface Report {
+/** What each member regularly sends to the others, with the quotas that it asks for. */
+export interface Report extends Quotas {
   readonly type: "report";
   /** The latest cluster version that its release supports. */
   readonly supported: number;
   /** The cluster version in its state. */
   readonly version: number;
-  /** The quota that it asks for; 0 for none. */
-  readonly quotaBytes: number;
   /** Whether it can send a snapshot. */
   readonly isUsable: boolean;
   readonly digests: readonly Digest[];

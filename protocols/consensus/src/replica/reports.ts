@@ -7,7 +7,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { Configuration, Index } from "../log/entry.ts";
 import { members } from "../membership/quorum.ts";
-import type { ClusterSettings } from "./cluster-settings.ts";
+import type { ClusterSettings, Quotas } from "./cluster-settings.ts";
 import type { Report } from "./messages.ts";
 
 /** A report is dropped after this many intervals without a new one. */
@@ -51,18 +51,22 @@ export class Reports {
   }
 
   /**
-   * The version rises when all members support a later one (replica-S14). The quota is the highest that a majority of the
+   * The version rises when all members support a later one (replica-S14). Each quota is the highest that a majority of the
    * voters allows, so that one member can neither change it by a slip nor prevent a change by failing (replica-S18).
    */
   settings(own: Own, configuration: Configuration, current: ClusterSettings): ClusterSettings {
     const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? 0);
-    const quotas = configuration.voters.map((each) => this.of(each, own)?.quotaBytes);
-    // Voters without a report may ask for any quota.
-    const least = medianOf(quotas.map((quota) => quota ?? 0));
-    const most = medianOf(quotas.map((quota) => quota ?? Number.MAX_SAFE_INTEGER));
+    const agreed = (name: keyof Quotas): number => {
+      const quotas = configuration.voters.map((each) => this.of(each, own)?.[name]);
+      // Voters without a report may ask for any quota.
+      const least = medianOf(quotas.map((quota) => quota ?? 0));
+      const most = medianOf(quotas.map((quota) => quota ?? Number.MAX_SAFE_INTEGER));
+      return Math.min(Math.max(current[name] || own[1][name], least), most);
+    };
     return {
       version: Math.max(current.version, Math.min(own[1].supported, ...supported)),
-      quotaBytes: Math.min(Math.max(current.quotaBytes || own[1].quotaBytes, least), most),
+      quotaBytes: agreed("quotaBytes"),
+      memoryQuotaBytes: agreed("memoryQuotaBytes"),
     };
   }
 

@@ -157,6 +157,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(
         supported: uint,
         version: uint,
         quotaBytes: uint,
+        memoryQuotaBytes: uint,
         isUsable: bool,
         digests: list(struct({ index: uint, value: uint })),
       },

@@ -22,9 +22,9 @@ import {
 
 import { differencesOf, type SharedSetting, sharedSettingsCodec } from "./shared-settings.ts";
 
-/** Versions of the frames and messages that this build supports. Builds of version 1 skip unknown commands. */
-export const OLDEST_VERSION = 2;
-export const NEWEST_VERSION = 2;
+/** Versions of the frames and messages that this build supports. Builds of version 2 have no quota on memory. */
+export const OLDEST_VERSION = 3;
+export const NEWEST_VERSION = 3;
 
 /** The first bytes of a hello. */
 export const MAGIC: Uint8Array = Uint8Array.from("QUORATE\n", (c) => c.charCodeAt(0));

@@ -1,35 +1,55 @@
-/** Whether the store takes more data: not beyond the quota, nor while a client has raised the alarm. */
+/** Whether the store takes more data: not beyond the quotas, nor while a client has raised the alarm. */
 
-import { getHeapStatistics } from "node:v8";
+import type { Group } from "@quorate/host";
+import { heapBudget, type StateSize } from "@quorate/service";
 
+import type { EtcdSettings } from "../settings.ts";
 import { ALARM } from "../state/alarms.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { type Calls } from "./calls.ts";
 
-/** The rest is for requests, lists and snapshots. NODE_OPTIONS=--max-old-space-size=MB changes the limit. */
-const HEAP_BYTES = getHeapStatistics().heap_size_limit / 2;
 /** A `Map` takes 2^24 entries, in Node 24 half of them. The difference is for commands in flight. */
 const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 
+type OwnQuotas = Pick<EtcdSettings, "quotaBytes" | "quotaMemoryBytes">;
+
 export class Capacity {
-  private readonly limitOf: () => number;
+  private readonly group: Group<unknown>;
+  /** They apply until the log has quotas. */
+  private readonly own: OwnQuotas;
   private readonly store: EtcdStore;
   private readonly calls: Pick<Calls, "pendingBytes">;
 
-  constructor(limitOf: () => number, store: EtcdStore, calls: Pick<Calls, "pendingBytes">) {
-    this.limitOf = limitOf;
+  constructor(
+    group: Group<unknown>,
+    own: OwnQuotas,
+    store: EtcdStore,
+    calls: Pick<Calls, "pendingBytes">,
+  ) {
+    this.group = group;
+    this.own = own;
     this.store = store;
     this.calls = calls;
   }
 
-  /** The quota. */
+  /** The quota of the whole state. */
   get bytes(): number {
-    return this.limitOf();
+    return this.group.quotaBytes ?? this.own.quotaBytes;
   }
 
-  /** Whether this member has reached the quota. */
+  /** The quota of its part in memory. */
+  get memoryBytes(): number {
+    return Math.min(this.bytes, this.group.memoryQuotaBytes ?? this.own.quotaMemoryBytes);
+  }
+
+  get size(): StateSize {
+    const { total: bytes, memory: memoryBytes } = this.store.sizes();
+    return { bytes, maxBytes: this.bytes, memoryBytes, maxMemoryBytes: this.memoryBytes };
+  }
+
+  /** Whether this member has reached a quota. */
   get isFull(): boolean {
-    return sizeOf(this.store) > this.bytes;
+    return this.roomBytes < 0;
   }
 
   get exceeded(): boolean {
@@ -43,9 +63,8 @@ export class Capacity {
 
   /** The same, with pending commands that did not come from etcd clients. */
   hasRoomBeside(addedBytes: number): boolean {
-    const { store, calls, bytes } = this;
-    const size = sizeOf(store) + calls.pendingBytes + addedBytes;
-    return size <= bytes && !store.alarms.has(ALARM.noSpace);
+    const { store, calls } = this;
+    return calls.pendingBytes + addedBytes <= this.roomBytes && !store.alarms.has(ALARM.noSpace);
   }
 
   /** Names of the alarms because of which this member rejects writes. */
@@ -53,10 +72,11 @@ export class Capacity {
     const corrupt = this.store.alarms.has(ALARM.corrupt) ? ["CORRUPT"] : [];
     return this.exceeded ? ["NOSPACE", ...corrupt] : corrupt;
   }
-}
 
-/** In bytes; infinite if the process has no room for more keys or leases, whatever the quota. */
-function sizeOf(store: EtcdStore): number {
-  const { leases, heap, total } = store.sizes();
-  return leases > MOST_LEASES || heap > HEAP_BYTES ? Infinity : total;
+  /** What is left of the nearer quota. Negative beyond it, and if the process has no room for more keys or leases. */
+  private get roomBytes(): number {
+    const { leases, memory, total } = this.store.sizes();
+    if (leases > MOST_LEASES || heapBudget.isExceeded) return -1;
+    return Math.min(this.bytes - total, this.memoryBytes - memory);
+  }
 }

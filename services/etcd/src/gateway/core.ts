@@ -41,6 +41,7 @@ export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   readonly maxRequestBytes: number;
   readonly responseBytes: number;
   readonly quotaBytes: number;
+  readonly quotaMemoryBytes: number;
   readonly maxTxnOps: number;
 }
 
@@ -75,7 +76,7 @@ export class GatewayCore {
       onError,
     });
     this.calls = new Calls(this.groupCalls, callers);
-    this.capacity = new Capacity(() => group.quotaBytes ?? limits.quotaBytes, store, this.calls);
+    this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
     this.watches = new WatchService(store, callers, headers, { ...limits, onError }, clock);
 

@@ -3,7 +3,7 @@
  * and pending calls, but no data.
  */
 
-import { type Clock, drain, systemClock } from "@quorate/service";
+import { type Clock, drain, type StateSize, systemClock } from "@quorate/service";
 import {
   type CallObserver,
   GrpcServer,
@@ -146,6 +146,10 @@ export class EtcdServer {
   /** The alarms because of which this member rejects writes: `NOSPACE`, `CORRUPT`. */
   get alarms(): readonly string[] {
     return this.core.capacity.alarms;
+  }
+
+  get size(): StateSize {
+    return this.core.capacity.size;
   }
 
   /** Number of calls that wait for the group, and of watchers. */

@@ -41,6 +41,7 @@ const LIMITS: CoreLimits = {
   maxRequestBytes: 1 << 20,
   responseBytes: 1 << 20,
   quotaBytes: 1 << 30,
+  quotaMemoryBytes: 1 << 30,
   watchersPerStream: 10,
   maxTxnOps: 10,
 };

@@ -87,6 +87,8 @@ export interface StoreSizes {
   /** Estimated memory for keys, leases and prepared transactions in the heap of the process. */
   readonly heap: number;
   /** Estimated memory for all versions, with `heap`. */
+  readonly memory: number;
+  /** The same, and the values on disk. */
   readonly total: number;
 }
 
@@ -253,14 +255,14 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   get sizeBytes(): number {
-    return this.sizes().total;
+    return this.sizes().memory;
   }
 
   sizes(): StoreSizes {
     const { tree, keys, leases, log, liveBytes, prepared } = this.keyspace;
     const heap = tree.footprint + leases.footprint + prepared.footprint;
-    const total = log.footprint + keys.footprint + heap;
-    return { keys: tree.live, leases: leases.size, live: liveBytes, heap, total };
+    const memory = log.footprint + keys.footprint + heap;
+    return { keys: tree.live, leases: leases.size, live: liveBytes, heap, memory, total: memory };
   }
 
   /**
