@@ -27,6 +27,8 @@ function read() {
         quick: { type: "boolean" },
         formatting: { type: "boolean" },
         beside: { type: "string" },
+        clients: { type: "string" },
+        only: { type: "string" },
         peer: { type: "string" },
         trace: { type: "string" },
         traces: { type: "string" },

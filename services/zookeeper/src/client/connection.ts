@@ -12,7 +12,7 @@ import {
 } from "@quorate/net";
 
 import { NO_PASSWORD } from "../gateway/handshake.ts";
-import { AUTH_XID, CLOSE, NOTIFICATION_XID, Read } from "../gateway/opcodes.ts";
+import { AUTH_XID, CLOSE, NOTIFICATION_XID, PING_XID, Read } from "../gateway/opcodes.ts";
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import type { Operation } from "./requests.ts";
@@ -131,6 +131,11 @@ export class ClientConnection {
    */
   request(operation: Operation, isBackground: boolean = false): Promise<Reply> {
     return this.send(++this.xid, operation, isBackground);
+  }
+
+  /** Keeps the session alive. Only one ping may be pending. */
+  async ping(): Promise<void> {
+    await this.send(PING_XID, { op: Read.ping, record: new Uint8Array(0) }, true);
   }
 
   /** Ends the session, with its ephemeral nodes. */

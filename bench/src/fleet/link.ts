@@ -1,0 +1,63 @@
+/** A client's connection to one of the members, which is replaced when it ends. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+
+interface Connection {
+  readonly isOpen: boolean;
+  close(): void;
+}
+
+/** As in Java's client of ZooKeeper, the pause before another attempt is random, up to this. */
+const RETRY_MS = 1000;
+
+export class Link<C extends Connection> {
+  private readonly endpoints: readonly string[];
+  private readonly open: (endpoint: string) => Promise<C>;
+  /** The index of the current endpoint. */
+  private at: number;
+  private connecting: Promise<C> | undefined;
+  private isClosed = false;
+
+  /** @param first - Selects the first endpoint. */
+  constructor(endpoints: readonly string[], first: number, open: (endpoint: string) => Promise<C>) {
+    this.endpoints = endpoints;
+    this.at = first % endpoints.length;
+    this.open = open;
+  }
+
+  /** Repeats a call until it succeeds. Never resolves once the link is closed. */
+  async use<T>(call: (connection: C) => Promise<T>): Promise<T> {
+    while (!this.isClosed) {
+      const connecting = (this.connecting ??= this.open(this.endpoints[this.at]!));
+      let connection: C | undefined;
+      try {
+        connection = await connecting;
+        return await call(connection);
+      } catch {
+        await pause(Math.random() * RETRY_MS);
+        if (connection?.isOpen !== true && this.connecting === connecting) this.leave();
+      }
+    }
+    return new Promise(() => {});
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.connecting?.then(
+      (connection) => connection.close(),
+      () => {},
+    );
+  }
+
+  /** Selects another endpoint at random, so that the clients of a member spread over the others. */
+  private leave(): void {
+    const { length } = this.endpoints;
+    this.at = (this.at + 1 + Math.floor(Math.random() * (length - 1))) % length;
+    this.connecting = undefined;
+  }
+}
+
+/** Does not keep the process alive. */
+export function pause(ms: number): Promise<void> {
+  return sleep(ms, undefined, { ref: false });
+}
