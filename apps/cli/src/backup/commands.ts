@@ -29,6 +29,7 @@ import {
 import { type ClusterFlags, endpointsOf, tlsOf } from "../cluster/endpoints.ts";
 import { operate } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { askMembers, laterEntries, namesOf, stillWorks } from "./former-members.ts";
 import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
@@ -45,10 +46,17 @@ export async function backup(
 ): Promise<ExitStatus> {
   const { serializable = false, json = false } = flags;
   const aside = `${file}.part`;
+  const progress = progressOn(terminal);
   // A backup contains all data, so only its owner may read it.
   const save = async (response: AsyncIterable<Buffer>): Promise<void> => {
     const out = fs.createWriteStream(aside, { mode: 0o600, flush: true });
-    await pipeline(response, out).catch((error: unknown) => {
+    async function* counted(): AsyncGenerator<Buffer, void> {
+      for await (const bytes of response) {
+        progress("received", out.bytesWritten);
+        yield bytes;
+      }
+    }
+    await pipeline(counted, out).catch((error: unknown) => {
       const reason = `${file} was not written, since the backup is incomplete (${reasonOf(error)}): try again, or name another member with --endpoints`;
       throw new CliError({ code: "passing", reason });
     });
@@ -60,7 +68,7 @@ export async function backup(
       { serializable },
       (endpoint, path, body, options) => download(endpoint, path, body, options, save),
     );
-    const { cluster, groups } = await checkBackup(aside);
+    const { cluster, groups } = await checkBackup(aside, progress);
     fs.renameSync(aside, file);
     const text = [
       `${file}: saved by ${cluster.node}`,
@@ -119,7 +127,9 @@ export async function restore(
   // The user of `quorate etcd` owns the parent of `member`.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
   const options = { file, dataDir, name, founders, clusterToken: token, bumpRevision };
-  const restored = await restoreMember(options, (saved) => checkRestore(saved, flags));
+  const restored = await restoreMember({ ...options, progress: progressOn(terminal) }, (saved) =>
+    checkRestore(saved, flags),
+  );
   keepOwner(dataDir, isNewMember ? path.dirname(dataDir) : dataDir);
   const own = founders.find((founder) => founder.name === name)!;
   const place = own.port === 0 ? "" : ` --host ${own.host} --port-base ${own.port - PEER.offset}`;
@@ -160,7 +170,7 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
   const kept = await recoverMember(
-    { dataDir, name, address: place, bumpRevision },
+    { dataDir, name, address: place, bumpRevision, progress: progressOn(terminal) },
     async (remains) => {
       const remedy = "run recover, before the node starts,";
       const lines =

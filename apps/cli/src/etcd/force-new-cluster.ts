@@ -23,6 +23,7 @@ import { syncDirectorySync } from "@quorate/storage";
 import { askMembers, listening, stillWorks } from "../backup/former-members.ts";
 import { survey } from "../backup/survey.ts";
 import { CliError } from "../errors.ts";
+import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
 /** A file in the data directory. It exists if the latest start had the flag. */
@@ -44,7 +45,13 @@ export async function forceNewCluster(
       `has no effect, since the previous start had it, too: the members stay. Remove the flag. If a majority is lost again, delete ${marker} and restart`,
     );
   }
-  const options = { dataDir, name, address: undefined, bumpRevision: 0 };
+  const options = {
+    dataDir,
+    name,
+    address: undefined,
+    bumpRevision: 0,
+    progress: progressOn(terminal),
+  };
   const listed = readSavedCluster(dataDir)?.members ?? cluster;
   const kept = await recover(options, async (remains) => {
     if (remains === undefined) {

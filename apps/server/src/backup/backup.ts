@@ -154,16 +154,37 @@ export interface SavedGroup extends Omit<GroupState, "pieces"> {
   readonly bytes: number;
 }
 
+/** Called often with the bytes of a long step so far, and with its total if that is known. */
+export type Progress = (step: string, bytes: number, totalBytes?: number) => void;
+
 /** Reads a backup to its end. @throws ServerError if it is damaged. */
 export async function checkBackup(
   file: string,
+  progress?: Progress,
 ): Promise<{ readonly cluster: SavedFrom; readonly groups: readonly SavedGroup[] }> {
   const { cluster, groups } = await readBackup(file);
   const found: SavedGroup[] = [];
-  for await (const { pieces, ...group } of groups) {
+  const { size } = fs.statSync(file);
+  const reported = reporting(groups, (bytes) => progress?.("checked", bytes, size));
+  for await (const { pieces, ...group } of reported) {
     let bytes = 0;
     for await (const piece of pieces) bytes += piece.length;
     found.push({ ...group, bytes });
   }
   return { cluster, groups: found };
+}
+
+/** The same groups. Calls `onRead` after each piece, with the bytes of all groups so far. */
+export async function* reporting(
+  groups: Iterable<GroupState> | AsyncIterable<GroupState>,
+  onRead: (bytes: number) => void,
+): AsyncGenerator<GroupState, void> {
+  let bytes = 0;
+  async function* counted(pieces: GroupState["pieces"]): AsyncGenerator<Uint8Array, void> {
+    for await (const piece of pieces) {
+      onRead((bytes += piece.length));
+      yield piece;
+    }
+  }
+  for await (const group of groups) yield { ...group, pieces: counted(group.pieces) };
 }

@@ -18,7 +18,14 @@ import { ServerError } from "@quorate/service/settings";
 import { catalogue, USUAL_SERVICES } from "../catalogue.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { keptOf, readKept, saveKept } from "../settings/kept-settings.ts";
-import { checkBackup, readBackup, type SavedFrom, type SavedGroup } from "./backup.ts";
+import {
+  checkBackup,
+  type Progress,
+  readBackup,
+  reporting,
+  type SavedFrom,
+  type SavedGroup,
+} from "./backup.ts";
 import { bumpRevisions, keySpacesOf } from "./bump-revision.ts";
 import {
   freshDirectory,
@@ -40,6 +47,7 @@ export interface RestoreOptions {
   readonly clusterToken: string | undefined;
   /** Added to the revision of each etcd key space, which is then compacted; 0 for neither. The same for all founders. */
   readonly bumpRevision: number;
+  readonly progress?: Progress;
 }
 
 type Check = (backup: Pick<Restored, "cluster" | "groups">) => Promise<void>;
@@ -56,7 +64,7 @@ export interface Restored {
  * @throws ServerError for a damaged backup or a directory with files; StorageError.
  */
 export async function restore(options: RestoreOptions, check?: Check): Promise<Restored> {
-  const { file, dataDir, name, founders, bumpRevision } = options;
+  const { file, dataDir, name, founders, bumpRevision, progress } = options;
   const found = occupantsOf(dataDir);
   if (found.length > 0) {
     const member = path.join(dataDir, "member");
@@ -77,7 +85,11 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
     },
   );
   const names = founders.map((founder) => founder.name);
-  const groups = bumpRevisions((await readBackup(file)).groups, keySpaces, bumpRevision);
+  const total = checked.groups.reduce((sum, { bytes }) => sum + bytes, 0);
+  const saved = reporting((await readBackup(file)).groups, (bytes) =>
+    progress?.("written", bytes, total),
+  );
+  const groups = bumpRevisions(saved, keySpaces, bumpRevision);
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken }, groups);
   const { services, accessFlags } = checked.cluster;
   saveKept(fresh, keptOf(checked.groups, accessFlags));
@@ -90,7 +102,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
 /** Checks all of the file, and derives the token of the new cluster. @throws ServerError */
 async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const { file, founders, bumpRevision } = options;
-  const checked = await checkBackup(file);
+  const checked = await checkBackup(file, options.progress);
   const { clusterToken: former, id, clusterId } = checked.cluster;
   const keySpaces = await keySpacesOf(checked.groups, bumpRevision);
   const token = options.clusterToken ?? `${former.slice(0, 100)}-${id}`;
@@ -114,6 +126,7 @@ export interface RecoverOptions {
   readonly address: Pick<Member, "host" | "port"> | undefined;
   /** As for {@link restore}. An interrupted recovery keeps the value with which it began. */
   readonly bumpRevision: number;
+  readonly progress?: Progress;
 }
 
 interface SurvivingService extends Omit<SavedGroup, "bytes"> {
@@ -149,7 +162,7 @@ export interface Remains {
  * @throws ServerError, StorageError; HostError for data of another release.
  */
 export async function recover(
-  { dataDir, name, address, bumpRevision }: RecoverOptions,
+  { dataDir, name, address, bumpRevision, progress }: RecoverOptions,
   confirm: (remains?: Remains) => boolean | Promise<boolean>,
 ): Promise<string | undefined> {
   refuseIncompleteRestore(dataDir);
@@ -182,7 +195,8 @@ export async function recover(
       keySpaces: keySpaces.map((group) => group.name),
     };
     if (!(await confirm(remains))) return undefined;
-    const groups = bumpRevisions(survivor.groups, keySpaces, bumpRevision);
+    const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
+    const groups = bumpRevisions(surviving, keySpaces, bumpRevision);
     const fresh = freshDirectory(dataDir);
     await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups).catch(
       (error: unknown) => {
