@@ -93,7 +93,7 @@ test("an altered request is either malformed or executed with the same result by
 test("an altered read or handshake has an answer or is malformed", () => {
   const random = new Random(SEED);
   const { store, session } = new TestClient();
-  const reads = new Reads(store, new Watches());
+  const reads = new Reads(store, new Watches(2 ** 30, () => {}));
   const reader = { session, identities: [], notify: () => {} };
   const out = new JuteWriter();
   let malformed = 0;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { read } from "../client/requests.ts";
 import { Code } from "../state/errors.ts";
 import { create, type Operation, setData } from "../state/requests.fixture.ts";
 import { RawClient, serve } from "./server.fixture.ts";
@@ -29,4 +30,29 @@ test("writes that have ended take only the room of their data", async (t) => {
   for (let round = 0; round < 3; round++) {
     assert.deepEqual(new Set(await atOnce(t, port, writes)), new Set([Code.ok]));
   }
+});
+
+test("access control lists count towards the limit of the tree", async (t) => {
+  const { port } = await serve(t, { treeBytes: 1 << 20 });
+  const codes: number[] = [];
+  for (let i = 0; i < 5; i++) {
+    const acl = [{ permissions: 31, scheme: "digest", id: `${i}:${"x".repeat(200_000)}` }];
+    codes.push(...(await atOnce(t, port, [create(`/${i}`, { acl })])));
+  }
+  assert.equal(codes.at(-1), Code.quotaExceeded);
+});
+
+test("a connection with too many watches is closed, and others keep theirs", async (t) => {
+  const { port } = await serve(t, { watchBytes: 1 << 20 });
+  const [modest, greedy] = [await RawClient.connect(t, port), await RawClient.connect(t, port)];
+  const watch = (client: RawClient, path: string) => {
+    const { op, record } = read("exists", path, true);
+    return client.request(op, record);
+  };
+  await watch(modest, "/a");
+  await assert.rejects(async () => {
+    for (let i = 0; i < 10; i++) await watch(greedy, `/${i}${"x".repeat(100_000)}`);
+  });
+  // The memory of the closed connection is free again.
+  assert.equal((await watch(modest, `/${"x".repeat(300_000)}`)).code, Code.noNode);
 });

@@ -52,6 +52,8 @@ export interface CallLimits {
   readonly maxPacketBytes: number;
   /** Memory of the tree at which writes are refused that add data, in bytes. */
   readonly treeBytes: number;
+  /** Memory for the watches of all connections, in bytes. */
+  readonly watchBytes: number;
   /** Logs rejected and failed connections. */
   readonly warnings: Pick<PeerWarnings, "warn"> | undefined;
   /** Receives the lines of {@link Trace}. */
@@ -62,12 +64,10 @@ export interface CallLimits {
 const ORIGIN_BYTES = 65_536;
 /** Half of the commands that a replica queues before it rejects others, which ends connections. */
 const PENDING_BYTES = 32 << 20;
-/** Approximate memory of a node besides its path and data, as measured with a million nodes. */
-const NODE_BYTES = 350;
 
 export class ReplicatedTree {
   readonly store: ZooKeeperStore;
-  readonly watches: Watches = new Watches();
+  readonly watches: Watches;
   readonly local: LocalSessions = new LocalSessions();
   readonly clock: Clock;
   readonly quota: Quota;
@@ -96,7 +96,12 @@ export class ReplicatedTree {
     });
     this.store = store;
     this.trace = new Trace(limits.logger);
-    const sizeOf = (): number => store.tree.bytes + store.tree.size * NODE_BYTES;
+    this.watches = new Watches(limits.watchBytes, (watcher) => {
+      const text = `the watches of session 0x${watcher.session.toString(16)} take too much memory: its connection is closed`;
+      limits.warnings?.warn("zookeeper", text);
+      this.holders.get(watcher.session)?.abort();
+    });
+    const sizeOf = (): number => store.memoryBytes;
     this.quota = new Quota(sizeOf, () => group.quotaBytes ?? limits.treeBytes);
     store.observe();
     // Applied commands of other servers, and their snapshots.

@@ -71,6 +71,7 @@ export function serverSettings(
     skipsAcl: given.zookeeperSkipAcl,
     // The rest is for requests, snapshots and watches. NODE_OPTIONS=--max-old-space-size=MB changes the limit.
     treeBytes: TREE_BYTES,
+    watchBytes: TREE_BYTES / 2,
     requestMs: 10_000,
     maxPending: 1000,
     clock: systemClock,

@@ -4,6 +4,8 @@
  * however many of its watches it fires.
  */
 
+import { SharedBudget } from "@quorate/net";
+
 import { Distribution } from "../distribution.ts";
 import { type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { EventType, type TreeEvent } from "../state/data-tree.ts";
@@ -18,14 +20,32 @@ export interface Watcher {
   notify(type: EventType, path: string, zxid: number): void;
 }
 
+/** Approximate memory of a watch besides its path. */
+const WATCH_BYTES = 300;
+/** A single connection can take eight ninths of the memory for watches. */
+const SHARE = 8;
+
 /** Watches of one kind. */
 class WatchList {
   readonly byPath: Map<string, Set<Watcher>> = new Map();
   readonly byWatcher: Map<Watcher, Set<string>> = new Map();
+  private readonly budget: SharedBudget;
+  /** Memory of the watches of each connection. */
+  private readonly held = new Map<Watcher, number>();
 
-  add(path: string, watcher: Watcher): void {
+  constructor(budget: SharedBudget) {
+    this.budget = budget;
+  }
+
+  /** Returns false, without a change, if the connection has its share of the memory. */
+  add(path: string, watcher: Watcher): boolean {
+    if (this.has(path, watcher)) return true;
+    const held = this.held.get(watcher) ?? 0;
+    if (!this.budget.take(bytesOf(path), held)) return false;
+    this.held.set(watcher, held + bytesOf(path));
     put(this.byPath, path, watcher);
     put(this.byWatcher, watcher, path);
+    return true;
   }
 
   has(path: string, watcher: Watcher): boolean {
@@ -33,13 +53,16 @@ class WatchList {
   }
 
   remove(path: string, watcher: Watcher): boolean {
+    if (!take(this.byPath, path, watcher)) return false;
     take(this.byWatcher, watcher, path);
-    return take(this.byPath, path, watcher);
+    this.budget.give(bytesOf(path));
+    this.held.set(watcher, this.held.get(watcher)! - bytesOf(path));
+    return true;
   }
 
   removeAll(watcher: Watcher): void {
-    for (const path of this.byWatcher.get(watcher) ?? []) take(this.byPath, path, watcher);
-    this.byWatcher.delete(watcher);
+    for (const path of this.byWatcher.get(watcher) ?? []) this.remove(path, watcher);
+    this.held.delete(watcher);
   }
 
   get size(): number {
@@ -50,12 +73,8 @@ class WatchList {
 }
 
 export class Watches {
-  readonly lists: Readonly<Record<WatchKind, WatchList>> = {
-    data: new WatchList(),
-    children: new WatchList(),
-    persistent: new WatchList(),
-    recursive: new WatchList(),
-  };
+  readonly lists: Readonly<Record<WatchKind, WatchList>>;
+  private readonly onExcess: (watcher: Watcher) => void;
 
   /** How many connections each change has notified. */
   readonly fired: Readonly<Record<EventType, Distribution>> = {
@@ -65,8 +84,19 @@ export class Watches {
     [EventType.childrenChanged]: new Distribution(),
   };
 
+  /**
+   * @param bytes - Memory for all watches.
+   * @param onExcess - Must close a connection that has asked for more than its share: it would miss an event.
+   */
+  constructor(bytes: number, onExcess: (watcher: Watcher) => void) {
+    const budget = new SharedBudget(bytes, SHARE);
+    const list = (): WatchList => new WatchList(budget);
+    this.lists = { data: list(), children: list(), persistent: list(), recursive: list() };
+    this.onExcess = onExcess;
+  }
+
   add(kind: WatchKind, path: string, watcher: Watcher): void {
-    this.lists[kind].add(path, watcher);
+    if (!this.lists[kind].add(path, watcher)) this.onExcess(watcher);
   }
 
   has(kind: WatchKind, path: string, watcher: Watcher): boolean {
@@ -109,9 +139,8 @@ export class Watches {
   private trigger(list: WatchList, path: string, reached: Set<Watcher>): void {
     for (const watcher of list.byPath.get(path) ?? []) {
       reached.add(watcher);
-      take(list.byWatcher, watcher, path);
+      list.remove(path, watcher);
     }
-    list.byPath.delete(path);
   }
 
   private addRecursive(path: string, reached: Set<Watcher>): void {
@@ -135,6 +164,10 @@ export class Watches {
       }
     }
   }
+}
+
+function bytesOf(path: string): number {
+  return WATCH_BYTES + 2 * path.length;
 }
 
 function put<K, V>(map: Map<K, Set<V>>, key: K, value: V): void {

@@ -1,14 +1,23 @@
 /** Access control lists by number. Nodes with equal lists share one, which is removed with its last node. */
 
+import { crc32 } from "node:zlib";
+
 import { type Acl, aclKey, OPEN_ACL } from "./acl.ts";
 
 interface SharedAcl {
   readonly acl: Acl;
   readonly number: number;
+  readonly checksum: number;
   nodes: number;
 }
 
+/** Approximate memory of a list and of each entry, besides their text. */
+const LIST_BYTES = 400;
+const ENTRY_BYTES = 150;
+
 export class AclTable {
+  /** Approximate memory of all lists. */
+  bytes = 0;
   /** The open list has number 0 and no reference count. */
   private readonly numbers = new Map<string, SharedAcl>();
   private readonly lists = new Map<number, SharedAcl>();
@@ -20,7 +29,8 @@ export class AclTable {
     if (acl === OPEN_ACL || key === OPEN_KEY) return 0;
     let shared = this.numbers.get(key);
     if (shared === undefined) {
-      shared = { acl, number: ++this.last, nodes: 0 };
+      shared = { acl, number: ++this.last, checksum: crc32(key), nodes: 0 };
+      this.bytes += bytesOf(acl, key);
       this.numbers.set(key, shared);
       this.lists.set(shared.number, shared);
     }
@@ -33,7 +43,14 @@ export class AclTable {
     const shared = this.lists.get(number);
     if (shared === undefined || --shared.nodes > 0) return;
     this.lists.delete(number);
-    this.numbers.delete(aclKey(shared.acl));
+    const key = aclKey(shared.acl);
+    this.numbers.delete(key);
+    this.bytes -= bytesOf(shared.acl, key);
+  }
+
+  /** Equal for equal lists, on every replica. */
+  checksumAt(number: number): number {
+    return this.lists.get(number)?.checksum ?? 0;
   }
 
   at(number: number): Acl {
@@ -42,3 +59,8 @@ export class AclTable {
 }
 
 const OPEN_KEY = aclKey(OPEN_ACL);
+
+/** The text is in the entries and in the key, with up to two bytes for a character. */
+function bytesOf(acl: Acl, key: string): number {
+  return LIST_BYTES + acl.length * ENTRY_BYTES + 4 * key.length;
+}

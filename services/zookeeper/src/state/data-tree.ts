@@ -53,6 +53,10 @@ export interface TreeReader {
 /** Ephemeral nodes of locks and elections: as in ZooKeeper's recipes, and those of Curator and kazoo. */
 const IN_QUEUE = /(?:(?:^|-)(?:lock-|latch-|n_)|__lock__)(\d{10})$/;
 
+/** Approximate memory of a node besides its path and data, and what a lifetime adds with the queue of a lock. */
+const NODE_BYTES = 300;
+const LIFETIME_BYTES = 600;
+
 export class DataTree {
   readonly nodes: NodeTable = new NodeTable();
   /** Locks and elections of clients, by the path of the parent. Their participants are nodes. */
@@ -62,6 +66,7 @@ export class DataTree {
   recordsEvents = false;
   /** Total size of all paths and data. */
   bytes = 0;
+  private pathLength = 0;
   private readonly rows = new Map<string, number>();
   private readonly acls: AclTable = new AclTable();
   private readonly lifetimes = new Map<number, Lifetime>();
@@ -76,6 +81,12 @@ export class DataTree {
 
   get size(): number {
     return this.rows.size;
+  }
+
+  /** An estimate from above. A character of a path may take two bytes. */
+  get memoryBytes(): number {
+    const fixed = this.rows.size * NODE_BYTES + this.lifetimes.size * LIFETIME_BYTES;
+    return fixed + this.bytes + this.pathLength + this.acls.bytes;
   }
 
   get ephemerals(): number {
@@ -232,7 +243,7 @@ export class DataTree {
   setAcl(row: number, acl: Acl): void {
     this.keep(row);
     this.acls.release(this.nodes.int(row, Int.acl));
-    this.nodes.setInt(row, Int.acl, this.acls.retain(acl));
+    this.setAccess(row, acl, this.lifetimes.get(row));
     this.nodes.setInt(row, Int.aversion, this.nodes.int(row, Int.aversion) + 1);
   }
 
@@ -267,9 +278,10 @@ export class DataTree {
     if (path === ROOT && this.rows.has(ROOT)) this.unload(this.rows.get(ROOT)!);
     this.keep(nodes.nextRow);
     const row = nodes.add(record);
-    nodes.setInt(row, Int.acl, this.acls.retain(acl));
+    this.setAccess(row, acl, lifetime);
     this.rows.set(path, row);
     this.bytes += path.length + (data?.length ?? 0);
+    this.pathLength += path.length;
     if (lifetime !== undefined) {
       this.lifetimes.set(row, lifetime);
       if (lifetime.type === "ephemeral") this.own(lifetime.session, path);
@@ -307,9 +319,16 @@ export class DataTree {
     }
     this.acls.release(nodes.int(row, Int.acl));
     this.bytes -= path.length + (nodes.dataAt(row)?.length ?? 0);
+    this.pathLength -= path.length;
     this.rows.delete(path);
     nodes.unlink(row);
     nodes.remove(row);
+  }
+
+  private setAccess(row: number, acl: Acl, lifetime: Lifetime | undefined): void {
+    const number = this.acls.retain(acl);
+    this.nodes.setInt(row, Int.acl, number);
+    this.nodes.setInt(row, Int.accessChecksum, this.acls.checksumAt(number) + checksumOf(lifetime));
   }
 
   private own(session: number, path: string): void {
@@ -338,3 +357,9 @@ export class DataTree {
 }
 
 const PLAIN = { acl: OPEN_ACL, lifetime: undefined } as const;
+
+function checksumOf(lifetime: Lifetime | undefined): number {
+  if (lifetime === undefined) return 0;
+  if (lifetime.type === "container") return 1;
+  return lifetime.type === "ttl" ? ~lifetime.ttlMs : lifetime.session | 0;
+}

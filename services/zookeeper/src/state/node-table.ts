@@ -1,11 +1,16 @@
 /**
  * The nodes of the tree as rows of a table. Their numbers are in two typed arrays, so a node needs
- * no object of its own. A million nodes take 80 MB plus paths and data, and cost the garbage
+ * no object of its own. A million nodes take 92 MB plus paths and data, and cost the garbage
  * collector nothing.
  *
  * A node is identified by its row, which is reused after the node was deleted. The children of a
  * node are a linked list of rows.
+ *
+ * The checksum of the table is a sum with one term for each field of each node, so a change replaces one term. It
+ * depends neither on rows nor on links, which differ between replicas.
  */
+
+import { crc32 } from "node:zlib";
 
 /** A node's `Stat`, as clients receive it. Times are milliseconds since 1970. */
 export interface Stat {
@@ -30,15 +35,21 @@ export const Int = {
   version: 0,
   aversion: 1,
   created: 2,
-  children: 3,
-  acl: 4,
-  parent: 5,
-  first: 6,
-  next: 7,
-  previous: 8,
-  below: 9,
+  dataChecksum: 3,
+  /** Of the access control list and the lifetime. */
+  accessChecksum: 4,
+  pathChecksum: 5,
+  children: 6,
+  acl: 7,
+  parent: 8,
+  first: 9,
+  next: 10,
+  previous: 11,
+  below: 12,
 } as const;
-const INTS = 10;
+const INTS = 13;
+/** The first columns, which are equal on all replicas and part of the checksum. */
+const SUMMED_INTS = 5;
 
 /** Marks the end of a list. */
 export const NONE = -1;
@@ -57,6 +68,8 @@ const FIRST_ROWS = 1024;
 export class NodeTable {
   /** Number of rows that were ever in use. */
   size = 0;
+  /** Of the paths, data, access control lists and stats of all nodes; a signed 32-bit number. */
+  checksum = 0;
   private longs: Float64Array = new Float64Array(FIRST_ROWS * LONGS);
   private ints: Int32Array = new Int32Array(FIRST_ROWS * INTS);
   private readonly paths: (string | undefined)[] = [];
@@ -69,7 +82,9 @@ export class NodeTable {
   }
 
   setLong(row: number, column: number, value: number): void {
+    this.checksum -= this.longTerm(row, column);
     this.longs[row * LONGS + column] = value;
+    this.checksum = (this.checksum + this.longTerm(row, column)) | 0;
   }
 
   int(row: number, column: number): number {
@@ -77,7 +92,10 @@ export class NodeTable {
   }
 
   setInt(row: number, column: number, value: number): void {
+    const isSummed = column < SUMMED_INTS;
+    if (isSummed) this.checksum -= this.intTerm(row, column);
     this.ints[row * INTS + column] = value;
+    if (isSummed) this.checksum = (this.checksum + this.intTerm(row, column)) | 0;
   }
 
   /** The path of a node; undefined for a free row. */
@@ -91,6 +109,7 @@ export class NodeTable {
 
   setData(row: number, data: string | undefined): void {
     this.data[row] = data;
+    this.setInt(row, Int.dataChecksum, data === undefined ? 0 : crc32(data) + 1);
   }
 
   /** The row that the next {@link add} will use. */
@@ -103,20 +122,18 @@ export class NodeTable {
     const row = this.free.pop() ?? this.size++;
     if (row * LONGS >= this.longs.length) this.grow();
     this.paths[row] = path;
-    this.data[row] = data;
-    for (let column = 0; column < LONGS; column++) this.setLong(row, column, longs[column]!);
-    this.setInt(row, Int.version, ints[0]!);
-    this.setInt(row, Int.aversion, ints[1]!);
-    this.setInt(row, Int.created, ints[2]!);
-    this.setInt(row, Int.children, 0);
-    this.setInt(row, Int.acl, 0);
+    this.longs.set(longs, row * LONGS);
+    this.ints.fill(0, row * INTS, (row + 1) * INTS).set(ints, row * INTS);
+    this.setInt(row, Int.pathChecksum, crc32(path));
+    this.checksum = (this.checksum + this.termsOf(row)) | 0;
+    this.setData(row, data);
     this.setInt(row, Int.parent, NONE);
     this.setInt(row, Int.first, NONE);
-    this.setInt(row, Int.below, 0);
     return row;
   }
 
   remove(row: number): void {
+    this.checksum = (this.checksum - this.termsOf(row)) | 0;
     this.paths[row] = undefined;
     this.data[row] = undefined;
     this.free.push(row);
@@ -163,6 +180,22 @@ export class NodeTable {
     }
   }
 
+  private termsOf(row: number): number {
+    let sum = 0;
+    for (let column = 0; column < LONGS; column++) sum += this.longTerm(row, column);
+    for (let column = 0; column < SUMMED_INTS; column++) sum += this.intTerm(row, column);
+    return sum;
+  }
+
+  private longTerm(row: number, column: number): number {
+    const value = this.long(row, column);
+    return mix(mix(this.int(row, Int.pathChecksum) + ~column, value / 2 ** 32), value);
+  }
+
+  private intTerm(row: number, column: number): number {
+    return mix(mix(this.int(row, Int.pathChecksum), column), this.int(row, column));
+  }
+
   private grow(): void {
     const longs = new Float64Array(this.longs.length * 2);
     longs.set(this.longs);
@@ -171,4 +204,10 @@ export class NodeTable {
     ints.set(this.ints);
     this.ints = ints;
   }
+}
+
+/** A hash of the lowest 32 bits of two numbers. Unlike a CRC it is not linear, so changes of two fields do not cancel. */
+function mix(hash: number, value: number): number {
+  const product = Math.imul(Math.imul(hash, 0x85ebca6b) ^ value, 0x9e3779b1);
+  return Math.imul(product ^ (product >>> 15), 0xc2b2ae35) ^ (product >>> 13);
 }

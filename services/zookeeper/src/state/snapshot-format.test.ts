@@ -60,6 +60,7 @@ test("a snapshot shows the tree at the time it was begun, whatever changes meanw
   const source = client.store.snapshot();
   const pieces: Uint8Array[] = [];
   let turn = 0;
+  client.serve({ type: "configure", config: "server.1=a:1:2" });
   for (let piece = source.next(); piece !== undefined; piece = source.next()) {
     pieces.push(piece);
     // Changes and deletes nodes, and reuses the rows of deleted ones.

@@ -47,6 +47,8 @@ export const CLOSE_SESSION = 245;
 const FIRST_ZXID = 0x1_0000_0000;
 /** The number of nodes that one slice of a command deletes. */
 const SLICE_NODES = 2000;
+/** Approximate memory of a session. */
+const SESSION_BYTES = 400;
 export const CONFIG_NODE = "/zookeeper/config";
 
 export class ZooKeeperStore implements StateMachine<StoreResult> {
@@ -134,6 +136,12 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return begun;
   }
 
+  /** An estimate from above, for the quota. */
+  get memoryBytes(): number {
+    const { tree, loading, sessions } = this;
+    return tree.memoryBytes + (loading?.tree.memoryBytes ?? 0) + sessions.size * SESSION_BYTES;
+  }
+
   /** Whether the tree shows only a part of a command. Clients must not read it then. */
   get isUnfinished(): boolean {
     return this.unfinished !== undefined;
@@ -162,8 +170,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   private conclude(before: number, result: StoreResult): StoreResult {
-    this.history =
-      Math.imul(this.history ^ result.code ^ result.zxid, 0x01000193) + this.tree.bytes;
+    this.history = Math.imul(this.history ^ result.code ^ result.zxid, 0x01000193);
     this.digests.observe(before, this.zxid, this.digest());
     return result;
   }
@@ -348,9 +355,9 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     const zxid = ++this.zxid;
     const text = `${config}\nversion=${zxid.toString(16)}`;
     const row = this.tree.find(CONFIG_NODE)!;
-    // ZooKeeper always reports version -1 for this node.
-    this.tree.nodes.setInt(row, Int.version, -2);
     this.tree.setData(row, text, { zxid, timeMs });
+    // ZooKeeper always reports version -1 for this node.
+    this.tree.nodes.setInt(row, Int.version, -1);
     return { zxid, code: Code.ok };
   }
 
@@ -358,7 +365,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     const { tree, loading, sessions, zxid } = this;
     this.lastImage = { zxid, timeMs: Date.now() };
     return new RowSnapshotSource(
-      new StoreRows({ tree, loading, sessions, zxid, history: this.digest() }),
+      new StoreRows({ tree, loading, sessions, zxid, history: this.history >>> 0 }),
     );
   }
 
@@ -376,7 +383,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.lastImage = { zxid: state.zxid, timeMs: Date.now() };
   }
 
+  /** Covers the results of all commands, and the path, data, access control list and stat of each node. */
   digest(): number {
-    return this.history >>> 0;
+    return (this.history + this.tree.nodes.checksum) >>> 0;
   }
 }
