@@ -33,6 +33,8 @@ const MOST_FILES = 1_000_000;
 const MOST_SESSIONS = 200_000;
 /** Of one session. */
 const MOST_HANDLES = 10_000;
+/** Approximate memory of a session, here and in the master. */
+const SESSION_BYTES = 1000;
 
 const NO_CONTENTS = new Uint8Array(0);
 
@@ -48,6 +50,11 @@ export class Cell implements StateMachine<CellResult> {
   readonly events: Events = new Events();
   /** The sum of the sessions' `retries`, modulo 2^32. */
   private retries = 0;
+
+  /** An estimate from above, for the quota. */
+  get memoryBytes(): number {
+    return this.files.bytes + this.handles.bytes + this.sessions.size * SESSION_BYTES;
+  }
 
   versionOf(command: Uint8Array): number | undefined {
     return decodes(commandCodec, command) ? 1 : undefined;

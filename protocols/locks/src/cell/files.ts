@@ -26,7 +26,7 @@ export class Files {
   private readonly children: MultiMap<string, string> = new MultiMap();
   /** Files with a lock-delay: their locks stay free for a time, since a holder was lost. */
   readonly delayed: Map<string, FileNode> = new Map();
-  /** Size of all contents and names. */
+  /** Approximate memory of all files. */
   bytes = 0;
   /** The sum of the checksums of all files, modulo 2^32. */
   checksum = 0;
@@ -85,9 +85,12 @@ function attributesChecksum(node: FileNode | undefined): number {
   return checksumOf(nodeCodec, node && { ...node, contents: ROOT_NODE.contents });
 }
 
-/** Of the numbers and references of a node. */
-const NODE_BYTES = 200;
+/** Of the objects of a node, with the set of its children. */
+const NODE_BYTES = 800;
 
 function sizeOf(node: FileNode | undefined): number {
-  return node === undefined ? 0 : NODE_BYTES + 2 * node.path.length + node.contents.length;
+  if (node === undefined) return 0;
+  const { path, contents, acl } = node;
+  const names = acl.read.length + acl.write.length + acl.change.length;
+  return NODE_BYTES + 2 * path.length + names + contents.length;
 }

@@ -7,6 +7,8 @@ import { type Handle, handleCodec } from "./records.ts";
 export class Handles {
   /** The sum of the checksums of all handles, modulo 2^32. */
   checksum = 0;
+  /** Approximate memory of all handles. */
+  bytes = 0;
   private readonly all: Map<string, Handle> = new Map();
   private readonly bySession: MultiMap<string, string> = new MultiMap();
   /** Valid handles by path. */
@@ -101,6 +103,7 @@ export class Handles {
   }
 
   private count(before: Handle | undefined, after: Handle | undefined): void {
+    this.bytes += sizeOf(after) - sizeOf(before);
     this.checksum =
       (this.checksum + checksumOf(handleCodec, after) - checksumOf(handleCodec, before)) >>> 0;
   }
@@ -122,4 +125,13 @@ export class Handles {
 
 function keyOf(session: string, number: number): string {
   return `${session}/${number}`;
+}
+
+/** Of the objects of a handle, and its entries in the maps. */
+const HANDLE_BYTES = 1400;
+
+/** The last result may repeat the path or the sequencer. A character may take two bytes. */
+function sizeOf(handle: Handle | undefined): number {
+  if (handle === undefined) return 0;
+  return HANDLE_BYTES + 4 * (handle.path.length + handle.sequencer.length);
 }

@@ -9,8 +9,8 @@ import { SETTINGS, startCell } from "../cell.fixture.ts";
 const quotaBytes = 1 << 20;
 /** No session expires during a test. */
 const settings = { ...SETTINGS, leaseMs: 600_000 };
-/** Five of these exceed the quota. */
-const contents = Buffer.alloc(250_000).toString("base64");
+/** Five of these exceed the quota, and four with the sessions of a test do not. */
+const contents = Buffer.alloc(240_000).toString("base64");
 const FULL = 413;
 
 type Response = readonly [number: number, status: number, body: { readonly session: string }];

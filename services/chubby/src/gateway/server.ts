@@ -5,6 +5,7 @@
 
 import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { getHeapStatistics } from "node:v8";
 
 import {
   type Clock,
@@ -42,7 +43,7 @@ export interface ChubbyServerOptions {
   readonly settings?: SessionSettings;
   /** How long a command may take. Default 7 s. */
   readonly timeoutMs?: number;
-  /** Maximum size of the cell in memory. Default 1 GiB. */
+  /** Maximum size of the cell in memory. Default {@link CELL_BYTES}. */
   readonly quotaBytes?: number;
   readonly onError: (error: unknown) => void;
   readonly clock?: Clock;
@@ -59,9 +60,15 @@ interface PendingCall {
 }
 
 const TICK_MS = 200;
-export const CELL_BYTES: number = 2 ** 30;
-/** Estimated memory of an open handle, which counts towards the limit. */
-const HANDLE_BYTES = 1000;
+/** The quota that this member asks for. The cell shares the heap with other services. */
+export const CELL_BYTES: number = Math.min(
+  2 ** 30,
+  Math.floor(getHeapStatistics().heap_size_limit / 4),
+);
+/** Calls that are refused at the quota. */
+const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
+/** Reserved for the handle and the file that a pending `open` may add. */
+const OPEN_BYTES = 2000;
 /** In the status of a node. */
 const LISTED_HOLDERS = 10;
 
@@ -87,7 +94,7 @@ export class ChubbyServer {
     this.cell = cell;
     this.clock = clock;
     this.identities = options.identities ?? new Identities();
-    const sizeOf = (): number => cell.files.bytes + cell.handles.size * HANDLE_BYTES;
+    const sizeOf = (): number => cell.memoryBytes;
     this.quota = new Quota(sizeOf, () => group.quotaBytes ?? options.quotaBytes ?? CELL_BYTES);
     this.server = new CellServer(settings);
     const { onError } = options;
@@ -120,7 +127,7 @@ export class ChubbyServer {
   }
 
   get size(): { readonly bytes: number; readonly maxBytes: number } {
-    return { bytes: this.cell.files.bytes, maxBytes: this.quota.bytes };
+    return { bytes: this.cell.memoryBytes, maxBytes: this.quota.bytes };
   }
 
   /** Some held locks, except those of files that not every client may read. */
@@ -161,7 +168,7 @@ export class ChubbyServer {
   }
 
   private handlerOf(name: CallName): CallHandler {
-    const isGrowing = name === "open" || name === "set" || name === "begin";
+    const isGrowing = GROWING.has(name);
     return (body, caller, reply) => {
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
@@ -265,7 +272,7 @@ export class ChubbyServer {
 
 /** Estimated bytes that a call adds to the cell, if it replaces nothing. */
 function growthBy(call: Call): number {
-  if (call.type === "open") return HANDLE_BYTES + 2 * call.path.length + call.contents.length;
+  if (call.type === "open") return OPEN_BYTES + 2 * call.path.length + call.contents.length;
   return call.type === "set" ? call.contents.length : 0;
 }
 
