@@ -1,5 +1,6 @@
 /** One client's connection: the handshake, then requests, which {@link RequestOrder} keeps in order. */
 
+import { ValueLost } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 
 import { JuteReader } from "../wire/reader.ts";
@@ -225,7 +226,7 @@ export class Connection {
     }
     if (type === Read.sync) return this.synchronize(request);
     if (type === RECONFIG) return this.reconfigure(request);
-    this.order.read(request);
+    this.order.read(request, this.reads.prefetch(type, record));
   }
 
   /** Sends the reply to the oldest request. Its zxid is the present one, so that those of a connection never decrease. */
@@ -359,6 +360,10 @@ export class Connection {
     out.int(Code.ok);
     const body = out.length;
     const code = this.codeOf(type, record);
+    if (code === undefined) {
+      out.length = 0;
+      return this.abort();
+    }
     if (code !== Code.ok) {
       out.length = body;
       out.replaceInt(body - 4, code);
@@ -375,11 +380,13 @@ export class Connection {
     this.outlet.send(out.take());
   }
 
-  private codeOf(type: number, record: JuteReader): Code {
+  /** Undefined if the disk has lost the data: the client must ask another server. */
+  private codeOf(type: number, record: JuteReader): Code | undefined {
     try {
       return this.reads.answer(type, record, out, this);
     } catch (error) {
       if (error instanceof MalformedInput) return Code.marshalling;
+      if (error instanceof ValueLost) return undefined;
       throw error;
     }
   }

@@ -3,6 +3,8 @@
  * body of the reply and returns a code. The caller removes the body if the code is an error.
  */
 
+import { MalformedInput } from "@quorate/kernel";
+
 import type { JuteReader } from "../wire/reader.ts";
 import type { JuteWriter } from "../wire/writer.ts";
 import { type Identity, isAllowed, Permission } from "../state/acl.ts";
@@ -41,7 +43,23 @@ export class Reads {
     return this.store.tree;
   }
 
-  /** @throws MalformedInput if the record is not valid for `type`. */
+  /**
+   * Loads the data that a read needs from the disk, without blocking the thread. Undefined if the read need not wait.
+   * Leaves the position of `record` as it is.
+   */
+  prefetch(type: number, record: JuteReader): Promise<void> | undefined {
+    const { tree } = this;
+    if (tree.storedBytes === 0 || (type !== Read.getData && type !== Read.multiRead))
+      return undefined;
+    const refs = pathsOf(type, record.slice(record.offset, record.end)).flatMap((path) => {
+      const row = tree.find(path || ROOT);
+      const data = row === undefined ? undefined : tree.nodes.dataAt(row);
+      return typeof data === "object" ? [data.ref] : [];
+    });
+    return refs.length === 0 ? undefined : tree.values.prefetch(refs);
+  }
+
+  /** @throws MalformedInput if the record is not valid for `type`; ValueLost. */
   answer(type: number, record: JuteReader, out: JuteWriter, reader: Watcher): Code {
     switch (type) {
       case Read.exists:
@@ -95,7 +113,7 @@ export class Reads {
     if (row === undefined) return Code.noNode;
     if (!this.allowed(row, reader)) return Code.noAuth;
     if (watch) this.watches.add("data", path, reader);
-    out.binary(this.tree.nodes.dataAt(row));
+    out.binary(this.tree.contentAt(row));
     writeStat(out, this.tree.stat(row));
     return Code.ok;
   }
@@ -237,4 +255,20 @@ function writeUser(out: JuteWriter, { scheme, id }: Identity): void {
 /** Clients that may read an access control list but not change it do not see the password digests. */
 function withoutDigest<T extends Identity>(entry: T): T {
   return entry.scheme === "digest" ? { ...entry, id: `${entry.id.split(":")[0]}:x` } : entry;
+}
+
+/** The nodes of which a `getData` or `multiRead` asks for the data, as far as the record is valid. */
+function pathsOf(type: number, record: JuteReader): readonly string[] {
+  const paths: string[] = [];
+  try {
+    if (type === Read.getData) return [record.text()];
+    for (let part = readMultiHeader(record); part !== undefined; part = readMultiHeader(record)) {
+      const path = record.text();
+      record.boolean();
+      if (part === Read.getData) paths.push(path);
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedInput)) throw error;
+  }
+  return paths;
 }

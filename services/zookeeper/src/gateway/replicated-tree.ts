@@ -101,7 +101,7 @@ export class ReplicatedTree {
       limits.warnings?.warn("zookeeper", text);
       this.holders.get(watcher.session)?.abort();
     });
-    const sizeOf = (): number => store.memoryBytes;
+    const sizeOf = (): number => store.memoryBytes + store.storedBytes;
     this.quota = new Quota(sizeOf, () => group.quotaBytes ?? limits.treeBytes);
     store.observe();
     // Applied commands of other servers, and their snapshots.

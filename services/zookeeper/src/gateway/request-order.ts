@@ -4,7 +4,7 @@
  * Writes go to the log at once, many at a time, and the log keeps their order. A read is served as soon as the request
  * before it is answered. If that is a write, the tree contains no later command at that moment (replica-S13). A
  * barrier, `sync` or `reconfig`, does not end at a position in the log, so later writes are held back until it is ready.
- * A read is a barrier, too, if it arrives while a large command is being applied.
+ * A read is a barrier, too, if it arrives while a large command is being applied, or until its data is loaded from the disk.
  */
 
 import type { StoreResult } from "../state/results.ts";
@@ -51,11 +51,12 @@ export class RequestOrder {
     return this.pending.length;
   }
 
-  /** Adds a request that this server answers by itself. */
-  read(request: PendingRequest): void {
-    if (this.tree.store.isUnfinished) this.barrier(request);
+  /** Adds a request that this server answers by itself, after `loading` if there is one. */
+  read(request: PendingRequest, loading?: Promise<void>): void {
+    if (this.tree.store.isUnfinished || loading !== undefined) this.barrier(request);
     else this.pending.push(request);
-    this.finish(request);
+    if (loading === undefined) this.finish(request);
+    else loading.then(() => this.finish(request)).catch(() => this.replier.abort());
   }
 
   write(request: PendingRequest, command: Uint8Array): void {
@@ -108,8 +109,8 @@ export class RequestOrder {
         return start?.();
       }
       this.replier.answer(next);
-      pending.shift();
-      next.done();
+      // The answer may have aborted the connection, which ends all requests.
+      pending.shift()?.done();
     }
   }
 

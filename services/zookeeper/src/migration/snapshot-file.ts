@@ -8,6 +8,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 
+import { Values } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 
 import { JuteReader } from "../wire/reader.ts";
@@ -15,6 +16,7 @@ import { JuteWriter } from "../wire/writer.ts";
 import { type Acl, OPEN_ACL, Permission } from "../state/acl.ts";
 import type { FullRecord, Lifetime } from "../state/data-tree.ts";
 import { inMatchingForm } from "../state/ip-addresses.ts";
+import { contentOf } from "../state/node-data.ts";
 import { ROOT } from "../state/paths.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
 import { ImportedTree } from "./imported-tree.ts";
@@ -30,6 +32,7 @@ const TTL = 0xff00_0000 | 0;
 const TWO_32 = 0x1_0000_0000;
 /** Approximate bytes that are read or written in one turn of the event loop, so that heartbeats are not delayed. */
 const PIECE_BYTES = 1 << 20;
+const PIECE_READS = 16;
 /** A checksum of all bytes before it, and the text `/`. */
 const SEAL_BYTES = 13;
 const DIGEST_BYTES = 20 + SEAL_BYTES;
@@ -93,10 +96,12 @@ function checkSeal(input: JuteReader, checksum: number): void {
  * ephemeral nodes, since their sessions cannot move.
  * @param lastZxid - For the command `restore` of an AdminServer, which has no file name with the zxid. ZooKeeper 3.9 with
  *   `digest.enabled=false` can only read a file without it.
+ * @param values - Has the data that the records refer to.
  */
 export function* writeSnapshotFile(
   records: readonly FullRecord[],
   lastZxid?: number,
+  values: Values = new Values(),
 ): IterableIterator<Uint8Array> {
   const out = new JuteWriter();
   let checksum = ADLER_START;
@@ -126,17 +131,20 @@ export function* writeSnapshotFile(
       writer.text(id);
     });
   }
+  let reads = 0;
   for (const { path, data, acl, longs, ints, lifetime } of records) {
     const [czxid = 0, mzxid = 0, pzxid = 0, ctime = 0, mtime = 0] = longs;
     const [version = 0, aversion = 0, created = 0] = ints;
     out.text(path === ROOT ? "" : path);
-    out.binary(data);
+    out.binary(contentOf(values, data));
     out.long(numbers.get(acl)!);
     for (const value of [czxid, mzxid, ctime, mtime]) out.long(value);
     for (const value of [version, created, aversion]) out.int(value);
     writeLifetime(out, lifetime);
     out.long(pzxid);
-    if (out.length >= PIECE_BYTES) yield take();
+    // A piece also ends after some reads of the disk, which may be slow.
+    if (out.length >= PIECE_BYTES || (typeof data === "object" && ++reads % PIECE_READS === 0))
+      yield take();
   }
   out.text(ROOT);
   yield* seal();

@@ -31,11 +31,24 @@ const NOT_ACCEPTED =
  */
 export function exportTree(store: ZooKeeperStore, hasZxid: boolean): AsyncIterable<Uint8Array> {
   store.finish();
-  return piecesOf(new TreeCut(store.tree), hasZxid ? store.zxid : undefined);
+  const { tree, values, zxid } = store;
+  const [cut, hold] = [new TreeCut(tree), values.hold()];
+  async function* pieces(): AsyncIterable<Uint8Array> {
+    try {
+      const records = await recordsOf(cut);
+      for (const piece of writeSnapshotFile(records, hasZxid ? zxid : undefined, values)) {
+        yield piece;
+        await nextTurn();
+      }
+    } finally {
+      hold.end();
+    }
+  }
+  return pieces();
 }
 
-async function* piecesOf(cut: TreeCut, lastZxid: number | undefined): AsyncIterable<Uint8Array> {
-  // By the depth of their paths, so that each node comes after its parent.
+/** By the depth of their paths, so that each node comes after its parent. Closes the cut. */
+async function recordsOf(cut: TreeCut): Promise<readonly FullRecord[]> {
   const levels: FullRecord[][] = [];
   try {
     for (let row = 1; !cut.isDone; row++) {
@@ -49,10 +62,7 @@ async function* piecesOf(cut: TreeCut, lastZxid: number | undefined): AsyncItera
   } finally {
     cut.close();
   }
-  for (const piece of writeSnapshotFile(levels.flat(), lastZxid)) {
-    yield piece;
-    await nextTurn();
-  }
+  return levels.flat();
 }
 
 /**

@@ -19,7 +19,7 @@ import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { CLOSE, NOTIFICATION_XID, PING_XID, Read } from "../gateway/opcodes.ts";
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
-import { type History, PATHS, type Run, type Write } from "./history.ts";
+import { dataOf, type History, PATHS, type Run, type Write } from "./history.ts";
 import { type Request, SessionChecker } from "./session-checker.ts";
 
 const WRITES = ["create", "createEphemeral", "setData", "setData", "delete"] as const;
@@ -219,8 +219,8 @@ export class Client {
 
 function operationOf({ xid, type, path, version }: Write): Operation {
   if (type === "delete") return remove(path, version);
-  if (type === "setData") return setData(path, `${xid}`, version);
-  return create(path, { data: `${xid}`, flags: type === "create" ? 0 : EPHEMERAL });
+  if (type === "setData") return setData(path, dataOf(xid), version);
+  return create(path, { data: dataOf(xid), flags: type === "create" ? 0 : EPHEMERAL });
 }
 
 function pick<T>(random: Random, items: readonly T[]): T {

@@ -3,11 +3,13 @@
  * each zxid, with which replicas and replies are compared.
  */
 
-import { type Applied, Slices } from "@quorate/consensus";
+import { type Applied, LARGE_VALUE_BYTES, Slices } from "@quorate/consensus";
+import { invariant } from "@quorate/kernel";
 import type { ServiceRun } from "@quorate/simulation";
 
 import { decodeServerCommand, LoggedRequest, REQUEST } from "../state/commands.ts";
 import { Code } from "../state/errors.ts";
+import { dataChecksum } from "../state/node-data.ts";
 import type { StoreResult } from "../state/results.ts";
 import { CLOSE_SESSION, ZooKeeperStore } from "../state/store.ts";
 import { JuteReader } from "../wire/reader.ts";
@@ -43,6 +45,11 @@ interface ModelSession {
   endZxid: number;
 }
 
+/** The data of a write. Every third one is large enough for the disk. */
+export function dataOf(xid: number): string {
+  return `${xid}`.padEnd(xid % 3 === 0 ? LARGE_VALUE_BYTES : 0, ".");
+}
+
 export class History {
   readonly writes: Map<number, Write> = new Map();
   readonly sessions: Map<number, ModelSession> = new Map();
@@ -74,17 +81,21 @@ export class History {
       else this.onServerCommand(store, command, result);
       while (this.zxid < store.zxid) this.states.push(this.at(this.zxid));
     }
+    let stored = 0;
     for (const path of PATHS) {
       const row = store.tree.find(path);
       const data = row === undefined ? undefined : store.tree.nodes.dataAt(row);
       const expected = this.at(store.zxid).get(path);
-      if (data === expected?.data) continue;
+      if (typeof data === "object") stored++;
+      // Only clients read values, so that their requests meet the faults of the disk.
+      if (data === expected?.data || dataChecksum(data) === dataChecksum(expected?.data)) continue;
       const owner = row === undefined ? expected!.owner : store.tree.stat(row).ephemeralOwner;
       this.run.violated(
         owner === 0 ? "linearizable-writes" : "ephemerals",
-        `${path} is ${data} instead of ${expected?.data} at zxid ${store.zxid}`,
+        `${path} is ${JSON.stringify(data)} instead of ${expected?.data} at zxid ${store.zxid}`,
       );
     }
+    invariant(stored === store.values.count, "each value belongs to a node");
   }
 
   private onRequest(command: Uint8Array, { zxid, code }: StoreResult): void {
@@ -119,7 +130,7 @@ export class History {
   private execute({ xid, type, path, version }: Write, session: number): Code {
     const state = new Map(this.at(this.zxid));
     const node = state.get(path);
-    const data = `${xid}`;
+    const data = dataOf(xid);
     if (type === "create" || type === "createEphemeral") {
       if (node !== undefined) return Code.nodeExists;
       state.set(path, { data, version: 0, owner: type === "create" ? 0 : session });

@@ -19,7 +19,7 @@ import { History, observedStore, type Run } from "./history.ts";
 
 export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8Array>({
   name: "zookeeper",
-  version: 1,
+  version: 2,
   summary: "ZooKeeper's tree, sessions and watches, with clients that pipeline and reconnect",
   engine: "zab",
   parameters: {

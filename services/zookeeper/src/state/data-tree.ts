@@ -6,10 +6,12 @@
  * copied for them before its first change.
  */
 
+import { type ValueRef, Values } from "@quorate/consensus";
 import { LockQueues } from "@quorate/service";
 
 import { type Acl, OPEN_ACL } from "./acl.ts";
 import { AclTable } from "./acl-table.ts";
+import { contentOf, type Data, keptData } from "./node-data.ts";
 import { Int, Long, type NodeRecord, NodeTable, NONE, type Stat } from "./node-table.ts";
 import { nameOf, parentOf, ROOT } from "./paths.ts";
 
@@ -54,11 +56,12 @@ export interface TreeReader {
 const IN_QUEUE = /(?:(?:^|-)(?:lock-|latch-|n_)|__lock__)(\d{10})$/;
 
 /** Approximate memory of a node besides its path and data, and what a lifetime adds with the queue of a lock. */
-const NODE_BYTES = 300;
+const NODE_BYTES = 350;
 const LIFETIME_BYTES = 600;
 
 export class DataTree {
   readonly nodes: NodeTable = new NodeTable();
+  readonly values: Values;
   /** Locks and elections of clients, by the path of the parent. Their participants are nodes. */
   readonly locks: LockQueues = new LockQueues();
   /** Events since the last {@link takeEvents}, if a gateway keeps watches. */
@@ -66,6 +69,8 @@ export class DataTree {
   recordsEvents = false;
   /** Total size of all paths and data. */
   bytes = 0;
+  /** The part of {@link bytes} that is in `values`. */
+  storedBytes = 0;
   private pathLength = 0;
   private readonly rows = new Map<string, number>();
   private readonly acls: AclTable = new AclTable();
@@ -73,9 +78,12 @@ export class DataTree {
   private readonly owned = new Map<number, Set<string>>();
   /** Functions that roll back the running transaction, newest last; undefined between transactions. */
   private undo: (() => void)[] | undefined;
+  /** Values that the running transaction has replaced or deleted. A rollback needs them again. */
+  private readonly discarded: ValueRef[] = [];
   private readonly readers: TreeReader[] = [];
 
-  constructor() {
+  constructor(values: Values = new Values()) {
+    this.values = values;
     this.load({ path: ROOT, data: "", longs: [0, 0, 0, 0, 0], ints: [0, 0, 0], ...PLAIN });
   }
 
@@ -83,10 +91,10 @@ export class DataTree {
     return this.rows.size;
   }
 
-  /** An estimate from above. A character of a path may take two bytes. */
+  /** An estimate from above, without `values`. A character of a path may take two bytes. */
   get memoryBytes(): number {
     const fixed = this.rows.size * NODE_BYTES + this.lifetimes.size * LIFETIME_BYTES;
-    return fixed + this.bytes + this.pathLength + this.acls.bytes;
+    return fixed + this.bytes - this.storedBytes + this.pathLength + this.acls.bytes;
   }
 
   get ephemerals(): number {
@@ -98,6 +106,11 @@ export class DataTree {
   /** Returns the row of a node. */
   find(path: string): number | undefined {
     return this.rows.get(path);
+  }
+
+  /** The data of a node, one character per byte; undefined for null. May read the disk. @throws ValueLost */
+  contentAt(row: number): string | undefined {
+    return contentOf(this.values, this.nodes.dataAt(row));
   }
 
   aclAt(row: number): Acl {
@@ -230,12 +243,12 @@ export class DataTree {
   }
 
   /** Changes data that the server itself maintains (usage of quotas): no new version, no event. */
-  replaceData(row: number, data: string | undefined): void {
+  replaceData(row: number, data: Data): void {
     const path = this.nodes.pathAt(row)!;
     const before = this.nodes.dataAt(row);
     this.keep(row);
-    this.bytes += (data?.length ?? 0) - (before?.length ?? 0);
-    this.nodes.setData(row, data);
+    this.discard(before);
+    this.nodes.setData(row, this.adopt(path, data));
     this.undo?.push(() => this.replaceData(this.rows.get(path)!, before));
   }
 
@@ -254,7 +267,8 @@ export class DataTree {
     this.undo = undo;
     const succeeded = run();
     this.undo = undefined;
-    if (succeeded) return;
+    const discarded = this.discarded.splice(0);
+    if (succeeded) return discarded.forEach((ref) => this.values.release(ref));
     for (const step of undo.toReversed()) step();
     this.events.length = events;
   }
@@ -277,10 +291,10 @@ export class DataTree {
     const { path, data, acl, lifetime } = record;
     if (path === ROOT && this.rows.has(ROOT)) this.unload(this.rows.get(ROOT)!);
     this.keep(nodes.nextRow);
-    const row = nodes.add(record);
+    const row = nodes.add(record, this.adopt(path, data));
     this.setAccess(row, acl, lifetime);
     this.rows.set(path, row);
-    this.bytes += path.length + (data?.length ?? 0);
+    this.bytes += path.length;
     this.pathLength += path.length;
     if (lifetime !== undefined) {
       this.lifetimes.set(row, lifetime);
@@ -308,6 +322,26 @@ export class DataTree {
     };
   }
 
+  /** Releases the values of a tree that is no longer used. */
+  release(): void {
+    for (const row of this.rows.values()) this.discard(this.nodes.dataAt(row));
+  }
+
+  private adopt(path: string, given: Data): Data {
+    const data = keptData(this.values, path, given);
+    this.bytes += data?.length ?? 0;
+    if (typeof data === "object") this.storedBytes += data.length;
+    return data;
+  }
+
+  private discard(data: Data): void {
+    this.bytes -= data?.length ?? 0;
+    if (typeof data !== "object") return;
+    this.storedBytes -= data.length;
+    if (this.undo === undefined) this.values.release(data.ref);
+    else this.discarded.push(data.ref);
+  }
+
   private unload(row: number): void {
     const { nodes } = this;
     const path = nodes.pathAt(row)!;
@@ -318,7 +352,8 @@ export class DataTree {
       if (lifetime.type === "ephemeral") this.disown(lifetime.session, path);
     }
     this.acls.release(nodes.int(row, Int.acl));
-    this.bytes -= path.length + (nodes.dataAt(row)?.length ?? 0);
+    this.discard(nodes.dataAt(row));
+    this.bytes -= path.length;
     this.pathLength -= path.length;
     this.rows.delete(path);
     nodes.unlink(row);

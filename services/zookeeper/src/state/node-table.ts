@@ -12,6 +12,8 @@
 
 import { crc32 } from "node:zlib";
 
+import { type Data, dataChecksum } from "./node-data.ts";
+
 /** A node's `Stat`, as clients receive it. Times are milliseconds since 1970. */
 export interface Stat {
   readonly czxid: number;
@@ -57,7 +59,7 @@ export const NONE = -1;
 /** A node without its links: the fields for images and rollbacks. */
 export interface NodeRecord {
   readonly path: string;
-  readonly data: string | undefined;
+  readonly data: Data;
   readonly longs: readonly number[];
   /** Version, aversion and created. */
   readonly ints: readonly number[];
@@ -73,8 +75,7 @@ export class NodeTable {
   private longs: Float64Array = new Float64Array(FIRST_ROWS * LONGS);
   private ints: Int32Array = new Int32Array(FIRST_ROWS * INTS);
   private readonly paths: (string | undefined)[] = [];
-  /** One character per byte; undefined for null. */
-  private readonly data: (string | undefined)[] = [];
+  private readonly data: Data[] = [];
   private readonly free: number[] = [];
 
   long(row: number, column: number): number {
@@ -103,13 +104,13 @@ export class NodeTable {
     return this.paths[row];
   }
 
-  dataAt(row: number): string | undefined {
+  dataAt(row: number): Data {
     return this.data[row];
   }
 
-  setData(row: number, data: string | undefined): void {
+  setData(row: number, data: Data): void {
     this.data[row] = data;
-    this.setInt(row, Int.dataChecksum, data === undefined ? 0 : crc32(data) + 1);
+    this.setInt(row, Int.dataChecksum, dataChecksum(data));
   }
 
   /** The row that the next {@link add} will use. */
@@ -118,7 +119,7 @@ export class NodeTable {
   }
 
   /** Adds a node without parent and children. Returns its row. */
-  add({ path, data, longs, ints }: NodeRecord): number {
+  add({ path, longs, ints }: Omit<NodeRecord, "data">, data: Data): number {
     const row = this.free.pop() ?? this.size++;
     if (row * LONGS >= this.longs.length) this.grow();
     this.paths[row] = path;

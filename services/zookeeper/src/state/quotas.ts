@@ -102,7 +102,7 @@ export class Quotas {
   /** Parses texts like `count=10,bytes=-1=;byteHardLimit=-1;countHardLimit=-1`. */
   private read(limited: string, node: string): ReadonlyMap<string, number> {
     const row = this.tree.find(childOf(QUOTA_ROOT + limited, node));
-    const text = (row === undefined ? undefined : this.tree.nodes.dataAt(row)) ?? "";
+    const text = (row === undefined ? undefined : this.tree.contentAt(row)) ?? "";
     return new Map(
       text.split(/[,;]/).map((part) => {
         const [name = "", value = ""] = part.split("=");

@@ -1,10 +1,21 @@
 /** Encoding of nodes, for images and for the import of a tree through the log. */
 
-import { type Codec, int, list, option, struct, text, uint, union } from "@quorate/kernel";
+import {
+  type Codec,
+  int,
+  list,
+  MalformedInput,
+  option,
+  struct,
+  text,
+  uint,
+  union,
+} from "@quorate/kernel";
 
 import { binaryAt, writeBinary } from "../wire/strings.ts";
 import type { AclEntry } from "./acl.ts";
 import type { FullRecord, Lifetime } from "./data-tree.ts";
+import type { Data, StoredData } from "./node-data.ts";
 
 const lifetime: Codec<Lifetime> = union<Lifetime>({
   ephemeral: [0, { session: uint }],
@@ -27,9 +38,25 @@ export const binary: Codec<string> = {
   },
 };
 
+const stored = struct<StoredData>({ ref: uint, length: uint, checksum: uint });
+
+/** The first byte tells null (0), bytes (1) and a reference (2) apart. Only snapshots have references. */
+const data: Codec<Data> = {
+  write(writer, value) {
+    writer.byte(value === undefined ? 0 : typeof value === "string" ? 1 : 2);
+    if (typeof value === "string") binary.write(writer, value);
+    else if (value !== undefined) stored.write(writer, value);
+  },
+  read(reader) {
+    const kind = reader.byte();
+    if (kind > 2) throw new MalformedInput("data of an unknown kind");
+    return kind === 0 ? undefined : kind === 1 ? binary.read(reader) : stored.read(reader);
+  },
+};
+
 export const recordCodec: Codec<FullRecord> = struct<FullRecord>({
   path: text,
-  data: option(binary),
+  data,
   longs: list(uint),
   ints: list(int),
   acl: list(struct<AclEntry>({ permissions: uint, scheme: text, id: text })),

@@ -63,6 +63,6 @@ export class TestClient {
   }
 
   data(path: string): string | undefined {
-    return this.store.tree.nodes.dataAt(this.store.tree.find(path)!);
+    return this.store.tree.contentAt(this.store.tree.find(path)!);
   }
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { receiveWithValues, snapshotWithValues } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 
 import { Permission } from "./acl.ts";
@@ -17,7 +18,7 @@ function contents({ tree, zxid, sessions }: ZooKeeperStore): unknown {
     if (path === undefined) continue;
     nodes.push([
       path,
-      tree.nodes.dataAt(row),
+      tree.contentAt(row),
       tree.stat(row),
       tree.aclAt(row),
       tree.children(row).toSorted(),
@@ -30,22 +31,23 @@ function contents({ tree, zxid, sessions }: ZooKeeperStore): unknown {
     sessions.all(),
     tree.bytes,
     tree.ephemerals,
+    tree.values.count,
   ];
 }
 
 function restored(pieces: readonly Uint8Array[]): ZooKeeperStore {
   const store = new ZooKeeperStore();
-  const snapshot = store.receive();
+  const snapshot = receiveWithValues(store);
   for (const piece of pieces) snapshot.write(piece);
-  snapshot.finish?.();
-  store.install(snapshot);
+  snapshot.finish();
+  store.install(snapshot.machine);
   return store;
 }
 
 function populated(): TestClient {
   const client = new TestClient();
   for (let number = 0; number < 3000; number++) {
-    const data = `data ${number} \u00ff`;
+    const data = `data ${number} \u00ff`.repeat(number % 4 === 0 ? 50 : 1);
     client.do(create(`/n${number}`, { data, flags: number % 3 === 0 ? 1 : 0 }));
   }
   for (let number = 0; number < 3000; number += 5) client.do(remove(`/n${number}`));
@@ -57,7 +59,7 @@ test("a snapshot shows the tree at the time it was begun, whatever changes meanw
   const client = populated();
   const expected = contents(client.store);
   const digest = client.store.digest();
-  const source = client.store.snapshot();
+  const source = snapshotWithValues(client.store);
   const pieces: Uint8Array[] = [];
   let turn = 0;
   client.serve({ type: "configure", config: "server.1=a:1:2" });
@@ -65,7 +67,7 @@ test("a snapshot shows the tree at the time it was begun, whatever changes meanw
     pieces.push(piece);
     // Changes and deletes nodes, and reuses the rows of deleted ones.
     for (let number = 1; number < 3000; number += 7) {
-      client.do(setData(`/n${number}`, `changed ${turn}`));
+      client.do(setData(`/n${number}`, `changed ${turn}`.repeat(turn % 2 === 0 ? 50 : 1)));
       client.do(remove(`/n${number + 1}`));
       client.do(create(`/later-${turn}-${number}`));
     }
@@ -79,7 +81,7 @@ test("a snapshot shows the tree at the time it was begun, whatever changes meanw
 
 test("a restored store continues like the original", () => {
   const client = populated();
-  const source = client.store.snapshot();
+  const source = snapshotWithValues(client.store);
   const pieces: Uint8Array[] = [];
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);
   const copy = restored(pieces);
@@ -99,18 +101,19 @@ test("a snapshot can be written whatever permissions a client has requested", ()
   const { tree } = client.store;
   const acl = [{ permissions: -1, scheme: "digest", id: "a:b" }];
   assert.equal(client.do(create("/a", { acl })).code, Code.ok);
-  const source = client.store.snapshot();
+  const source = snapshotWithValues(client.store);
   assert.ok(source.next() !== undefined);
   source.close();
   assert.equal(tree.aclAt(tree.find("/a")!)[0]!.permissions, Permission.all);
 });
 
 test("an altered or truncated snapshot is rejected", () => {
-  const source = new TestClient().store.snapshot();
-  const piece = source.next()!;
+  const source = snapshotWithValues(new TestClient().store);
+  const [head, piece] = [source.next()!, source.next()!];
   source.close();
-  assert.throws(() => restored([piece.slice(0, -1)]), MalformedInput);
+  restored([head, piece]);
+  assert.throws(() => restored([head, piece.slice(0, -1)]), MalformedInput);
   const altered = piece.slice();
   altered[60]! ^= 1;
-  assert.throws(() => restored([altered]), MalformedInput);
+  assert.throws(() => restored([head, altered]), MalformedInput);
 });

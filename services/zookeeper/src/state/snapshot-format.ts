@@ -1,7 +1,7 @@
-/** The rows of snapshots of the store: sessions, and nodes in no order. */
+/** The rows of snapshots of the store: sessions, and nodes in no order, with references in place of large data. */
 
 import { MalformedInput, type Reader, uint, type Writer } from "@quorate/kernel";
-import { PADDING, type RowSink, type RowSource } from "@quorate/consensus";
+import { PADDING, type RowSink, type RowSource, Values } from "@quorate/consensus";
 
 import { DataTree } from "./data-tree.ts";
 import { recordCodec } from "./records.ts";
@@ -81,7 +81,8 @@ export class StoreRows implements RowSource {
 /** Builds the state of a store from its rows. */
 export class StoreReader implements RowSink {
   readonly format: number = FORMAT;
-  private readonly tree: DataTree = new DataTree();
+  readonly values: Values = new Values();
+  private readonly tree: DataTree = new DataTree(this.values);
   private readonly sessions: Sessions = new Sessions();
   private loading: LoadingTree | undefined;
   private zxid = 0;
@@ -97,7 +98,7 @@ export class StoreReader implements RowSink {
     this.zxid = uint.read(reader);
     this.history = uint.read(reader);
     const loading = uint.read(reader);
-    if (loading > 0) this.loading = { tree: new DataTree(), zxid: loading - 1 };
+    if (loading > 0) this.loading = { tree: new DataTree(this.values), zxid: loading - 1 };
   }
 
   readRow(kind: number, reader: Reader): void {

@@ -14,6 +14,7 @@ import {
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type Values,
   type Work,
 } from "@quorate/consensus";
 import { type Codec, MalformedInput, unreachable } from "@quorate/kernel";
@@ -62,7 +63,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
 
   /** The data of `/zookeeper/config`. */
   get configuration(): string {
-    return this.tree.nodes.dataAt(this.tree.find(CONFIG_NODE)!) ?? "";
+    return this.tree.contentAt(this.tree.find(CONFIG_NODE)!) ?? "";
   }
 
   /** The zxid of the last change of `/zookeeper/config`. */
@@ -136,7 +137,16 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return begun;
   }
 
-  /** An estimate from above, for the quota. */
+  get values(): Values {
+    return this.tree.values;
+  }
+
+  /** Bytes of the data in {@link values}. */
+  get storedBytes(): number {
+    return this.tree.storedBytes + (this.loading?.tree.storedBytes ?? 0);
+  }
+
+  /** An estimate from above, without {@link values}. */
   get memoryBytes(): number {
     const { tree, loading, sessions } = this;
     return tree.memoryBytes + (loading?.tree.memoryBytes ?? 0) + sessions.size * SESSION_BYTES;
@@ -323,7 +333,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   private load({ part, records }: Extract<ServerCommand, { type: "load" }>): StoreResult {
-    if (part === "first") this.loading = { tree: new DataTree(), zxid: 0 };
+    if (part === "first") {
+      this.loading?.tree.release();
+      this.loading = { tree: new DataTree(this.values), zxid: 0 };
+    }
     const { loading } = this;
     // An earlier part is missing because its server failed, or because another import has begun.
     if (loading === undefined) return { zxid: this.zxid, code: Code.badArguments };
@@ -337,6 +350,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.loading = undefined;
     loading.tree.load(this.tree.record(this.tree.find(CONFIG_NODE)!));
     this.sessions = new Sessions();
+    this.tree.release();
     this.replace(loading.tree, Math.max(this.zxid, loading.zxid) + 1);
     return { zxid: this.zxid, code: Code.ok };
   }
