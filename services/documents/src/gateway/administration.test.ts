@@ -121,7 +121,7 @@ test("an edit that is stored just before a restore stays, and is in the version 
   before.push(() => text.insert(0, "new "));
   assert.equal((await restore()).type, "done");
   assert.match(stored(), /^(new old|oldnew )$/);
-  const kept = load(store.documents.get("a")!.versions.at(-1)!.packed, { client: 0 });
+  const kept = load(store.readVersion(store.documents.get("a")!.versions.at(-1)!), { client: 0 });
   assert.equal(kept.root("text", SharedText).toString(), "new bad text");
 });
 

@@ -1,15 +1,17 @@
 /** What operators can ask of the documents. */
 
+import { ValueLost } from "@quorate/consensus";
 import type { Outcome } from "@quorate/service";
 
 import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
+import type { Version } from "../state/versions.ts";
 import { isRefused, type StoreCalls } from "./store-calls.ts";
 
 export interface DocumentSummary {
   readonly name: string;
-  /** In memory, with its versions. */
+  /** On disk, with its versions. */
   readonly bytes: number;
   readonly edits: number;
   /** Time of the last edit, in milliseconds since 1970. */
@@ -72,10 +74,10 @@ export class Administration {
     return this.read(() => {
       const document = this.documents.documents.get(name);
       if (document?.exists !== true) return undefined;
-      return document.versions.map(({ timeMs, label, packed }) => ({
+      return document.versions.map(({ timeMs, label, content }) => ({
         timeMs,
         label,
-        bytes: packed.length,
+        bytes: content.length,
       }));
     });
   }
@@ -106,7 +108,8 @@ export class Administration {
         return reply({ type: "refused", reason: `${name} has no version of that time` });
       }
       const { restores } = document;
-      const update = restoring(this.documents.read(name), version.packed, this.randomId());
+      const update = this.difference(name, version);
+      if (update === undefined) return reply({ type: "unavailable" });
       this.calls.execute({ type: "restore", name, versionMs, restores, update }, (outcome) => {
         // This node has applied the other restore before the command that was refused.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
@@ -117,6 +120,17 @@ export class Administration {
       if (isCurrent) attempt(RESTORE_ATTEMPTS);
       else reply({ type: "unavailable" });
     });
+  }
+
+  /** The update that restores a version; undefined if the disk has lost it or the document. */
+  private difference(name: string, version: Version): Uint8Array | undefined {
+    const { documents } = this;
+    try {
+      return restoring(documents.read(name), documents.readVersion(version), this.randomId());
+    } catch (error) {
+      if (error instanceof ValueLost) return undefined;
+      throw error;
+    }
   }
 
   private read<T>(value: () => T): Promise<Answer<T>> {

@@ -21,7 +21,7 @@ export interface GatewayOptions
   readonly group: CallableGroup<DocumentResult> &
     Pick<Group<DocumentResult>, "listen" | "status" | "nowMs" | "quotaBytes" | "fault">;
   readonly documents: DocumentStore;
-  /** Maximum size of all documents in memory. */
+  /** Maximum size of all documents with their versions. */
   readonly quotaBytes: number;
   /** Called for each edit of a client. */
   readonly onOutcome: (outcome: EditOutcome["type"]) => void;
@@ -30,7 +30,7 @@ export interface GatewayOptions
 const TICK_MS = 5000;
 /** Successive ticks without a leader after which clients are disconnected. An election takes less time. */
 const LEADERLESS_TICKS = 2;
-/** Time without an edit or a client after which only the stored form of a document is kept. */
+/** Time without an edit after which a document is written to the disk, and closed unless it has a client. */
 const IDLE_MS = 30_000;
 /** Time for that in one step. */
 const UNLOADING_MS = 10;
@@ -44,8 +44,6 @@ export class DocumentGateway {
   private readonly connections = new Map<Channel, Connection>();
   private readonly calls: StoreCalls;
   private readonly stops: readonly (() => void)[];
-  /** Size of the documents. Measured at every tick; the edits since then are added. */
-  private bytes = 0;
   private nodes = 1;
   /** Number of successive ticks without a leader. */
   private leaderless = 0;
@@ -57,19 +55,15 @@ export class DocumentGateway {
     this.calls = new StoreCalls(options);
     this.administration = new Administration(documents, this.calls, options.randomId);
     const quota = new Quota(
-      () => this.bytes,
+      () => documents.bytes,
       () => group.quotaBytes ?? options.quotaBytes,
     );
     this.editing = new Editing(documents, this.calls, quota, clock, options.onOutcome);
     this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
-    documents.onUpdate = (name, update) => {
-      this.bytes += update.length;
-      this.rooms.onUpdate(name, update);
-    };
+    documents.onUpdate = (name, update) => this.rooms.onUpdate(name, update);
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
       if (type !== "restored") return;
-      this.bytes = documents.bytes;
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
     });
     this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];
@@ -77,8 +71,9 @@ export class DocumentGateway {
 
   /** For the status of the node. */
   stats(): DocumentStats {
-    const { rooms, bytes, connections, options } = this;
-    const { size: documents, openBytes: memory } = options.documents;
+    const { rooms, connections, options } = this;
+    const { size: documents, bytes, indexBytes, openBytes } = options.documents;
+    const memory = indexBytes + openBytes;
     return { documents, bytes, memory, open: rooms.size, connections: connections.size };
   }
 
@@ -107,7 +102,6 @@ export class DocumentGateway {
   }
 
   private tick(): void {
-    this.bytes = this.options.documents.bytes;
     this.nodes = this.options.nodes();
     this.rooms.expire();
     this.unload();
@@ -125,15 +119,15 @@ export class DocumentGateway {
     for (const socket of this.connections.keys()) socket.close(CLOSE.tryLater, reason);
   }
 
-  /** Keeps only the stored form of idle documents. Those that are left follow after a pause. */
+  /** Stores and closes idle documents. Those that are left follow after a pause. */
   private unload(): void {
     const { documents, group, clock } = this.options;
     const beforeMs = group.nowMs - IDLE_MS;
     const deadline = clock.now() + UNLOADING_MS;
-    for (const document of documents.documents.values()) {
-      if (!document.isOpen || document.changedMs >= beforeMs) continue;
-      if (this.rooms.isOpen(document.name)) continue;
-      documents.close(document);
+    for (const document of documents.openDocuments()) {
+      if (document.changedMs >= beforeMs) continue;
+      if (this.rooms.isOpen(document.name)) documents.store(document);
+      else documents.close(document);
       if (clock.now() <= deadline) continue;
       this.cancelUnloading?.();
       this.cancelUnloading = clock.after(10 * UNLOADING_MS, () => this.unload());

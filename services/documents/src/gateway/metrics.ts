@@ -5,8 +5,8 @@ import type { Registry } from "prom-client";
 
 const HELP = {
   documents: "Documents that are stored.",
-  bytes: "Bytes of all documents in memory, with their versions.",
-  memory: "Estimated bytes that the structures of open documents take besides.",
+  bytes: "Bytes of all documents and their versions, on disk.",
+  memory: "Estimated bytes in memory: the list of documents and versions, and the open documents.",
   open: "Documents that clients of this node have open.",
   connections: "Open WebSocket connections.",
 } as const;

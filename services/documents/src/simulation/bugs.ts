@@ -49,8 +49,8 @@ export const BUGS: readonly PlantedBug[] = [
       const execute = calls.execute.bind(calls);
       calls.execute = (command, reply) => {
         if (command.type !== "restore") return execute(command, reply);
-        const { packed } = documents.documents.get(command.name)!.versionAt(command.versionMs)!;
-        const copy = restoring(new Doc({ client: 0 }), packed, randomId());
+        const version = documents.documents.get(command.name)!.versionAt(command.versionMs)!;
+        const copy = restoring(new Doc({ client: 0 }), documents.readVersion(version), randomId());
         execute(
           { ...command, update: mergeUpdates([erasureOf(documents.read(command.name)), copy]) },
           reply,

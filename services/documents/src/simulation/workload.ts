@@ -176,7 +176,10 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     const version = versions[choice % versions.length];
     if (version === undefined) return;
     const letters = (): string => lettersOf(machine.read(NAME));
-    const end = this.checker.onRestore(lettersOf(load(version.packed, { client: 0 })), letters());
+    const end = this.checker.onRestore(
+      lettersOf(load(machine.readVersion(version), { client: 0 })),
+      letters(),
+    );
     this.restores.get(node)!.push(end);
     gateway.administration.beginRestore(NAME, version.timeMs, ({ type }) => {
       if (type !== "done") return end(undefined);

@@ -117,18 +117,3 @@ export const resultCodec: Codec<DocumentResult> = union<DocumentResult>({
   refused,
   edits: [3, { results: list(union<EditResult>({ done, refused })) }],
 });
-
-/** A state of a document that can be restored. */
-export interface Version {
-  readonly timeMs: number;
-  /** Empty for those that are kept automatically. */
-  readonly label: string;
-  /** As written by `save` of `@quorate/crdt/document`. */
-  readonly packed: Uint8Array;
-}
-
-export const versionCodec: Codec<Version> = struct<Version>({
-  timeMs: uint,
-  label: text,
-  packed: bytes,
-});

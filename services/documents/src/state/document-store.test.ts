@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { receiveWithValues, snapshotWithValues, ValueLost } from "@quorate/consensus";
 import { encode } from "@quorate/kernel";
 import * as Y from "yjs";
 
@@ -44,17 +45,17 @@ test("a snapshot has the state at which it was opened, whatever changes while it
   text.insert(0, "before");
   send();
   apply({ type: "keep", name: "a", label: "first" });
-  const snapshot = store.snapshot();
+  const snapshot = snapshotWithValues(store);
   const digest = store.digest();
   text.insert(6, " and after");
   send();
   apply({ type: "delete", name: "a" });
-  const sink = store.receive();
+  const sink = receiveWithValues(store);
   for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) sink.write(piece);
   snapshot.close();
-  sink.finish?.();
+  sink.finish();
   const other = new DocumentStore();
-  other.install(sink);
+  other.install(sink.machine);
   assert.equal(textIn(other), "before");
   assert.equal(other.digest(), digest);
   assert.deepEqual(
@@ -107,6 +108,7 @@ test("a version is kept before the first edit of a connection, and the older one
   }
   const times = store.documents.get("a")!.versions.map(({ timeMs }) => timeMs);
   assert.equal(times.length, 20);
+  assert.equal(store.values.count, 20);
   const gaps = times.slice(1).map((time, i) => time - times[i]!);
   assert.ok(gaps[0]! > 8 * gaps.at(-1)!, `the gaps are ${gaps.join(", ")}`);
 });
@@ -129,7 +131,10 @@ test("a version is restored for editors with unsent edits, rich text and maps in
   editor.getMap("settings").set("more", 1);
   send();
   const document = store.documents.get("a")!;
-  Y.applyUpdate(editor, restoring(document.open(), document.versions.at(-1)!.packed, 1));
+  Y.applyUpdate(
+    editor,
+    restoring(document.open(), store.readVersion(document.versions.at(-1)!), 1),
+  );
   assert.deepEqual(shown(), before);
   assert.deepEqual(editor.getMap("settings").toJSON(), { title: "one" });
 });
@@ -148,7 +153,7 @@ test("a restored text does not get the formatting of the text that it replaces",
   Y.applyUpdate(editor, Y.encodeStateAsUpdate(other));
   send();
   const [version] = store.documents.get("a")!.versions;
-  Y.applyUpdate(editor, restoring(store.read("a"), version!.packed, 1));
+  Y.applyUpdate(editor, restoring(store.read("a"), store.readVersion(version!), 1));
   assert.deepEqual(text.toDelta(), [{ insert: "plain" }]);
 });
 
@@ -260,26 +265,27 @@ test("a replica that starts from a snapshot refuses the same restores", () => {
   text.insert(0, "old");
   send();
   apply({ type: "keep", name: "a", label: "first" });
-  const { timeMs: versionMs, packed } = store.documents.get("a")!.versions[0]!;
+  const version = store.documents.get("a")!.versions[0]!;
+  const [versionMs, packed] = [version.timeMs, store.readVersion(version)];
   const computed = (restores: number): DocumentCommand => {
     const update = restoring(store.read("a"), packed, 1 + restores);
     return { type: "restore", name: "a", versionMs, restores, update };
   };
   const outdated = computed(0);
   apply(computed(0));
-  const snapshot = store.snapshot();
+  const snapshot = snapshotWithValues(store);
   const later = [outdated, computed(1)];
   const results = later.map(apply);
   assert.deepEqual(
     results.map(({ type }) => type),
     ["refused", "done"],
   );
-  const sink = store.receive();
+  const sink = receiveWithValues(store);
   for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) sink.write(piece);
   snapshot.close();
-  sink.finish?.();
+  sink.finish();
   const other = new DocumentStore();
-  other.install(sink);
+  other.install(sink.machine);
   const at = { timeMs: MINUTE_MS };
   assert.deepEqual(
     later.map((command) => other.apply(encode(commandCodec, command), at)),
@@ -287,4 +293,57 @@ test("a replica that starts from a snapshot refuses the same restores", () => {
   );
   assert.equal(other.digest(), store.digest());
   assert.equal(textIn(other), "old");
+});
+
+test("closed documents and versions are values, which a checkpoint neither writes nor reads", (t) => {
+  const { store, text, send, apply } = edited();
+  text.insert(0, "x".repeat(10_000));
+  send();
+  apply({ type: "keep", name: "a", label: "first" });
+  const document = store.documents.get("a")!;
+  store.close(document);
+  assert.equal(store.values.count, 1, "an unchanged document shares its value with the version");
+  text.insert(0, "y");
+  send();
+  store.close(document);
+  assert.deepEqual([store.values.count, store.bytes], [2, document.bytes]);
+  assert.ok(store.bytes > 20_000 && store.indexBytes + store.openBytes < 1000);
+  const read = t.mock.method(store.values, "read");
+  const [source, sink] = [store.snapshot(), store.receive()];
+  const piece = source.next()!;
+  source.close();
+  sink.write(piece);
+  sink.finish?.();
+  assert.ok(piece.length < 200 && read.mock.callCount() === 0);
+  apply({ type: "delete", name: "a" });
+  assert.deepEqual([store.values.count, store.bytes], [1, document.bytes]);
+  assert.ok(store.bytes < 100);
+});
+
+test("a snapshot has a document that is closed while it is open", () => {
+  const { store, text, send } = edited();
+  text.insert(0, "text");
+  send();
+  const [source, sink] = [snapshotWithValues(store), receiveWithValues(store)];
+  store.close(store.documents.get("a")!);
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
+  source.close();
+  sink.finish();
+  const totals = () => [store.size, store.bytes, store.indexBytes, store.values.count];
+  const before = totals();
+  store.install(sink.machine);
+  assert.deepEqual([textIn(store), totals()], ["text", before]);
+});
+
+test("an edit of a document that the disk has lost has no result", (t) => {
+  const { store, editor, text, send, apply } = edited();
+  text.insert(0, "text");
+  send();
+  store.close(store.documents.get("a")!);
+  t.mock.method(store.values, "read", () => {
+    throw new ValueLost("damaged");
+  });
+  const update = Y.encodeStateAsUpdate(editor);
+  const edit = { type: "edit", name: "a", schema: 0, isFirst: false, update } as const;
+  assert.throws(() => apply(edit), ValueLost);
 });

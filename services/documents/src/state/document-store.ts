@@ -14,6 +14,7 @@ import {
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type Values,
 } from "@quorate/consensus";
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
@@ -28,25 +29,32 @@ import {
   type Restore,
   resultCodec,
 } from "./commands.ts";
+import { Contents } from "./contents.ts";
 import { DocumentReader, DocumentRows } from "./snapshot-format.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
 import { StoredDocument } from "./stored-document.ts";
+import type { Version } from "./versions.ts";
 
 /** A command for one document. */
 type Change = Extract<DocumentCommand, { name: string }>;
 
 const DONE: EditResult = { type: "done", isWaiting: false };
 const WAITING: EditResult = { type: "done", isWaiting: true };
+/** Approximate memory of a closed document, besides its name and versions. */
+const DOCUMENT_BYTES = 350;
 
 export class DocumentStore implements StateMachine<DocumentResult> {
   readonly results: Codec<DocumentResult> = resultCodec;
   /** Also those that were deleted. */
   documents: Map<string, StoredDocument> = new Map();
+  /** Number of documents, without deleted ones. */
+  size = 0;
   /** Called for each change on this node. Not part of the state. */
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Open snapshots. */
   private readonly snapshots = new Set<DocumentRows>();
+  private contents = new Contents();
   private opened: OpenDocuments;
   private partial = new PartialCommands();
   /** The sum of the checksums of all documents, modulo 2^32. */
@@ -54,7 +62,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   /** @param openBytes - Memory for the open documents, and so for the largest one. */
   constructor(openBytes: number = 2 ** 30) {
-    this.opened = new OpenDocuments(openBytes);
+    this.opened = new OpenDocuments(openBytes, (document) => this.capture(document));
   }
 
   versionOf(command: Uint8Array): number | undefined {
@@ -71,24 +79,35 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     }
   }
 
-  /** Number of documents, without deleted ones. */
-  get size(): number {
-    let size = 0;
-    for (const { exists } of this.documents.values()) if (exists) size++;
-    return size;
+  get values(): Values {
+    return this.contents.values;
   }
 
-  /** Bytes in memory, approximately. */
+  /** Bytes of all documents and versions on disk, approximately. */
   get bytes(): number {
-    let bytes = 0;
-    for (const document of this.documents.values()) bytes += document.bytes;
-    return bytes;
+    return this.contents.bytes;
   }
 
-  /** A document, only for reading; empty if there is none. */
+  /** Estimated memory that stays while all documents are closed. */
+  get indexBytes(): number {
+    return this.contents.indexBytes;
+  }
+
+  /** A document, only for reading; empty if there is none. @throws ValueLost */
   read(name: string): Doc {
     const document = this.documents.get(name);
-    return document === undefined ? new StoredDocument(name).open() : this.opened.open(document);
+    if (document === undefined) return new StoredDocument(this.contents, name).open();
+    return this.opened.open(document);
+  }
+
+  /** The stored form of a version that is still kept. @throws ValueLost */
+  readVersion({ content }: Version): Uint8Array {
+    return this.contents.read(content);
+  }
+
+  /** The documents of which the structure is in memory. */
+  openDocuments(): Iterable<StoredDocument> {
+    return this.opened.all();
   }
 
   /** Estimated memory of the open documents. */
@@ -103,7 +122,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return fitsInto(doc, update, this.opened.limit - bytes);
   }
 
-  /** Keeps only the stored form of a document in memory. */
+  /** Writes the changes of an open document to the disk, so that checkpoints need not contain it. */
+  store(document: StoredDocument): void {
+    if (document.isStored) return;
+    this.capture(document);
+    document.store();
+  }
+
+  /** Keeps only the stored form of a document, on disk. */
   close(document: StoredDocument): void {
     this.opened.close(document);
   }
@@ -125,10 +151,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const { rows } = state as RowSnapshotSink<DocumentReader>;
     this.documents = rows.documents;
     this.partial = rows.partial;
+    this.contents = rows.contents;
     this.checksum = 0;
-    for (const each of this.documents.values())
-      this.checksum = (this.checksum + checksumOf(each)) >>> 0;
-    this.opened = new OpenDocuments(this.opened.limit);
+    this.size = 0;
+    for (const each of this.documents.values()) this.count(each, 1);
+    this.opened = new OpenDocuments(this.opened.limit, (document) => this.capture(document));
   }
 
   digest(): number {
@@ -151,11 +178,19 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private change(command: Change, timeMs: number): EditResult {
-    const before = checksumOf(this.documents.get(command.name));
+    this.count(this.documents.get(command.name), -1);
     const result =
       command.type === "edit" ? this.edit(command, timeMs) : this.manage(command, timeMs);
-    this.checksum = (this.checksum + checksumOf(this.documents.get(command.name)) - before) >>> 0;
+    this.count(this.documents.get(command.name), 1);
     return result;
+  }
+
+  /** Adds a document to the totals, or subtracts it. */
+  private count(document: StoredDocument | undefined, sign: 1 | -1): void {
+    if (document === undefined) return;
+    this.checksum = (this.checksum + sign * checksumOf(document)) >>> 0;
+    this.size += sign * Number(document.exists);
+    this.contents.indexBytes += sign * (DOCUMENT_BYTES + 2 * document.name.length);
   }
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
@@ -193,13 +228,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private edit({ name, schema, isFirst, update }: Edit, timeMs: number): EditResult {
-    const document = this.documents.get(name) ?? new StoredDocument(name);
+    const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
       return refused("schema", text);
     }
     this.capture(document);
-    // Also an edit that is refused opens it.
+    // Before the `try`: a disk that has lost the document must not give the edit another result on this node.
     if (this.documents.has(name)) this.opened.open(document);
     document.beforeEdit(timeMs, isFirst);
     try {
@@ -221,9 +256,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 }
 
-function checksumOf(document: StoredDocument | undefined): number {
-  if (document === undefined) return 0;
-  const { name, checksum, versions, restores } = document;
+function checksumOf({ name, checksum, versions, restores }: StoredDocument): number {
   const bytes = utf8(name);
   return crc32c(bytes, 0, bytes.length, checksum) + versions.length + restores;
 }

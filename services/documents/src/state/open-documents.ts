@@ -17,12 +17,19 @@ export class OpenDocuments {
   /** Bytes of memory for all open documents. */
   readonly limit: number;
   private readonly uses = new Map<StoredDocument, Use>();
+  private readonly beforeClose: (document: StoredDocument) => void;
   private count = 0;
   /** Their estimated memory. */
   bytes = 0;
 
-  constructor(limit: number) {
+  /** @param beforeClose - Called for each document that is about to be closed. */
+  constructor(limit: number, beforeClose: (document: StoredDocument) => void) {
     this.limit = limit;
+    this.beforeClose = beforeClose;
+  }
+
+  all(): IterableIterator<StoredDocument> {
+    return this.uses.keys();
   }
 
   /** The document, only for reading. Others are closed if all together are too large. */
@@ -38,8 +45,9 @@ export class OpenDocuments {
     return doc;
   }
 
-  /** Keeps only the stored form in memory. */
+  /** Keeps only the stored form, on disk. */
   close(document: StoredDocument): void {
+    this.beforeClose(document);
     this.bytes -= this.uses.get(document)?.bytes ?? 0;
     this.uses.delete(document);
     document.close();

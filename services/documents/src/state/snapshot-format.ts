@@ -1,12 +1,12 @@
 /**
  * Snapshots of a document store. Opening one copies no content: a document is encoded when its row is written, or
- * before its next change if that comes first.
+ * before it changes or is stored if that comes first. Rows have references in place of stored forms, except those of
+ * open documents with changes that are not on disk.
  */
 
-import type { RowSink, RowSource } from "@quorate/consensus";
+import type { RowSink, RowSource, Values } from "@quorate/consensus";
 import {
   bytes,
-  type Codec,
   MalformedInput,
   type Reader,
   struct,
@@ -15,30 +15,37 @@ import {
   type Writer,
 } from "@quorate/kernel";
 
-import { type Version, versionCodec } from "./commands.ts";
+import { type Content, Contents } from "./contents.ts";
 import { PartialCommands, type StoredPart } from "./partial-commands.ts";
 import { type DocumentState, StoredDocument } from "./stored-document.ts";
+import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
 /** Kinds of rows; 4 is the end of every snapshot. Stored on disks: append, never renumber. */
-const DOCUMENT = 2;
-/** A version of the document before it. */
-const VERSION = 3;
+const CHANGED_DOCUMENT = 2;
+/** A version of the document before it, with its bytes: only in backups of earlier builds. */
+const COPIED_VERSION = 3;
 /** The number of restores of the document before it. Absent for 0. */
 const RESTORES = 5;
 /** A part of a command that is not complete. */
 const PART = 6;
+const DOCUMENT = 7;
+/** A version of the document before it. */
+const VERSION = 8;
 
 const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
-const stateCodec: Codec<DocumentState> = struct<DocumentState>({
+const contentCodec = struct<Content>({ ref: uint, length: uint });
+
+/** The fields of rows, before their content. */
+const documentCodec = struct<Omit<DocumentState, "content">>({
   name: text,
   schema: uint,
   edits: uint,
   checksum: uint,
   changedMs: uint,
-  packed: bytes,
 });
+const versionCodec = struct<Omit<Version, "content">>({ timeMs: uint, label: text });
 
 interface Row {
   readonly state: DocumentState;
@@ -74,7 +81,7 @@ export class DocumentRows implements RowSource {
     this.onClose = onClose;
   }
 
-  /** Must be called before a change of the document. */
+  /** Must be called before the document changes or is stored. */
   capture(document: StoredDocument): void {
     if (this.unchanged.delete(document)) this.captured.push(rowOf(document));
   }
@@ -98,13 +105,20 @@ export class DocumentRows implements RowSource {
     if (version !== undefined) {
       this.versions = rest;
       versionCodec.write(writer, version);
+      contentCodec.write(writer, version.content);
       return VERSION;
     }
     const row = this.captured.pop() ?? this.takeUnchanged();
     if (row === undefined) return undefined;
     this.versions = row.versions;
     this.restores = row.restores;
-    stateCodec.write(writer, row.state);
+    documentCodec.write(writer, row.state);
+    const { content } = row.state;
+    if (content instanceof Uint8Array) {
+      bytes.write(writer, content);
+      return CHANGED_DOCUMENT;
+    }
+    contentCodec.write(writer, content);
     return DOCUMENT;
   }
 
@@ -130,6 +144,8 @@ function rowOf(document: StoredDocument): Row {
 
 export class DocumentReader implements RowSink {
   readonly format: number = FORMAT;
+  readonly contents: Contents = new Contents();
+  readonly values: Values = this.contents.values;
   readonly documents: Map<string, StoredDocument> = new Map();
   readonly partial: PartialCommands = new PartialCommands();
   private last: StoredDocument | undefined;
@@ -139,19 +155,22 @@ export class DocumentReader implements RowSink {
   }
 
   readRow(kind: number, reader: Reader): void {
-    if (kind === DOCUMENT) {
-      const state = stateCodec.read(reader);
-      // The reader's bytes are overwritten later.
-      this.last = new StoredDocument(state.name, { ...state, packed: state.packed.slice() });
+    const { contents, last } = this;
+    if (kind === DOCUMENT || kind === CHANGED_DOCUMENT) {
+      const state = documentCodec.read(reader);
+      const content = kind === DOCUMENT ? contentCodec.read(reader) : bytes.read(reader);
+      this.last = new StoredDocument(contents, state.name, { ...state, content });
       this.documents.set(state.name, this.last);
-    } else if (kind === VERSION && this.last !== undefined) {
-      const version = versionCodec.read(reader);
-      const copied = { ...version, packed: version.packed.slice() };
-      this.last.versions = [...this.last.versions, copied];
-    } else if (kind === RESTORES && this.last !== undefined) {
-      this.last.restores = uint.read(reader);
+    } else if ((kind === VERSION || kind === COPIED_VERSION) && last !== undefined) {
+      const { timeMs, label } = versionCodec.read(reader);
+      const content =
+        kind === VERSION ? contentCodec.read(reader) : contents.add(bytes.read(reader));
+      last.addVersion({ timeMs, label, content });
+    } else if (kind === RESTORES && last !== undefined) {
+      last.restores = uint.read(reader);
     } else if (kind === PART) {
       const part = partCodec.read(reader);
+      // The reader's bytes are overwritten later.
       this.partial.add({ ...part, bytes: part.bytes.slice() });
     } else throw new MalformedInput("a row of a later release");
   }

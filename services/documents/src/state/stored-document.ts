@@ -1,13 +1,13 @@
 /**
- * A document and its versions. While it is read or edited, its structure is in memory; otherwise only its stored form
- * is, which takes about half of the bytes of a Yjs update.
+ * A document and its versions. While it is read or edited, its structure is in memory; otherwise only a
+ * reference to its stored form is. That form, on disk, takes about half of the bytes of a Yjs update.
  */
 
 import { Doc, type DocOptions, erasureOf, load, save } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
-import type { Version } from "./commands.ts";
-import { thinned } from "./versions.ts";
+import type { Content, Contents } from "./contents.ts";
+import { surplusOf, type Version } from "./versions.ts";
 
 /**
  * The store never writes, so the id does not matter. It sends no deletions of redundant marks either: each client
@@ -19,6 +19,8 @@ const OPTIONS: DocOptions = { client: 0, cleansUp: false, pendingBytes: Number.M
 const FIRST_EDIT_MS = 60_000;
 /** Time between versions while clients edit. */
 const VERSION_MS = 600_000;
+/** Approximate memory of a version, besides its label. */
+const VERSION_BYTES = 200;
 
 /** What a snapshot has of a document, besides its versions and the number of its restores. */
 export interface DocumentState {
@@ -27,7 +29,8 @@ export interface DocumentState {
   readonly edits: number;
   readonly checksum: number;
   readonly changedMs: number;
-  readonly packed: Uint8Array;
+  /** The bytes of the stored form, if the document has changed since it was last on disk. */
+  readonly content: Content | Uint8Array;
 }
 
 export class StoredDocument {
@@ -40,36 +43,42 @@ export class StoredDocument {
   checksum = 0;
   /** Time of the last edit, in milliseconds since 1970. */
   changedMs = 0;
+  /** Oldest first. */
   versions: readonly Version[] = [];
   /** Number of restores. A deletion does not reset it. */
   restores = 0;
-  /** The stored form, unless the document has changed since. */
-  private packed: Uint8Array | undefined;
-  private doc: Doc | undefined;
   /** Bytes of the stored form when it was last written, and of the updates since. */
   size = 0;
+  private readonly contents: Contents;
+  /** Undefined if the document has changed since it was stored. */
+  private content: Content | undefined;
+  private doc: Doc | undefined;
 
-  constructor(name: string, state?: DocumentState) {
+  constructor(contents: Contents, name: string, state?: DocumentState) {
+    this.contents = contents;
     this.name = name;
     if (state === undefined) return;
+    const { content } = state;
     this.schema = state.schema;
     this.edits = state.edits;
     this.checksum = state.checksum;
     this.changedMs = state.changedMs;
-    this.packed = state.packed;
-    this.size = state.packed.length;
+    this.content = content instanceof Uint8Array ? contents.add(content) : content;
+    this.resize(content.length);
   }
 
-  /** Estimated bytes in memory, versions included. */
+  /** Estimated bytes on disk, versions included. */
   get bytes(): number {
-    let { size } = this;
-    for (const { packed } of this.versions) size += packed.length;
-    return size;
+    return this.versions.reduce((sum, { content }) => sum + content.length, this.size);
   }
 
   /** A deleted document keeps the ids of its content: otherwise, any old copy would bring it back. */
   get exists(): boolean {
     return this.edits > 0;
+  }
+
+  get isStored(): boolean {
+    return this.content !== undefined;
   }
 
   get isOpen(): boolean {
@@ -81,17 +90,20 @@ export class StoredDocument {
     return this.versions.find((version) => version.timeMs === timeMs);
   }
 
-  /** The document, only for reading. */
+  /** The document, only for reading. @throws ValueLost */
   open(): Doc {
-    this.doc ??= this.packed === undefined ? new Doc(OPTIONS) : load(this.packed, OPTIONS);
+    const { content, contents } = this;
+    this.doc ??= content === undefined ? new Doc(OPTIONS) : load(contents.read(content), OPTIONS);
     return this.doc;
   }
 
   /** @throws DocumentError if the update is invalid; the document is unchanged then. */
   apply(update: Uint8Array, timeMs: number): void {
     this.open().apply(update);
-    this.packed = undefined;
-    this.size += update.length;
+    const { content } = this;
+    this.content = undefined;
+    if (content !== undefined) this.releaseIfUnused(content);
+    this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
     // A version is identified by its time. That of the log is the same for a batch, and stands still after a clock was ahead.
@@ -104,10 +116,10 @@ export class StoredDocument {
     this.apply(update, timeMs);
     this.open().freeWaiting();
     // Measures the size again: a deletion makes room at once.
-    this.pack();
+    this.store();
     this.edits = 0;
     this.schema = 0;
-    this.versions = [];
+    for (const version of this.versions) this.removeVersion(version);
     return update;
   }
 
@@ -121,25 +133,58 @@ export class StoredDocument {
 
   /** Keeps the current state as a version. */
   keep(label: string): void {
-    const version = { timeMs: this.changedMs, label, packed: this.pack() };
-    this.versions = thinned([...this.versions, version]);
+    this.addVersion({ timeMs: this.changedMs, label, content: this.store() });
+    for (const version of surplusOf(this.versions)) this.removeVersion(version);
   }
 
-  /** The stored form of the current state. */
-  pack(): Uint8Array {
-    this.packed ??= save(this.open());
-    this.size = this.packed.length;
-    return this.packed;
+  addVersion(version: Version): void {
+    this.versions = [...this.versions, version];
+    this.count(version, 1);
   }
 
-  /** Keeps only the stored form in memory. */
+  /** Writes the stored form to the disk, unless it is there. */
+  store(): Content {
+    this.content ??= this.contents.add(this.pack());
+    return this.content;
+  }
+
+  /** Keeps only the stored form, on disk. */
   close(): void {
-    this.pack();
+    this.store();
     this.doc = undefined;
   }
 
+  /** Adds no value, since a snapshot has only those that existed when it was opened. */
   state(): DocumentState {
     const { name, schema, edits, checksum, changedMs } = this;
-    return { name, schema, edits, checksum, changedMs, packed: this.pack() };
+    return { name, schema, edits, checksum, changedMs, content: this.content ?? this.pack() };
+  }
+
+  private removeVersion(version: Version): void {
+    this.versions = this.versions.filter((each) => each !== version);
+    this.count(version, -1);
+    this.releaseIfUnused(version.content);
+  }
+
+  private count({ content, label }: Version, sign: 1 | -1): void {
+    this.contents.bytes += sign * content.length;
+    this.contents.indexBytes += sign * (VERSION_BYTES + 2 * label.length);
+  }
+
+  private pack(): Uint8Array {
+    const packed = save(this.open());
+    this.resize(packed.length);
+    return packed;
+  }
+
+  private resize(size: number): void {
+    this.contents.bytes += size - this.size;
+    this.size = size;
+  }
+
+  private releaseIfUnused(unused: Content): void {
+    const isUsed = (content: Content | undefined): boolean => content?.ref === unused.ref;
+    if (isUsed(this.content) || this.versions.some(({ content }) => isUsed(content))) return;
+    this.contents.release(unused);
   }
 }

@@ -1,19 +1,26 @@
 /** Which versions of a document are kept: the older they are, the fewer. */
 
-import type { Version } from "./commands.ts";
+import type { Content } from "./contents.ts";
+
+/** A state of a document that can be restored. */
+export interface Version {
+  readonly timeMs: number;
+  /** Empty for those that are kept automatically. */
+  readonly label: string;
+  readonly content: Content;
+}
 
 /** Maximum number of versions without a label. */
 const UNLABELLED = 20;
 /** Maximum number of versions with one: the oldest is removed first. */
 const LABELLED = 20;
 
-/** @param versions - Oldest first. */
-export function thinned(versions: readonly Version[]): readonly Version[] {
+/** The versions that are to be removed. @param versions - Oldest first. */
+export function surplusOf(versions: readonly Version[]): readonly Version[] {
   const labelled = versions.filter(({ label }) => label !== "");
   const others = versions.filter(({ label }) => label === "");
-  const surplus = new Set(labelled.slice(0, Math.max(0, labelled.length - LABELLED)));
-  if (others.length > UNLABELLED) surplus.add(mostDispensable(others));
-  return surplus.size === 0 ? versions : versions.filter((version) => !surplus.has(version));
+  const surplus = labelled.slice(0, Math.max(0, labelled.length - LABELLED));
+  return others.length > UNLABELLED ? [...surplus, mostDispensable(others)] : surplus;
 }
 
 /** The version that leaves the shortest gap when it is removed, in proportion to its age. The oldest and the newest stay. */
