@@ -3,7 +3,7 @@
  * node:http enforces only for servers that listen themselves.
  */
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
 import type { PeerWarnings } from "./peer-warnings.ts";
@@ -19,7 +19,7 @@ export interface HttpOptions {
   /** If it throws or rejects, the error is logged and the connection closed. */
   readonly handler: HttpHandler;
   readonly warnings?: PeerWarnings | undefined;
-  /** Takes over a connection after a request for another protocol, such as WebSocket. */
+  /** Takes over a connection after a request for WebSocket. */
   readonly onUpgrade?:
     | ((request: IncomingMessage, socket: Socket, head: Buffer) => void)
     | undefined;
@@ -27,7 +27,7 @@ export interface HttpOptions {
   readonly headMs?: number | undefined;
   /** Time for a whole request with its body. Default twice `headMs`. */
   readonly requestMs?: number | undefined;
-  /** Time for which an idle connection stays open. Default 10 s. */
+  /** Time for which an idle connection stays open; 0 for no limit. Default 10 s. */
   readonly keepAliveMs?: number | undefined;
 }
 
@@ -45,6 +45,22 @@ const STATUSES: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
   ERR_HTTP_REQUEST_TIMEOUT: "408 Request Timeout",
 };
+
+/**
+ * A request that is an upgrade only if it is for WebSocket. Java's client and `curl --http2` offer `h2c` with ordinary
+ * requests, which node:http would pass to the listener for upgrades.
+ */
+class Request extends IncomingMessage {
+  declare private offersUpgrade: boolean;
+
+  get upgrade(): boolean {
+    return this.offersUpgrade && /websocket/i.test(this.headers.upgrade ?? "");
+  }
+
+  set upgrade(isOffered: boolean) {
+    this.offersUpgrade = isOffered;
+  }
+}
 
 export class HttpConnections {
   private readonly server: Server;
@@ -65,7 +81,7 @@ export class HttpConnections {
       connectionsCheckingInterval: headMs / 5,
       maxHeaderSize: HEAD_BYTES,
     };
-    this.server = createServer(limits, (request, response) => {
+    this.server = createServer({ ...limits, IncomingMessage: Request }, (request, response) => {
       this.open.get(request.socket)?.handshakeDone();
       this.latest.set(request.socket, response);
       if (this.isDraining) response.shouldKeepAlive = false;
