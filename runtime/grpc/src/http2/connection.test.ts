@@ -363,6 +363,16 @@ goaway("10.5: rapid resets", Http2Code.enhanceYourCalm, (client) => {
   }
 });
 
+test("10.5: a client may cancel any number of calls that have begun", () =>
+  converse(async (client) => {
+    for (let id = 1; id < 400; id += 4) {
+      client.headers(id, endHeaders);
+      client.call(id + 2, Buffer.alloc(1));
+      await client.response(id + 2);
+      client.frame(frameType.rstStream, 0, id, uint32(Http2Code.cancel));
+    }
+  }));
+
 goaway("10.5: rapid requests that must be reset", Http2Code.enhanceYourCalm, (client) => {
   for (let id = 1; id < 400; id += 2) client.headers(id, endHeaders, []);
 });

@@ -69,6 +69,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly streams = new PendingMap<number, Http2Stream>();
   /** The highest stream id that the client has opened. */
   private lastId = 0;
+  /** The same before the current chunk. */
+  private earlierId = 0;
   /** The first frame must be SETTINGS. */
   private settled = false;
   /** A header block that continues in CONTINUATION frames. */
@@ -111,6 +113,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (!this.reading) return;
     this.totalBytes += chunk.length - offset;
     this.idlePolicy.onInput();
+    this.earlierId = this.lastId;
     try {
       this.reader.push(chunk, offset);
     } catch (error) {
@@ -359,7 +362,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (id === 0 || (id > this.lastId && this.shutdownState !== "final")) {
       throw protocolError("RST_STREAM on an idle stream");
     }
-    this.floodLimits.spendReset();
+    // A client may cancel any number of calls. In a rapid reset, it does so with their headers.
+    if (id > this.earlierId) this.floodLimits.spendReset();
     const stream = this.streams.get(id);
     if (stream === undefined) return;
     stream.remoteClosed = true;

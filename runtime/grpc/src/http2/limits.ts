@@ -33,7 +33,7 @@ export interface Http2Limits {
   /** Time for the answer to a PING, after which the connection is closed. Default 20 s. */
   readonly keepaliveTimeoutMs: number;
   /**
-   * Burst of streams that a client may reset or cause to be reset. Default 2000; a tenth of it is refilled per
+   * Burst of streams that a client may reset as it opens them, or cause to be reset. Default 2000; a tenth of it is refilled per
    * second.
    */
   readonly resetBurst: number;
