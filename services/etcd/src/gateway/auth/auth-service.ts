@@ -110,7 +110,7 @@ export class AuthService {
     this.calls.whenReadable(call, undefined, () => {
       if (!this.store.accounts.enabled) return fail(call, FAILURES.authDisabled);
       const hash = this.store.accounts.user(name)?.password ?? "";
-      this.calls.follow(call, this.passwords.matches(password, hash), (matches) => {
+      this.calls.follow(call, this.passwords.matches(call, password, hash), (matches) => {
         if (matches === undefined) return busy(call);
         const { accounts } = this.store;
         const user = accounts.user(name);
@@ -206,7 +206,7 @@ export class AuthService {
     changeWith: (hash: string) => AuthChange,
   ): void {
     if (password === "") return this.change(call, changeWith(""));
-    this.calls.follow(call, this.passwords.hash(password), (hash) => {
+    this.calls.follow(call, this.passwords.hash(call, password), (hash) => {
       if (hash === undefined) busy(call);
       else this.change(call, changeWith(hash));
     });

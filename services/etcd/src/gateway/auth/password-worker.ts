@@ -5,16 +5,9 @@ import { parentPort } from "node:worker_threads";
 import { compareSync, hashSync } from "bcryptjs";
 
 export interface PasswordTask {
-  readonly id: number;
   readonly password: string;
   /** Checks the password with this hash; without it, a new hash is computed. */
   readonly hash?: string;
-}
-
-export interface PasswordAnswer {
-  readonly id: number;
-  /** The hash, or whether the password is correct. */
-  readonly result: string | boolean;
 }
 
 /** Cost factor of bcrypt, as in etcd. */
@@ -22,9 +15,8 @@ const COST = 10;
 const port = parentPort!;
 
 // Only `Passwords` sends messages.
-port.on("message", ({ id, password, hash }: PasswordTask) => {
+port.on("message", ({ password, hash }: PasswordTask) => {
   const result = hash === undefined ? hashSync(password, COST) : compareSync(password, hash);
-  const answer: PasswordAnswer = { id, result };
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-  port.postMessage(answer);
+  port.postMessage(result);
 });

@@ -1,65 +1,75 @@
-/** Hashes and checks passwords in a thread, so that the node stays responsive. */
+/** Hashes and checks passwords in a thread, so that the node stays responsive. Each takes some 50 ms. */
 
 import { createHmac, randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
+import type { ServerCall } from "@quorate/grpc";
 import { BoundedMap } from "@quorate/kernel";
 
-import type { PasswordAnswer, PasswordTask } from "./password-worker.ts";
+import type { PasswordTask } from "./password-worker.ts";
 
-/** Each takes some 50 ms. */
-const MOST_WAITING = 200;
+/** Memory for waiting calls: each counts as its password and {@link CALL_BYTES}. */
+const WAITING_BYTES = 128 << 20;
+const CALL_BYTES = 1024;
 /** Checked for unknown users, so that the response takes as long as for known ones. */
 const NO_PASSWORD = "$2b$10$UJ3oeQyWb8I9ARtYH1dFaONYzKx0UgfY0HZc3cOS2gusHYkcUjaGm";
 
+type Call = Pick<ServerCall, "done">;
+
 export class Passwords {
-  private readonly waiting = new Map<number, (result: string | boolean | undefined) => void>();
   /** Correct passwords, since etcdctl logs in for each command. They are hashed with a key that only this process has. */
   private readonly proven = new BoundedMap<string, true>(1000);
   private readonly secret = randomBytes(32);
   private worker: Worker | undefined;
-  private lastId = 0;
+  /** Resolves when all waiting calls have had their turn. */
+  private queue: Promise<unknown> = Promise.resolve();
+  private waitingBytes = 0;
+  private isClosed = false;
 
-  /** The bcrypt hash of a password; undefined if too many requests wait. */
-  async hash(password: string): Promise<string | undefined> {
-    const result = await this.ask({ password });
-    return typeof result === "string" ? result : undefined;
+  /** The bcrypt hash of a password; undefined if too many calls wait, or this one has ended. */
+  hash(call: Call, password: string): Promise<string | undefined> {
+    return this.inTurn(call, password, async () => String(await this.ask({ password })));
   }
 
-  /** @param hash - "" for none, which no password matches. Undefined if too many requests wait. */
-  async matches(password: string, hash: string): Promise<boolean | undefined> {
+  /** @param hash - "" for none, which no password matches. Undefined as for {@link hash}. */
+  async matches(call: Call, password: string, hash: string): Promise<boolean | undefined> {
     const proof = hash + createHmac("sha256", this.secret).update(password).digest("base64");
     if (this.proven.has(proof)) return true;
-    const result = await this.ask({ password, hash: hash === "" ? NO_PASSWORD : hash });
-    if (typeof result !== "boolean") return undefined;
-    const matches = result && hash !== "";
-    if (matches) this.proven.set(proof, true);
-    return matches;
+    return this.inTurn(call, password, async () => {
+      // After a restart, all clients of a user log in at once.
+      if (this.proven.has(proof)) return true;
+      const isEqual = await this.ask({ password, hash: hash === "" ? NO_PASSWORD : hash });
+      const matches = isEqual === true && hash !== "";
+      if (matches) this.proven.set(proof, true);
+      return matches;
+    });
   }
 
   async close(): Promise<void> {
-    for (const answer of this.waiting.values()) answer(undefined);
-    this.waiting.clear();
+    this.isClosed = true;
     await this.worker?.terminate();
   }
 
-  private ask(task: Omit<PasswordTask, "id">): Promise<string | boolean | undefined> {
-    if (this.waiting.size >= MOST_WAITING) return Promise.resolve(undefined);
-    const id = ++this.lastId;
-    this.worker ??= this.start();
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-    this.worker.postMessage({ id, ...task });
-    return new Promise((resolve) => this.waiting.set(id, resolve));
+  private async inTurn<T>(
+    call: Call,
+    password: string,
+    task: () => Promise<T>,
+  ): Promise<T | undefined> {
+    const bytes = CALL_BYTES + password.length;
+    if (this.waitingBytes + bytes > WAITING_BYTES) return undefined;
+    this.waitingBytes += bytes;
+    const result = this.queue.then(() => (call.done || this.isClosed ? undefined : task()));
+    const leave = (): void => void (this.waitingBytes -= bytes);
+    this.queue = result.then(leave, leave);
+    return result;
   }
 
-  private start(): Worker {
-    const worker = new Worker(new URL("password-worker.js", import.meta.url));
-    worker.unref();
-    // Only the worker sends messages.
-    worker.on("message", ({ id, result }: PasswordAnswer) => {
-      this.waiting.get(id)?.(result);
-      this.waiting.delete(id);
-    });
-    return worker;
+  private async ask(task: PasswordTask): Promise<unknown> {
+    this.worker ??= new Worker(new URL("password-worker.js", import.meta.url));
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
+    this.worker.postMessage(task);
+    const [answer]: unknown[] = await once(this.worker, "message");
+    return answer;
   }
 }
