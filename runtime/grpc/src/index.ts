@@ -1,5 +1,4 @@
 export {
-  endUnread,
   type CallHandler,
   type Route,
   type ServerCall,
@@ -9,8 +8,7 @@ export {
 export { type CallObserver, GrpcServer, type GrpcServerOptions } from "./server/server.ts";
 export { Status, type StatusCode } from "./server/status.ts";
 export { defaultLimits, type Http2Limits } from "./http2/limits.ts";
-export { type HttpRequest } from "./http2/plain-request.ts";
-export { type HeaderPair } from "./http2/hpack-encoder.ts";
+export type { HttpRequest, HttpResponse } from "./http2/plain-request.ts";
 export { ProtobufError, type ProtobufErrorCode } from "./protobuf/error.ts";
 export {
   bool,

@@ -10,7 +10,8 @@ export {
   operatorHeaders,
   readOperatorToken,
 } from "./operator-token.ts";
+export { foreignOrigin } from "./origin.ts";
 export { framesOf, textFrame } from "./websocket/frames.ts";
 export { type Route, router } from "./router.ts";
 export { UnreadResponses } from "./unread-responses.ts";
-export { type AcceptUpgrade, upgradeRouter } from "./upgrades.ts";
+export { type AcceptUpgrade, refuseUpgrade, upgradeRouter } from "./upgrades.ts";

@@ -59,6 +59,7 @@ export function prepare(
     change: changeMembers,
     denials: denialsOf(host, etcdClientsAreOperators),
     clusterToken,
+    electionMs: host.group.log?.electionMs,
     settings,
     retention: retentionOf(settings.autoCompactionRetention),
     tokens: tokensOf(settings.authToken),

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type ClientHttp2Session, connect } from "node:http2";
+import { pipeline } from "node:stream/promises";
 import { after, before, test } from "node:test";
 import { GrpcServer } from "../server/server.ts";
-import type { HttpRequest } from "./plain-request.ts";
+import type { HttpRequest, HttpResponse } from "./plain-request.ts";
 
 const errors: unknown[] = [];
-let handle: (request: HttpRequest) => void = () => {};
+let handle: (request: HttpRequest, response: HttpResponse) => void | Promise<void> = () => {};
 const server = new GrpcServer({
-  maxMessageBytes: 1000,
   onError: (error) => errors.push(error),
-  onHttpRequest: (request) => handle(request),
+  onHttpRequest: (request, response) => handle(request, response),
 });
 let session: ClientHttp2Session;
 
@@ -33,63 +33,36 @@ async function post(body: Buffer): Promise<[status: unknown, body: string]> {
   return [headers[":status"], Buffer.concat(chunks).toString()];
 }
 
-test("a request is delivered with its body, and its response may be streamed", async () => {
-  handle = (request) => {
-    assert.equal(request.method, "POST");
-    assert.equal(request.path, "/p?q");
-    assert.equal(request.header("x-name"), "value");
-    assert.match(request.peer, /^127\.0\.0\.1:\d+$/);
-    assert.equal(request.body.toString(), "body");
-    request.start(201, []);
-    let left = 40;
-    const more = (): void => {
-      while (left > 0 && request.writableBytes() === 0) {
-        left--;
-        request.write(Buffer.alloc(5_000, 0x61));
-      }
-      if (left === 0) request.end();
-    };
-    request.onDrain = more;
-    more();
+test("a request and its response are streamed beyond the windows of HTTP/2", async () => {
+  handle = async (request, response) => {
+    const { method, url, headers } = request;
+    response.writeHead(201, {}).write(`${method} ${url} ${String(headers["x-name"])} `);
+    await pipeline(request, response);
   };
-  const [status, body] = await post(Buffer.from("body"));
+  const sent = "x".repeat(3 << 20);
+  const [status, body] = await post(Buffer.from(sent));
   assert.equal(status, 201);
-  assert.equal(body.length, 200_000);
+  assert.ok(body === `POST /p?q value ${sent}`);
 });
 
-test("a response without a call of start is an empty 200", async () => {
-  handle = (request) => request.end();
-  assert.deepEqual(await post(Buffer.alloc(0)), [200, ""]);
-});
-
-test("a body larger than the limit is answered 413", async () => {
-  handle = () => assert.fail("must not be called");
-  assert.deepEqual(await post(Buffer.alloc(1001)), [413, ""]);
-});
-
-test("a handler that throws leads to status 500, and the error is reported", async () => {
+test("a handler that throws resets its request, and the error is reported", async () => {
   handle = () => {
     throw new Error("a bug");
   };
-  assert.deepEqual(await post(Buffer.alloc(0)), [500, ""]);
+  await assert.rejects(post(Buffer.alloc(0)), /NGHTTP2_INTERNAL_ERROR/);
   assert.equal(String(errors.pop()), "Error: a bug");
 });
 
-test("a request that the client resets is cancelled", async () => {
+test("the response to a request that the client resets is closed", async () => {
   const stream = session.request({ ":path": "/" });
   stream.on("error", () => {});
-  const cancelled = new Promise<void>((resolve) => {
-    handle = (request) => {
-      request.onCancel = () => {
-        assert.equal(request.closed, true);
-        resolve();
-      };
-      request.start(200, []);
-      request.write(Buffer.from("first"));
+  const closed = new Promise<void>((resolve) => {
+    handle = (_request, response) => {
+      response.writeHead(200, {}).once("close", resolve).write("first");
     };
   });
   await once(stream, "data");
   stream.close(8);
-  await cancelled;
+  await closed;
   assert.deepEqual(errors, []);
 });

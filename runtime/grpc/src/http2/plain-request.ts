@@ -1,151 +1,121 @@
 /**
- * An HTTP/2 request that is not gRPC, such as `curl https://host/health` after ALPN has selected h2.
- *
- * The handler is called with the whole body, of limited size; the response may be streamed.
+ * An HTTP/2 request that is not gRPC, such as `curl --http2-prior-knowledge http://host/health`. Its handler gets two
+ * streams like those of node:http, so it can serve both versions of HTTP.
  */
 
+import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
+import type { Socket } from "node:net";
+import { Readable, Writable } from "node:stream";
+
 import type { HeaderBlock } from "./header-block.ts";
-import { encodeHeaders, type HeaderPair } from "./hpack-encoder.ts";
-import { flag, frameType } from "./protocol.ts";
+import { encodeHeaders } from "./hpack-encoder.ts";
+import { flag, frameType, Http2Code } from "./protocol.ts";
 import { Http2Stream, type StreamOwner } from "./stream.ts";
 
-/** A plain HTTP request and its response. */
-export interface HttpRequest {
-  readonly method: string;
+/** A request with its body: a part of `IncomingMessage`. */
+export interface HttpRequest extends Readable {
+  readonly method?: string | undefined;
   /** The path with its query. */
-  readonly path: string;
-  readonly authority: string;
-  readonly peer: string;
-  /** The whole body. */
-  readonly body: Buffer;
-  readonly closed: boolean;
-  /** Called once if the client resets the request, or disconnects, before the response has ended. */
-  onCancel: (() => void) | undefined;
-  /** Called when the queue is empty again after some output had to wait. */
-  onDrain: (() => void) | undefined;
-  /** The first value of a header, by its lower-case name. */
-  header(name: string): string | undefined;
-  /** Sends the response headers: lower-case names, printable values. Called once. */
-  start(status: number, headers: readonly HeaderPair[]): void;
-  /** Sends a part of the response body, after {@link HttpRequest.start}; the bytes must not be modified afterwards. */
-  write(bytes: Buffer): void;
-  /** Ends the response. */
-  end(): void;
-  /** Number of bytes that wait for the client's window. */
-  writableBytes(): number;
+  readonly url?: string | undefined;
+  readonly headers: IncomingHttpHeaders;
+  readonly socket: Socket;
 }
 
-/** The part of the server that a plain request uses. */
-export interface PlainHost {
-  /** Maximum size of the body. */
-  readonly maxMessageBytes: number;
-  onHttpRequest(request: HttpRequest): void;
-  onError(error: unknown): void;
+/** A part of `ServerResponse`. It also closes if the client resets the request or disconnects. */
+export interface HttpResponse extends Writable {
+  readonly headersSent: boolean;
+  /** Null while the client has not read earlier responses of the connection. */
+  readonly socket: Socket | null;
+  /** Called once, before the body. Names are in lower case. */
+  writeHead(status: number, headers: OutgoingHttpHeaders): this;
+  flushHeaders(): void;
 }
 
 const emptyData: Buffer = Buffer.from([0, 0, 0, frameType.data, flag.endStream, 0, 0, 0, 0]);
 
 /** The stream of such a request. */
-export class PlainRequest extends Http2Stream implements HttpRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly authority: string;
-  body: Buffer = Buffer.alloc(0);
-  onCancel: (() => void) | undefined = undefined;
-  onDrain: (() => void) | undefined = undefined;
-  private readonly headers: HeaderBlock;
-  private readonly host: PlainHost;
-  private pieces: Buffer[] = [];
-  private bodyBytes = 0;
-  private started = false;
-  private finished = false;
+export class PlainRequest extends Http2Stream {
+  readonly request: HttpRequest;
+  readonly response: PlainResponse = new PlainResponse(this);
 
-  constructor(
-    host: PlainHost,
-    owner: StreamOwner,
-    id: number,
-    window: number,
-    headers: HeaderBlock,
-  ) {
-    super(owner, id, window, headers.contentLength);
-    this.headers = headers;
-    this.method = headers.method;
-    this.path = headers.path;
-    this.authority = headers.authority;
-    this.host = host;
-  }
-
-  get peer(): string {
-    return this.owner.peer;
-  }
-
-  header(name: string): string | undefined {
-    return this.headers.get(name);
-  }
-
-  writableBytes(): number {
-    return this.queuedBytes;
-  }
-
-  start(status: number, headers: readonly HeaderPair[]): void {
-    if (this.closed || this.started) return;
-    this.started = true;
-    const block = encodeHeaders([[":status", String(status)], ...headers]);
-    this.owner.outbound.headers(this.id, block, false);
-  }
-
-  write(bytes: Buffer): void {
-    if (this.closed || this.finished || !this.started) return;
-    this.owner.outbound.bytes(this, bytes);
-  }
-
-  end(): void {
-    if (this.closed || this.finished) return;
-    if (!this.started) this.start(200, []);
-    this.finished = true;
-    this.owner.outbound.end(this, emptyData);
+  constructor(owner: StreamOwner, id: number, window: number, block: HeaderBlock) {
+    super(owner, id, window, block.contentLength);
+    const headers = Object.fromEntries(block.fields.map(({ name, value }) => [name, value]));
+    this.request = Object.assign(new Readable({ read: () => this.release() }), {
+      method: block.method,
+      url: block.path,
+      headers: { host: block.authority, ...headers },
+      socket: owner.socket,
+    });
   }
 
   onData(chunk: Buffer, start: number, end: number): void {
-    this.bodyBytes += end - start;
-    if (this.bodyBytes > this.host.maxMessageBytes) {
-      this.pieces = [];
-      if (!this.finished) this.start(413, []);
-      this.end();
-      return;
-    }
-    this.pieces.push(Buffer.from(chunk.subarray(start, end)));
+    // A view would keep the whole chunk in memory.
+    if (!this.request.push(Buffer.from(chunk.subarray(start, end)))) this.hold();
   }
 
   onEnd(): void {
-    if (this.finished) return;
-    this.body = Buffer.concat(this.pieces);
-    this.pieces = [];
-    try {
-      this.host.onHttpRequest(this);
-    } catch (error) {
-      this.host.onError(error);
-      this.start(500, []);
-      this.end();
-    }
+    this.request.push(null);
   }
 
   onReset(_code: number): void {
-    this.pieces = [];
-    if (this.finished) return;
-    this.finished = true;
-    this.call(this.onCancel);
+    this.response.destroy();
   }
 
   onWritable(): void {
-    this.call(this.onDrain);
+    this.response.onWritable();
+  }
+}
+
+class PlainResponse extends Writable implements HttpResponse {
+  headersSent = false;
+  private readonly stream: PlainRequest;
+  /** Completes the write that waits for the client's window. */
+  private onSent: (() => void) | undefined;
+
+  constructor(stream: PlainRequest) {
+    super();
+    this.stream = stream;
   }
 
-  private call(callback: (() => void) | undefined): void {
-    try {
-      callback?.();
-    } catch (error) {
-      this.host.onError(error);
-    }
+  get socket(): Socket | null {
+    const { outbound, socket } = this.stream.owner;
+    return outbound.isFull ? null : socket;
+  }
+
+  writeHead(status: number, headers: OutgoingHttpHeaders): this {
+    const { closed, owner, id } = this.stream;
+    const fields = Object.entries({ ":status": status, ...headers });
+    const block = encodeHeaders(fields.map(([name, value]) => [name, String(value)]));
+    if (!closed) owner.outbound.headers(id, block, false);
+    this.headersSent = true;
+    return this;
+  }
+
+  flushHeaders(): void {}
+
+  onWritable(): void {
+    const { onSent } = this;
+    this.onSent = undefined;
+    onSent?.();
+  }
+
+  override _write(bytes: Buffer, _encoding: string, onSent: () => void): void {
+    const { stream } = this;
+    if (!stream.closed && stream.request.method !== "HEAD")
+      stream.owner.outbound.bytes(stream, bytes);
+    if (stream.queuedBytes > 0) this.onSent = onSent;
+    else onSent();
+  }
+
+  override _final(done: () => void): void {
+    if (!this.stream.closed) this.stream.owner.outbound.end(this.stream, emptyData);
+    done();
+  }
+
+  override _destroy(_error: Error | null, done: () => void): void {
+    this.stream.reset(Http2Code.internalError);
+    this.stream.request.destroy();
+    done();
   }
 }

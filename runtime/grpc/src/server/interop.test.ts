@@ -9,6 +9,7 @@ import {
   type OutgoingHttpHeaders,
 } from "node:http2";
 import { get as secureGet } from "node:https";
+import { pipeline } from "node:stream/promises";
 import { after, before, test } from "node:test";
 import { connect as tlsConnect, TLSSocket } from "node:tls";
 
@@ -34,10 +35,9 @@ const server = new GrpcServer({
     onHandled: (method, code) => handled.push(`${method} ${code}`),
   },
   onHttp1: (incoming, first) => http.accept(incoming, first),
-  onHttpRequest: (request) => {
-    request.start(200, [["content-type", "text/plain"]]);
-    request.write(Buffer.from(`${request.method} ${request.path} ${request.body.toString()}`));
-    request.end();
+  onHttpRequest: async (request, response) => {
+    response.writeHead(200, {}).write(`${request.method} ${request.url} `);
+    await pipeline(request, response);
   },
 });
 let cancelled: (() => void) | undefined;

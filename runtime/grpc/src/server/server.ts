@@ -21,7 +21,7 @@ import { Http2Connection, type ConnectionHost } from "../http2/connection.ts";
 import type { HeaderBlock } from "../http2/header-block.ts";
 import { headersFrame } from "../http2/hpack-encoder.ts";
 import { defaultLimits, type Http2Limits } from "../http2/limits.ts";
-import { type HttpRequest, type PlainHost, PlainRequest } from "../http2/plain-request.ts";
+import { type HttpRequest, type HttpResponse, PlainRequest } from "../http2/plain-request.ts";
 import { defaultFrameBytes, defaultWindow, flag } from "../http2/protocol.ts";
 import { sniff, type Sniffed } from "../http2/sniff.ts";
 import type { Http2Stream } from "../http2/stream.ts";
@@ -68,7 +68,7 @@ export interface GrpcServerOptions {
   /** Receives connections that are not HTTP/2, with the bytes read so far. Without it they are closed. */
   readonly onHttp1?: (connection: Incoming, first: Buffer) => void;
   /** Receives HTTP/2 requests that are not gRPC. Without it they get status 415. */
-  readonly onHttpRequest?: (request: HttpRequest) => void;
+  readonly onHttpRequest?: (request: HttpRequest, response: HttpResponse) => void | Promise<void>;
 }
 
 const keepAliveTickMs = 1_000;
@@ -83,7 +83,7 @@ const GOAWAY_MS = 1_000;
  * server.unary("/demo.Echo/Say", (call, message) => call.respond(message));
  * await server.listen({ host: "127.0.0.1", port: 0 });
  */
-export class GrpcServer implements CallHost, ConnectionHost, PlainHost, Sniffed {
+export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   readonly limits: Http2Limits;
   readonly turn: FlushQueue;
   readonly deadlines: Deadlines = new Deadlines();
@@ -143,7 +143,7 @@ export class GrpcServer implements CallHost, ConnectionHost, PlainHost, Sniffed 
    */
   async listen(address: Address, tls?: PortTls): Promise<Address> {
     // Clients such as curl offer both, and gRPC clients only h2.
-    const alpnProtocols = this.options.onHttpRequest ? ["h2", "http/1.1"] : ["http/1.1", "h2"];
+    const alpnProtocols = ["http/1.1", "h2"];
     const port = new Port({
       onConnection: (incoming) => this.accept(incoming),
       tls,
@@ -210,10 +210,6 @@ export class GrpcServer implements CallHost, ConnectionHost, PlainHost, Sniffed 
     this.options.onError?.(error);
   }
 
-  onHttpRequest(request: HttpRequest): void {
-    this.options.onHttpRequest?.(request);
-  }
-
   onThrown(error: unknown): { readonly code: StatusCode; readonly message: string } {
     if (error instanceof ProtobufError) {
       const message = `grpc: error unmarshalling request: ${error.message}`;
@@ -243,11 +239,20 @@ export class GrpcServer implements CallHost, ConnectionHost, PlainHost, Sniffed 
       call.finish(plan.code, plan.message);
       return call;
     }
-    const stream = new PlainRequest(this, connection, id, window, headers);
-    if (this.options.onHttpRequest === undefined) {
+    const stream = new PlainRequest(connection, id, window, headers);
+    const { onHttpRequest } = this.options;
+    if (onHttpRequest === undefined) {
       const status = String(plan.httpStatus);
       connection.outbound.end(stream, headersFrame([[":status", status]], flag.endStream));
+      return stream;
     }
+    // After the connection has registered the stream.
+    Promise.resolve()
+      .then(() => onHttpRequest(stream.request, stream.response))
+      .catch((error: unknown) => {
+        this.onError(error);
+        stream.response.destroy();
+      });
     return stream;
   }
 

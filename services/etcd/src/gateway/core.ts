@@ -38,6 +38,8 @@ export interface CoreParts {
 export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   readonly requestTimeoutMs: number;
   readonly leaderlessMs: number;
+  /** In seconds. A shorter lease could expire during a change of leader. */
+  readonly leastTtl: number;
   readonly maxRequestBytes: number;
   readonly responseBytes: number;
   readonly quotaBytes: number;
@@ -83,7 +85,7 @@ export class GatewayCore {
     const { gate, calls, capacity, watches } = this;
     const queue = new Queue(store, watches.hub, calls, capacity);
     new KvService({ ...limits, store, calls, headers, capacity }).register(gate);
-    new LeaseService(store, this.leases, calls, headers, capacity).register(gate);
+    new LeaseService(store, this.leases, calls, headers, capacity, limits.leastTtl).register(gate);
     new LockService(store, queue, calls, headers).register(gate);
     new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);
     watches.register(gate);

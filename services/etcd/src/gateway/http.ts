@@ -1,11 +1,15 @@
 /**
- * HTTP/1.1 as in etcd: health, version, metrics and the JSON gateway on the client port, and the same without the gateway
- * on ports for metrics.
+ * HTTP as in etcd: health, version, metrics and the JSON gateway on the client port, over HTTP/1.1, HTTP/2 and WebSocket, and
+ * the same without the gateway on ports for metrics.
  */
 
-import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
+import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import type { Socket } from "node:net";
 
+import type { HttpRequest, HttpResponse } from "@quorate/grpc";
 import { type Group, type Node } from "@quorate/host";
+import { refuseUpgrade } from "@quorate/http";
+import type { ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import { type Address, HttpConnections, type Incoming, Port, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
@@ -14,7 +18,9 @@ import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
 import type { Capacity } from "./capacity.ts";
 import { type HealthChecks, runChecks } from "./health-checks.ts";
-import type { JsonGateway } from "./json-gateway.ts";
+import { type JsonGateway, takesStream } from "./json-gateway.ts";
+import { REQUEST_MS } from "./json-requests.ts";
+import { exchangeOver } from "./json-websocket.ts";
 import { CLUSTER_VERSION, ETCD_VERSION } from "./maintenance.ts";
 
 export interface HttpServiceOptions {
@@ -41,18 +47,28 @@ const CORS_HEADERS: OutgoingHttpHeaders = {
 };
 
 export class HttpService {
+  /** Number of answers to `/health`, by their result. */
+  readonly healthChecks = { success: 0, failures: 0 };
   private readonly options: HttpServiceOptions;
   private readonly connections: HttpConnections;
   private readonly metricsConnections: HttpConnections;
   private readonly metricsPorts: Port[] = [];
   private readonly live: HealthChecks;
   private readonly ready: HealthChecks;
+  private webSockets: Promise<WebSocketPort> | undefined;
 
   constructor(options: HttpServiceOptions) {
     this.options = options;
     const { node, group, store } = options;
     const { warnings } = node;
-    this.connections = new HttpConnections({ handler: this.onRequest.bind(this), warnings });
+    this.connections = new HttpConnections({
+      handler: this.onRequest.bind(this),
+      onUpgrade: (request, socket, head) => void this.onUpgrade(request, socket, head),
+      requestMs: REQUEST_MS,
+      // As in etcd. A request would otherwise fail if it is sent just when its connection is closed.
+      keepAliveMs: 0,
+      warnings,
+    });
     this.metricsConnections = new HttpConnections({ handler: this.servePage.bind(this), warnings });
     const corrupt = (): string =>
       store.alarms.has(ALARM.corrupt) ? "alarm activated: CORRUPT" : "";
@@ -85,15 +101,36 @@ export class HttpService {
     await Promise.all(this.metricsPorts.map((port) => port.close()));
   }
 
-  private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [pathname = ""] = (request.url ?? "").split("?", 1);
+  async onRequest(request: HttpRequest, response: HttpResponse): Promise<void> {
     const { gateway } = this.options;
-    const method = request.method === "POST" ? gateway.methodAt(pathname) : undefined;
+    const method = request.method === "POST" ? gateway.methodAt(request.url) : undefined;
     if (method === undefined) return this.servePage(request, response);
     return gateway.handle(method, request, response);
   }
 
-  private async servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async onUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
+    const { gateway, node } = this.options;
+    if (gateway.methodAt(request.url) === undefined) {
+      return refuseUpgrade(socket, "404 Not Found", "404 page not found");
+    }
+    const onConnection = (client: ClientSocket, upgrade: IncomingMessage): void => {
+      const method = gateway.methodAt(upgrade.url)!;
+      const exchange = exchangeOver(client, upgrade, takesStream(method));
+      gateway.handle(method, ...exchange).catch((error: unknown) => {
+        node.warnings.warn(client.from, "a request could not be handled", error);
+        client.connection.terminate();
+      });
+    };
+    // On demand, since the library would slow down every start. The gateway checks the origin.
+    this.webSockets ??= import("@quorate/http/websocket").then(({ WebSocketPort }) => {
+      const pages = { origins: "*", remedy: "" } as const;
+      return new WebSocketPort({ pages, messageBytes: gateway.requestBytes, onConnection });
+    });
+    (await this.webSockets).accept(request, socket, head);
+  }
+
+  private async servePage(request: HttpRequest, response: HttpResponse): Promise<void> {
+    request.resume();
     const [pathname = "", query] = (request.url ?? "").split("?", 2);
     const [, place = "", check = ""] = pathname.split("/", 3);
     const cors = PUBLIC_PAGES.has(place) ? CORS_HEADERS : {};
@@ -145,6 +182,7 @@ export class HttpService {
     let reason = isLocal ? "" : await node.confirmedFaultOf(group);
     const alarm = capacity.alarms.find((name) => !excluded.includes(name));
     if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
+    this.healthChecks[reason === "" ? "success" : "failures"]++;
     const health = { health: String(reason === ""), reason };
     answer(reason === "" ? 200 : 503, "application/json", JSON.stringify(health));
   }

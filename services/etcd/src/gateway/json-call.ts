@@ -3,12 +3,13 @@
  * per line.
  */
 
-import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
 import type { SharedBudget } from "@quorate/net";
 import {
   type CallObserver,
+  type HttpRequest,
+  type HttpResponse,
   type MessageCodec,
   type ServerCall,
   Status,
@@ -51,17 +52,19 @@ export class JsonCall implements ServerCall {
   onCancel: (() => void) | undefined = undefined;
   onDrain: (() => void) | undefined = undefined;
   done = false;
-  private readonly request: IncomingMessage;
-  private readonly response: ServerResponse;
+  private readonly request: HttpRequest;
+  private readonly response: HttpResponse;
   private readonly codec: MessageCodec<object>;
   private readonly isStream: boolean;
   private readonly memory: SharedBudget;
   private onHandled: ((code: StatusCode) => void) | undefined;
+  private held: Promise<void> | undefined;
+  private onRelease: (() => void) | undefined;
 
   /** @param memory - For responses of all calls that clients have not read. */
   constructor(
-    request: IncomingMessage,
-    response: ServerResponse,
+    request: HttpRequest,
+    response: HttpResponse,
     codec: MessageCodec<object>,
     isStream: boolean,
     memory: SharedBudget,
@@ -104,9 +107,26 @@ export class JsonCall implements ServerCall {
     return this.response.writableLength;
   }
 
-  /** All requests have been read before the call begins. */
-  hold(): void {}
-  release(): void {}
+  hold(): void {
+    this.held ??= new Promise((resolve) => (this.onRelease = resolve));
+  }
+
+  release(): void {
+    this.held = undefined;
+    this.onRelease?.();
+  }
+
+  /** Resolves when the next request may be read. */
+  async released(): Promise<void> {
+    if (!this.done) await this.held;
+  }
+
+  /** Ends the call because of an error that its handler has not seen. */
+  abort(code: StatusCode, message: string): void {
+    if (this.done) return;
+    this.finish(code, message);
+    this.onCancel?.();
+  }
 
   sendHeaders(): void {
     if (this.done || this.response.headersSent) return;
@@ -160,6 +180,7 @@ export class JsonCall implements ServerCall {
 
   private settle(code: StatusCode): void {
     this.done = true;
+    this.release();
     this.onHandled?.(code);
   }
 

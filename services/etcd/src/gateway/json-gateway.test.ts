@@ -123,9 +123,17 @@ test("the body of a stream may contain several requests", async () => {
   }
   assert.match(text, /"created".*\n.*"watch_id":"1","created".*\n.*"watch_id":"1","canceled"/);
 
-  for (const bad of ['{"ID":1}{"ID":', '{"ID":1},{"ID":2}', "{}".repeat(1001)]) {
-    assert.equal((await post("lease/keepalive", bad)).status, 400);
+  assert.equal((await post("lease/keepalive", '{"ID":')).status, 400);
+  for (const bad of ['{"ID":1}{"ID":', '{"ID":1},{"ID":2}']) {
+    const response = await fetch(`${url}/lease/keepalive`, { method: "POST", body: bad });
+    assert.match(await response.text(), /\{"error":\{"grpc_code":3,.*\n$/);
   }
+});
+
+test("a stream may have any number of requests", async () => {
+  const body = '{"ID":1}'.repeat(2500);
+  const response = await fetch(`${url}/lease/keepalive`, { method: "POST", body });
+  assert.equal((await response.text()).match(/"TTL":"60"/g)?.length, 2500);
 });
 
 test("errors have the statuses and members of etcd's gateway", async () => {
@@ -146,7 +154,7 @@ test("deep and wide JSON is rejected before it is converted, and the member cont
   const nested = (open: string, close: string, depth: number): string => {
     return `${open.repeat(depth)}{}${close.repeat(depth)}`;
   };
-  const many = /a body may contain at most 50000 JSON values: split the request/;
+  const many = /a request may contain at most 50000 JSON values: split it/;
   const bodies = [
     ["kv/txn", nested('{"success":[{"request_txn":', "}]}", 1000), /too deep/],
     ["kv/range", `{"key":${nested("[", "]", 40_000)}}`, /key is not a string/],

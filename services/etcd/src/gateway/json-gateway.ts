@@ -1,15 +1,17 @@
 /**
- * etcd's gRPC services as JSON over HTTP/1.1: `POST /v3/kv/range` and so on, as Patroni and APISIX use them. The requests
+ * etcd's gRPC services as JSON over HTTP: `POST /v3/kv/range` and so on, as Patroni and APISIX use them. The requests
  * go to the same handlers as those over gRPC.
  */
 
-import type { IncomingMessage, ServerResponse } from "node:http";
+import { setImmediate } from "node:timers/promises";
 
-import type { SharedBudget } from "@quorate/net";
 import {
+  type CallHandler,
   type CallObserver,
   fromJson,
   type GrpcServer,
+  type HttpRequest,
+  type HttpResponse,
   parseJson,
   ProtobufError,
   Status,
@@ -18,12 +20,13 @@ import { hasMoreValues } from "@quorate/net";
 
 import { JsonCall } from "./json-call.ts";
 import { ETCD_NAMES, JSON_METHODS, type JsonMethod } from "./json-methods.ts";
+import { requestsIn } from "./json-requests.ts";
 import { STREAMS } from "./method-types.ts";
 
 const PREFIX = /^\/v3(?:beta)?\//;
-/** Maximum number of requests in the body of a stream. They are handled in one step. */
-const MOST_REQUESTS = 1000;
-/** Maximum number of JSON values in a body. They are parsed and converted in one step, which delays heartbeats. */
+/** Requests of a stream that are handled in one step. */
+const STEP_REQUESTS = 1000;
+/** Maximum number of JSON values in a request. They are parsed and converted in one step, which delays heartbeats. */
 const MOST_VALUES = 50_000;
 /** Raises that maximum with the operations of a transaction: a comparison and a request in each branch, with all fields. */
 const VALUES_PER_OPERATION = 40;
@@ -36,8 +39,8 @@ export interface JsonLimits {
 }
 
 export class JsonGateway {
+  readonly requestBytes: number;
   private readonly server: GrpcServer;
-  private readonly requestBytes: number;
   private readonly mostValues: number;
   private readonly observer: CallObserver;
 
@@ -48,21 +51,18 @@ export class JsonGateway {
     this.observer = observer;
   }
 
-  methodAt(path: string): JsonMethod | undefined {
+  methodAt(url: string = ""): JsonMethod | undefined {
+    const [path = ""] = url.split("?", 1);
     return PREFIX.test(path) ? JSON_METHODS.get(path.replace(PREFIX, "")) : undefined;
   }
 
   /** Answers a request for a method. */
-  async handle(
-    { path, request: requestCodec, response: responseCodec }: JsonMethod,
-    request: IncomingMessage,
-    response: ServerResponse,
-  ): Promise<void> {
-    const { unary, stream } = this.server.routeAt(path)!;
+  async handle(method: JsonMethod, request: HttpRequest, response: HttpResponse): Promise<void> {
+    const { stream } = this.server.routeAt(method.path)!;
     const call = new JsonCall(
       request,
       response,
-      responseCodec,
+      method.response,
       stream !== undefined,
       this.server.queuedResponses,
     );
@@ -70,80 +70,55 @@ export class JsonGateway {
     if (request.headers.origin !== undefined) {
       return call.finish(Status.permissionDenied, "web pages cannot use this port");
     }
-    const body = await bodyOf(request, this.requestBytes, this.server.partialMessages);
-    if (body === undefined) {
-      // Some clients read the response only after they have sent everything.
-      request.resume();
-      return call.finish(Status.invalidArgument, "etcdserver: request is too large");
-    }
     try {
-      if (hasMoreValues(body, this.mostValues)) {
-        throw new SyntaxError(
-          `a body may contain at most ${this.mostValues} JSON values: split the request, or use gRPC`,
-        );
-      }
-      const text = body === "" ? "{}" : body;
-      const texts = STREAMS.get(path) === "bidi_stream" ? splitObjects(text) : [text];
-      const messages = texts.map((each) => {
-        return requestCodec.toBytes(fromJson(requestCodec, parseJson(each), ETCD_NAMES));
-      });
-      // As in etcd, a request that cannot be converted is not counted.
-      call.reportTo(this.observer, path);
-      if (unary !== undefined) return unary(call, messages[0]!);
-      const handler = stream!(call);
-      for (const message of messages) if (!call.done) handler.onMessage(message);
-      handler.onEnd();
+      await this.serve(method, call, request);
     } catch (error) {
+      if (request.readableAborted) return void response.destroy();
       if (!(error instanceof SyntaxError || error instanceof ProtobufError)) throw error;
-      call.finish(Status.invalidArgument, error.message);
+      call.abort(Status.invalidArgument, error.message);
     }
+    // Some clients read the response only after they have sent everything.
+    request.resume();
+  }
+
+  /** @throws SyntaxError, ProtobufError */
+  private async serve(method: JsonMethod, call: JsonCall, body: HttpRequest): Promise<void> {
+    const { path } = method;
+    const { unary, stream } = this.server.routeAt(path)!;
+    const texts = requestsIn(
+      body,
+      takesStream(method),
+      this.requestBytes,
+      this.server.partialMessages,
+    );
+    let handler: CallHandler | undefined;
+    let count = 0;
+    const isOpen = (): boolean => !call.done;
+    for await (const text of texts) {
+      const message = this.convert(method, text);
+      if (!isOpen()) return;
+      // As in etcd, a request that cannot be converted is not counted.
+      if (count++ === 0) call.reportTo(this.observer, path);
+      if (unary !== undefined) return unary(call, message);
+      handler ??= stream!(call);
+      if (isOpen()) handler.onMessage(message);
+      await call.released();
+      if (count % STEP_REQUESTS === 0) await setImmediate();
+    }
+    if (isOpen()) handler?.onEnd();
+  }
+
+  private convert({ request: codec }: JsonMethod, text: string): Buffer {
+    if (hasMoreValues(text, this.mostValues)) {
+      throw new SyntaxError(
+        `a request may contain at most ${this.mostValues} JSON values: split it, use gRPC, or raise --max-txn-ops`,
+      );
+    }
+    return codec.toBytes(fromJson(codec, parseJson(text), ETCD_NAMES));
   }
 }
 
-/** The body as text; undefined if it is longer than `limit`, or than the memory for incomplete requests allows. */
-async function bodyOf(
-  request: IncomingMessage,
-  limit: number,
-  memory: SharedBudget,
-): Promise<string | undefined> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  // The response can still be sent if the rest is not read.
-  const body = request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
-  try {
-    for await (const chunk of body) {
-      if (length + chunk.length > limit || !memory.take(chunk.length, length)) return undefined;
-      length += chunk.length;
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks).toString();
-  } finally {
-    memory.give(length);
-  }
-}
-
-/**
- * Splits a text after each outermost JSON object. The parts are not validated.
- * @throws SyntaxError if there are too many.
- */
-function splitObjects(text: string): readonly string[] {
-  const parts: string[] = [];
-  let start = 0;
-  let depth = 0;
-  let isInString = false;
-  for (let at = 0; at < text.length && parts.length <= MOST_REQUESTS; at++) {
-    const character = text[at];
-    if (character === '"') isInString = !isInString;
-    else if (isInString) at += character === "\\" ? 1 : 0;
-    else if (character === "{") depth++;
-    else if (character === "}" && --depth === 0) {
-      parts.push(text.slice(start, at + 1));
-      start = at + 1;
-    }
-  }
-  if (parts.length > MOST_REQUESTS) {
-    throw new SyntaxError(`a body may contain at most ${MOST_REQUESTS} requests`);
-  }
-  const rest = text.slice(start);
-  return rest.trim() === "" ? parts : [...parts, rest];
+/** Whether a call may have several requests. */
+export function takesStream({ path }: JsonMethod): boolean {
+  return STREAMS.get(path) === "bidi_stream";
 }

@@ -35,6 +35,12 @@ test("a lease has the requested id or a new one, and a TTL of at least two secon
   assert.equal(negative.id, "ffffffffffffffff");
 });
 
+test("the shortest lease lasts one and a half election timeouts", async (t) => {
+  const slow = await TestCluster.start(["n1"], { electionMs: 5000 });
+  t.after(() => slow.close());
+  assert.equal((await slow.client(await slow.leader()).grant(2)).ttl, 8);
+});
+
 test("errors have etcd's codes and messages", async () => {
   await leader.grant(100, "dead");
   await assert.rejects(follower.grant(100, "dead"), {

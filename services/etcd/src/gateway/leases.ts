@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 
 import { type Expiry } from "@quorate/service";
-import { endUnread, type ServerCall, Status } from "@quorate/grpc";
+import { type ServerCall, Status } from "@quorate/grpc";
 
 import { checkLeaseTtl } from "../state/check.ts";
 import { keepAliveCommand, requestCommand } from "../state/commands.ts";
@@ -27,12 +27,9 @@ import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
 
-/** In seconds. A shorter lease could expire during a change of leader. */
-const LEAST_TTL = 2;
-/**
- * Maximum number of pending renewals on one stream. Beyond it, the client's messages are not read.
- */
+/** While a stream has so many pending renewals, or bytes of unread responses, its requests are not read. */
 const MOST_RENEWALS = 1000;
+const UNREAD_BYTES = 1 << 20;
 
 export class LeaseService {
   private readonly store: EtcdStore;
@@ -40,6 +37,7 @@ export class LeaseService {
   private readonly calls: Calls;
   private readonly headers: Headers;
   private readonly capacity: Capacity;
+  private readonly leastTtl: number;
 
   constructor(
     store: EtcdStore,
@@ -47,12 +45,14 @@ export class LeaseService {
     calls: Calls,
     headers: Headers,
     capacity: Capacity,
+    leastTtl: number,
   ) {
     this.store = store;
     this.expiry = expiry;
     this.calls = calls;
     this.headers = headers;
     this.capacity = capacity;
+    this.leastTtl = leastTtl;
   }
 
   register(gate: LeaderGate): void {
@@ -71,7 +71,7 @@ export class LeaseService {
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     // The server's defaults are set before the command is replicated, so that all members apply the
     // same.
-    const request = { ttl: Math.max(ttl, LEAST_TTL), id: id === "" ? freshLeaseId() : id };
+    const request = { ttl: Math.max(ttl, this.leastTtl), id: id === "" ? freshLeaseId() : id };
     const command = requestCommand("leaseGrant", leaseGrantRequest.toBytes(request));
     this.calls.execute(call, command, (result) => {
       if (result.type !== "leaseGrant") return;
@@ -100,17 +100,22 @@ export class LeaseService {
     let waiting = 0;
     let ended = false;
     call.sendHeaders();
+    const pace = (): void => {
+      if (waiting < MOST_RENEWALS && call.writableBytes() < UNREAD_BYTES) call.release();
+      else call.hold();
+    };
+    call.onDrain = pace;
     const onRenewed = (id: string, revision: number, ttl: number): void => {
       const response = { header: this.headers.at(revision), id, ttl };
       call.send(leaseKeepAliveResponse.toBytes(response));
       if (--waiting === 0 && ended) call.finish(Status.ok);
-      if (waiting === MOST_RENEWALS - 1) call.release();
+      else pace();
     };
     return {
       onMessage: (message) => {
-        if (endUnread(call)) return;
         const { id } = leaseKeepAliveRequest.decode(message);
-        if (++waiting >= MOST_RENEWALS) call.hold();
+        waiting++;
+        pace();
         this.calls.execute(call, keepAliveCommand(id), (result) => {
           if (result.type === "leaseKeepAlive") onRenewed(id, result.revision, result.ttl);
         });

@@ -10,9 +10,10 @@ import { type Registry } from "prom-client";
 import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { type CallCounts, CODE_NAMES, type MethodCounts } from "./call-counts.ts";
+import { type MemberSources, observeMember } from "./member-metrics.ts";
 import { observeNode } from "./node-metrics.ts";
 
-export interface MetricSources {
+export interface MetricSources extends MemberSources {
   readonly node: Pick<Node["metrics"], "syncListeners" | "traffic" | "roundTripListeners">;
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
@@ -50,6 +51,7 @@ export class GatewayMetrics {
       this.leader = output.leader;
     });
     this.forgetNode = observeNode(this.metrics, sources.node);
+    observeMember(this.metrics, sources);
     this.observeGroup(sources);
     this.observeStore(sources);
     this.observeClients(sources);

@@ -254,6 +254,11 @@ test("metrics have etcd's names", async () => {
   assert.equal(value(`grpc_server_started_total{${stream}}`), 1);
   assert.equal(value("etcd_server_has_leader"), 1);
   assert.equal(value("etcd_server_is_leader"), 1);
+  assert.equal(value("etcd_server_is_learner"), 0);
+  assert.equal(value('etcd_server_version{server_version="3.5.24"}'), 1);
+  assert.equal(value('etcd_cluster_version{cluster_version="3.5"}'), 1);
+  const { header } = await client.range("counted");
+  assert.equal(value(`etcd_server_id{server_id="${header!.memberId}"}`), 1);
   assert.ok(value("etcd_server_leader_changes_seen_total") >= 1);
   assert.ok(value("etcd_mvcc_db_total_size_in_bytes") > 0);
   assert.equal(value("etcd_debugging_mvcc_watcher_total"), 1);
@@ -316,6 +321,7 @@ test("a member without a majority is unhealthy, and a closed server removes its 
   const health = await get("/health");
   assert.equal(health.status, 503);
   assert.equal(((await health.json()) as { health: string }).health, "false");
+  assert.match(await (await get("/metrics")).text(), /^etcd_server_health_failures [1-9]/m);
   assert.equal((await get("/livez")).status, 200);
   while (stays.group.status().leader !== undefined) await delay(10);
   assert.equal((await get("/health?exclude=NOSPACE&serializable=true")).status, 200);

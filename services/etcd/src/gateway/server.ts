@@ -53,10 +53,9 @@ export interface EtcdServerOptions {
   readonly denials?: Denials;
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
-  /**
-   * Timeout of calls that wait for the group. Default 7 s, as in etcd with its default election
-   * timeout.
-   */
+  /** The election timeout. The next two defaults and the shortest lease grow with it beyond 1 s, etcd's default. */
+  readonly electionMs?: number | undefined;
+  /** Timeout of calls that wait for the group. Default: 5 s and two election timeouts, as in etcd. */
   readonly requestTimeoutMs?: number;
   /** For all other timers. Default: that of the system. */
   readonly clock?: Clock;
@@ -64,13 +63,11 @@ export interface EtcdServerOptions {
   readonly requestClock?: Clock;
   /**
    * Time without a leader, plus up to a third, after which streams of clients that require one end.
-   * Default 3 s, as in etcd with its default election timeout.
+   * Default: three election timeouts, as in etcd.
    */
   readonly leaderlessMs?: number;
   /** Maximum length of a response; that to a range may be twice as long. Default 64 MiB. */
   readonly responseBytes?: number;
-  /** Maximum number of watchers on one stream. Default 100,000. */
-  readonly watchersPerStream?: number;
   /** Compacts history regularly. Default: only clients compact. */
   readonly retention?: Retention | undefined;
   /** What clients get for a user's password. Default: simple tokens that expire after 5 minutes without a use. */
@@ -105,6 +102,9 @@ export class EtcdServer {
       turn,
       warnings,
       onHttp1: (incoming, first) => this.http.accept(incoming, first),
+      onHttpRequest: (request, response) => this.http.onRequest(request, response),
+      // As in etcd, only the process's limit of open files applies.
+      port: { connections: Number.POSITIVE_INFINITY },
       onError,
       observer: counts,
     });
@@ -135,7 +135,7 @@ export class EtcdServer {
     });
     serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
     this.health = new HealthService(this.server);
-    this.metrics = this.observe(registry, options, counts);
+    this.metrics = this.observe(registry, options, counts, memberList);
   }
 
   /** Whether the store exceeds its quota with the pending writes and these further bytes. */
@@ -191,12 +191,15 @@ export class EtcdServer {
     registry: Registry,
     { node, group, store }: EtcdServerOptions,
     counts: CallCounts,
+    memberList: MemberList,
   ): GatewayMetrics {
     const { calls, watches } = this.core;
     return new GatewayMetrics(registry, {
       group,
       store,
       counts,
+      self: () => memberList.self,
+      healthChecks: this.http.healthChecks,
       quotaBytes: () => this.core.capacity.bytes,
       node: node.metrics,
       pending: () => this.core.pending,
@@ -226,12 +229,13 @@ function memberListOf(options: EtcdServerOptions, token: string): MemberList {
 }
 
 function limitsOf(options: EtcdServerOptions): CoreLimits {
+  const electionMs = Math.max(options.electionMs ?? 0, 1000);
   return {
     ...options.settings,
-    requestTimeoutMs: options.requestTimeoutMs ?? 7000,
-    leaderlessMs: options.leaderlessMs ?? 3000,
+    requestTimeoutMs: options.requestTimeoutMs ?? 5000 + 2 * electionMs,
+    leaderlessMs: options.leaderlessMs ?? 3 * electionMs,
+    leastTtl: Math.ceil((1.5 * electionMs) / 1000),
     responseBytes: options.responseBytes ?? 64 << 20,
     fragmentBytes: options.settings.maxRequestBytes + MESSAGE_OVERHEAD,
-    watchersPerStream: options.watchersPerStream ?? 100_000,
   };
 }

@@ -33,8 +33,6 @@ export interface WatchStreamOptions {
   readonly headers: Headers;
   /** Size in bytes at which responses are split, for clients that requested it. */
   readonly fragmentBytes: number;
-  /** Maximum number of watchers on one stream. */
-  readonly watchersPerStream: number;
   /** Called with errors during delivery. They end the stream, since it has lost events. */
   readonly onError: (error: unknown) => void;
 }
@@ -57,8 +55,6 @@ const FILTER_NO_DELETE = 1;
 
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 const EMPTY_RANGE = "mvcc: watcher range is empty";
-/** etcd has neither such a limit nor a message for it. */
-const TOO_MANY = "etcdserver: too many watchers on one stream";
 
 /** A watcher and the stream it belongs to. */
 class StreamWatcher implements Watcher {
@@ -158,7 +154,7 @@ export class WatchStream implements StreamHandler {
   }
 
   private create(request: WatchCreateRequest): void {
-    const { store, hub, watchersPerStream } = this.options;
+    const { store, hub } = this.options;
     if (request.startRevision < 0) return this.refuse(FAILURES.compacted.message);
     const end = binaryOf(request.rangeEnd);
     const denial = this.denialOf({ key: keyOf(request), rangeEnd: end });
@@ -167,7 +163,6 @@ export class WatchStream implements StreamHandler {
     if (this.watchers.has(request.watchId) && request.watchId !== 0) {
       return this.refuse(DUPLICATE_ID);
     }
-    if (this.watchers.size >= watchersPerStream) return this.refuse(TOO_MANY);
     const id = request.watchId === 0 ? this.freeId() : request.watchId;
     const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
     const watcher = new StreamWatcher(this, id, request, next);

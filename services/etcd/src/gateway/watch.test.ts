@@ -19,7 +19,7 @@ let client: EtcdClient;
 const open: WatchClient[] = [];
 
 before(async () => {
-  cluster = await TestCluster.start(["n1"], { watchProgressMs: 40, watchersPerStream: 300 });
+  cluster = await TestCluster.start(["n1"], { watchProgressMs: 40 });
   member = await cluster.leader();
   client = cluster.client(member);
 });
@@ -310,23 +310,6 @@ test("a stream continues after the client has ended its half", async () => {
   await delay(20);
   const { header } = await client.put("half", "");
   assert.deepEqual(await watch.events(1), [`0 put half@${header!.revision}`]);
-});
-
-test("the number of watchers on a stream is limited", async () => {
-  const watch = watching();
-  for (let i = 0; i < 301; i++) watch.create("many");
-  for (let i = 0; i < 300; i++) assert.equal((await watch.response()).canceled, false);
-  const refused = await watch.response();
-  assert.deepEqual(outcome(refused), [
-    -1,
-    true,
-    true,
-    "etcdserver: too many watchers on one stream",
-  ]);
-  watch.cancelWatch(5);
-  watch.create("many");
-  assert.equal((await watch.response()).canceled, true);
-  assert.deepEqual(outcome(await watch.response()), [300, true, false, ""]);
 });
 
 test("watchers are removed with their stream, however it ends", async () => {

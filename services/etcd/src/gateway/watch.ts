@@ -10,10 +10,7 @@ import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { type StreamOwner, WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
 
-export interface WatchLimits extends Pick<
-  WatchStreamOptions,
-  "fragmentBytes" | "watchersPerStream" | "onError"
-> {
+export interface WatchLimits extends Pick<WatchStreamOptions, "fragmentBytes" | "onError"> {
   /** Interval of progress notifications to idle watchers. */
   readonly watchProgressMs: number;
 }

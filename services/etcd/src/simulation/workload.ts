@@ -42,7 +42,7 @@ const LIMITS: CoreLimits = {
   responseBytes: 1 << 20,
   quotaBytes: 1 << 30,
   quotaMemoryBytes: 1 << 30,
-  watchersPerStream: 10,
+  leastTtl: 2,
   maxTxnOps: 10,
 };
 
