@@ -44,7 +44,14 @@ export class Capacity {
 
   get size(): StateSize {
     const { total: bytes, memory: memoryBytes } = this.store.sizes();
-    return { bytes, maxBytes: this.bytes, memoryBytes, maxMemoryBytes: this.memoryBytes };
+    const fileBytes = this.store.values.sizes().diskBytes;
+    return {
+      bytes,
+      maxBytes: this.bytes,
+      memoryBytes,
+      maxMemoryBytes: this.memoryBytes,
+      fileBytes,
+    };
   }
 
   /** Whether this member has reached a quota. */

@@ -31,7 +31,7 @@ import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate } from "./leader-gate.ts";
 import { type List, LongLists } from "./long-lists.ts";
-import { inSteps } from "./steps.ts";
+import { respondAfter, swept } from "./long-work.ts";
 
 /** Maximum number of keys that a transaction reads, which it does in one step. */
 const TXN_KEYS = 100_000;
@@ -188,7 +188,7 @@ export class KvService {
         writeCompactionResponse(this.begin(), this.headers.encodedAt(result.revision));
         this.respond(call);
       };
-      if (physical) this.calls.follow(call, inSteps(this.store.sweepInSteps()), respond);
+      if (physical) respondAfter(call, swept(call, this.store, false), respond);
       else respond();
     });
   }

@@ -1,7 +1,7 @@
 /**
- * The Maintenance service, as far as it applies to a store in memory: status, hashes, alarms, leader transfer. Compacted
- * history is removed in the background; defragmentation removes it at once. A member that has reached its quota lists the
- * alarm NOSPACE until there is room.
+ * The Maintenance service: status, hashes, alarms, leader transfer. Compacted history is removed in the background, and
+ * its space on disk is reused; defragmentation removes all of it and returns that space. A member that has reached a quota
+ * lists the alarm NOSPACE until there is room.
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";
@@ -29,6 +29,7 @@ import { type Calls, fail } from "./calls.ts";
 import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate } from "./leader-gate.ts";
+import { respondAfter, swept } from "./long-work.ts";
 import { type MemberList } from "./members.ts";
 import { SnapshotStream } from "./snapshot.ts";
 import type { Operations } from "./operations.ts";
@@ -77,7 +78,7 @@ export class MaintenanceService {
     gate.unary(path("Status"), (call) => this.status(call));
     gate.unary(path("Alarm"), (call, message) => this.alarm(call, message, operations));
     operations.unary(path("Defragment"), (call) => {
-      this.calls.follow(call, inSteps(this.store.sweepInSteps()), () => {
+      respondAfter(call, swept(call, this.store, true), () => {
         call.respond(defragmentResponse.toBytes({ header: this.header() }));
       });
     });
@@ -97,12 +98,11 @@ export class MaintenanceService {
 
   private status(call: ServerCall): void {
     const { role, term, leader, commitIndex, appliedIndex } = this.group.status();
-    const { total, live } = this.store.sizes();
     const response = statusResponse.create({
       header: this.header(),
       version: ETCD_VERSION,
-      dbSize: total,
-      dbSizeInUse: live,
+      dbSize: this.store.allocatedBytes,
+      dbSizeInUse: this.store.sizes().total,
       dbSizeQuota: this.capacity.bytes,
       leader: this.memberList.members.find(({ node }) => node === leader)?.id ?? "",
       raftIndex: commitIndex,
@@ -164,7 +164,7 @@ export class MaintenanceService {
 
   private hashKv(call: ServerCall, message: Buffer): void {
     const steps = this.store.hashInSteps(hashKvRequest.decode(message).revision);
-    this.calls.follow(
+    respondAfter(
       call,
       inSteps(steps, () => !call.done),
       (result) => {

@@ -103,13 +103,13 @@ export class GatewayMetrics {
     );
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_bytes",
-      "Estimated memory for all versions of all keys.",
-      () => store.sizes().total,
+      "Size of all versions of all keys in memory and on disk, with the free space on disk.",
+      () => store.allocatedBytes,
     );
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_use_in_bytes",
-      "Bytes of the existing keys and their values.",
-      () => store.sizes().live,
+      "The same without the free space. The quota limits this.",
+      () => store.sizes().total,
     );
     this.metrics.gauge(
       "etcd_debugging_mvcc_keys_total",

@@ -9,8 +9,10 @@ import { type ServerCall, Status } from "@quorate/grpc";
 import { BACKGROUND_SLICE_MS, type Group, yieldToRequests } from "@quorate/host";
 
 import type { DatabaseWriter } from "../snapshot/etcd-buckets.ts";
+import { isPause, type Pause } from "../state/walk.ts";
 import { snapshotResponse } from "../wire/maintenance-messages.ts";
 import type { HeaderMessage } from "../wire/header.ts";
+import { abort } from "./long-work.ts";
 
 /** Least size of a part. */
 const PART_BYTES = 64 << 10;
@@ -26,7 +28,7 @@ export class SnapshotStream {
   private readonly header: HeaderMessage;
   private readonly version: string;
   private readonly hash = createHash("sha256");
-  private readonly steps: Generator<Uint8Array | undefined, void>;
+  private readonly steps: Generator<Uint8Array | Pause, void>;
   private parts: Uint8Array[] = [];
   private partBytes = 0;
   private sent = 0;
@@ -57,12 +59,22 @@ export class SnapshotStream {
   continue(): void {
     clearTimeout(this.stalled);
     this.stalled = undefined;
+    try {
+      this.sendSlice();
+    } catch (error) {
+      this.release();
+      abort(this.call, error);
+    }
+  }
+
+  private sendSlice(): void {
     const startMs = performance.now();
     while (!this.call.done) {
       if (this.call.writableBytes() > WAITING_BYTES) return this.wait();
       const { done, value } = this.steps.next();
       if (done === true) return this.finish();
-      if (value !== undefined) this.add(value);
+      if (!isPause(value)) this.add(value);
+      else if (value !== undefined) return void value.then(() => this.continue());
       const sliceMs = performance.now() - startMs;
       if (sliceMs < BACKGROUND_SLICE_MS) continue;
       return void yieldToRequests([this.group], sliceMs).then(() => this.continue());
@@ -116,7 +128,7 @@ export class SnapshotStream {
   }
 }
 
-function* planned(database: DatabaseWriter): Generator<Uint8Array | undefined, void> {
+function* planned(database: DatabaseWriter): Generator<Uint8Array | Pause, void> {
   yield* database.plan();
   yield* database.write();
 }

@@ -4,25 +4,29 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 
+import type { Pause } from "../state/walk.ts";
+
 const STEP_MS = 5;
 
 /**
- * Runs a generator to its end.
+ * Runs a generator to its end, and waits for the promises that it yields.
  * @param isWanted - Asked between the steps. If not, the rest is not executed, and the result is undefined.
  */
 export async function inSteps<T>(
-  work: Generator<undefined, T>,
+  work: Generator<Pause, T>,
   isWanted: () => boolean = () => true,
 ): Promise<T | undefined> {
   try {
     for (;;) {
       const end = performance.now() + STEP_MS;
+      let loading: Pause;
       do {
         const step = work.next();
         if (step.done === true) return step.value;
-      } while (performance.now() < end);
+        loading = step.value;
+      } while (loading === undefined && performance.now() < end);
       // oxlint-disable-next-line no-await-in-loop -- the steps follow each other
-      await nextTurn();
+      await Promise.all([loading, nextTurn()]);
       if (!isWanted()) return undefined;
     }
   } finally {

@@ -3,6 +3,8 @@
  * name the last ones, so the rows are read twice: the first time to find out where each page begins.
  */
 
+import { isPause, type Pause } from "../state/walk.ts";
+import { type Binary, binaryOf, bytesOf } from "../wire/binary.ts";
 import {
   ELEMENT,
   fnv64,
@@ -22,13 +24,13 @@ export interface Row {
 
 export interface BucketRows {
   readonly name: string;
-  /** The rows in the order of their keys, the same in each call. `undefined` is a pause for other work. */
-  readonly rows: () => Iterable<Row | undefined>;
+  /** The rows in the order of their keys, the same in each call. For the plan, only the lengths of values count. */
+  readonly rows: (isPlan: boolean) => Iterable<Row | Pause>;
 }
 
 /** A page with its elements, before it has a place. */
 interface PlannedPage {
-  readonly firstKey: Uint8Array;
+  readonly firstKey: Binary;
   /** Number of elements. */
   count: number;
   bytes: number;
@@ -64,12 +66,12 @@ export class BoltWriter {
   }
 
   /** Reads all rows. Yields for other work. */
-  *plan(): Generator<undefined, void> {
+  *plan(): Generator<Pause, void> {
     for (const bucket of this.buckets) {
       const leaves: PlannedPage[] = [];
-      for (const row of bucket.rows()) {
-        if (row === undefined) yield undefined;
-        else add(leaves, row.key, ELEMENT + row.key.length + row.value.length);
+      for (const row of bucket.rows(true)) {
+        if (isPause(row)) yield row;
+        else add(leaves, binaryOf(row.key), ELEMENT + row.key.length + row.value.length);
       }
       const levels = [leaves];
       while (levels.at(-1)!.length > 1) {
@@ -83,8 +85,8 @@ export class BoltWriter {
     }
   }
 
-  /** The content of the file after {@link plan}, in parts. `undefined` is a pause for other work. */
-  *write(): Generator<Uint8Array | undefined, void> {
+  /** The content of the file after {@link plan}, in parts. */
+  *write(): Generator<Uint8Array | Pause, void> {
     yield this.meta(0);
     yield this.meta(1);
     yield new PageBuilder(FREELIST_PAGE, PAGE.freelist, 0, PAGE_BYTES).bytes;
@@ -127,12 +129,12 @@ export class BoltWriter {
 }
 
 /** Adds an element to the last page, or to a new one if it is full. An element without enough space has its own page. */
-function add(pages: PlannedPage[], key: Uint8Array, bytes: number): void {
+function add(pages: PlannedPage[], key: Binary, bytes: number): void {
   const last = pages.at(-1);
   if (last !== undefined && last.bytes + bytes <= PAGE_BYTES) {
     last.count++;
     last.bytes += bytes;
-  } else pages.push({ firstKey: key.slice(), count: 1, bytes: PAGE_HEAD + bytes });
+  } else pages.push({ firstKey: key, count: 1, bytes: PAGE_HEAD + bytes });
 }
 
 function pagesOf({ bytes }: PlannedPage): number {
@@ -145,18 +147,14 @@ function lastPage(levels: PlannedTree["levels"], start: number): number {
   return all.slice(0, -1).reduce((id, page) => id + pagesOf(page), start);
 }
 
-function* writeLeaves({
-  bucket,
-  levels,
-  start,
-}: PlannedTree): Generator<Uint8Array | undefined, void> {
+function* writeLeaves({ bucket, levels, start }: PlannedTree): Generator<Uint8Array | Pause, void> {
   const leaves = levels[0]!;
   let id = start;
   let at = 0;
   let page: PageBuilder | undefined;
-  for (const row of bucket.rows()) {
-    if (row === undefined) {
-      yield undefined;
+  for (const row of bucket.rows(false)) {
+    if (isPause(row)) {
+      yield row;
       continue;
     }
     const planned = leaves[at]!;
@@ -179,7 +177,7 @@ function* writeBranches({ levels, start }: PlannedTree): Generator<Uint8Array | 
     for (const planned of parents) {
       const page = new PageBuilder(id, PAGE.branch, planned.count, pagesOf(planned) * PAGE_BYTES);
       for (const each of children.slice(first, first + planned.count)) {
-        page.addChild(each.firstKey, child);
+        page.addChild(bytesOf(each.firstKey), child);
         child += pagesOf(each);
       }
       first += planned.count;

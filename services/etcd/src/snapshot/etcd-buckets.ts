@@ -5,6 +5,7 @@
  * etcd replaces its members and log positions when it restores a snapshot, so they are not needed.
  */
 
+import type { Hold, ValueDisk } from "@quorate/consensus";
 import { id64, int64, message, ProtobufError } from "@quorate/grpc";
 import { demand, MalformedInput, Writer } from "@quorate/kernel";
 
@@ -12,14 +13,14 @@ import { writeRevision, writeStoredPair } from "../state/backend-pairs.ts";
 import { isReadable } from "../state/compaction.ts";
 import { Keyspace } from "../state/keyspace.ts";
 import type { Lease } from "../state/leases.ts";
+import type { Segment } from "../state/segment.ts";
+import { isPause, type Pause, walk } from "../state/walk.ts";
 import { binaryOf } from "../wire/binary.ts";
 import { keyValueMessage } from "../wire/kv-messages.ts";
 import { authBuckets, readAuth } from "./auth-buckets.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type BucketRows, type Row } from "./bolt-writer.ts";
 
-/** Rows, or changes that are skipped, between two pauses. */
-const ROWS_PER_STEP = 100;
 /** Length of a revision as a key: the revision, `_`, and the number in it. */
 const REVISION_BYTES = 17;
 const TOMBSTONE = "t".charCodeAt(0);
@@ -35,28 +36,25 @@ const UNUSED = ["alarm", "cluster", "members", "members_removed"];
 
 /** The database of a store at its present revision. Until {@link close}, the store keeps all of it. */
 export class DatabaseWriter extends BoltWriter {
-  private readonly keyspace: Keyspace;
-  private isClosed = false;
+  private readonly hold: Hold;
 
   constructor(keyspace: Keyspace) {
     const { revision, compactRevision } = keyspace;
     const leases = keyspace.leases.list();
     const auth = keyspace.auth.digest() === 0 ? undefined : keyspace.auth.state;
     const filled: readonly BucketRows[] = [
-      { name: "key", rows: () => keyRows(keyspace, revision, compactRevision) },
+      { name: "key", rows: (isPlan) => keyRows(keyspace, revision, compactRevision, isPlan) },
       { name: "lease", rows: () => leaseRows(leases) },
       { name: "meta", rows: () => metaRows(compactRevision) },
       ...authBuckets(auth),
     ];
     const unused = UNUSED.map((name) => ({ name, rows: () => [] }));
     super([...filled, ...unused].toSorted((a, b) => (a.name < b.name ? -1 : 1)));
-    this.keyspace = keyspace;
-    keyspace.pins++;
+    this.hold = keyspace.hold();
   }
 
   close(): void {
-    if (!this.isClosed) this.keyspace.pins--;
-    this.isClosed = true;
+    this.hold.end();
   }
 }
 
@@ -64,26 +62,32 @@ function* keyRows(
   keyspace: Keyspace,
   revision: number,
   compactRevision: number,
-): Generator<Row | undefined, void> {
+  isPlan: boolean,
+): Generator<Row | Pause, void> {
   const writer = new Writer();
-  let rows = 0;
   let lastRevision = 0;
-  for (const segment of keyspace.log.segments) {
-    for (let slot = 0; slot < segment.count; slot++) {
-      const mod = segment.modAt(slot);
-      if (mod > revision) break;
-      if (++rows % ROWS_PER_STEP === 0) yield undefined;
-      // Deletions at the compacted revision are readable: a watch may start there. etcd keeps them since 3.5.16.
-      if (!isReadable(segment, slot, compactRevision)) continue;
-      lastRevision = mod;
-      writer.length = 0;
-      writeRevision(writer, mod, segment.subAt(slot));
-      if (segment.versionAt(slot) === 0) writer.byte(TOMBSTONE);
-      const keyLength = writer.length;
-      writeStoredPair(writer, keyspace.keyValueAt({ segment, slot }));
-      const { bytes, length } = writer;
-      yield { key: bytes.subarray(0, keyLength), value: bytes.subarray(keyLength, length) };
+  // Deletions at the compacted revision are readable: a watch may start there. etcd keeps them since 3.5.16.
+  const isWanted = (segment: Segment, slot: number): boolean =>
+    isReadable(segment, slot, compactRevision);
+  // The plan needs only the lengths of the values, so it reads none.
+  let zeros = new Uint8Array(0);
+  for (const step of walk(keyspace, revision, isWanted, !isPlan)) {
+    if (isPause(step)) {
+      yield step;
+      continue;
     }
+    const { segment, slot } = step;
+    lastRevision = segment.modAt(slot);
+    writer.length = 0;
+    writeRevision(writer, lastRevision, segment.subAt(slot));
+    if (segment.versionAt(slot) === 0) writer.byte(TOMBSTONE);
+    const keyLength = writer.length;
+    const kv = keyspace.keyValueAt(step, isPlan);
+    const valueLength = segment.valueLengthAt(slot);
+    if (isPlan && valueLength > zeros.length) zeros = new Uint8Array(valueLength);
+    writeStoredPair(writer, isPlan ? { ...kv, value: zeros.subarray(0, valueLength) } : kv);
+    const { bytes, length } = writer;
+    yield { key: bytes.subarray(0, keyLength), value: bytes.subarray(keyLength, length) };
   }
   if (lastRevision < compactRevision) yield revisionRow(compactRevision);
 }
@@ -127,10 +131,12 @@ function* metaRows(compactRevision: number): Generator<Row, void> {
  * Reads the database of an etcd.
  *
  * @param secret - For the signatures of tokens of users: the same on all members, and unknown to others.
+ * @param disk - For large values; default: memory.
  * @throws MalformedInput if it is damaged.
  */
-export function readDatabase(source: BoltSource, secret: string): Keyspace {
+export function readDatabase(source: BoltSource, secret: string, disk?: ValueDisk): Keyspace {
   const keyspace = new Keyspace();
+  keyspace.values.attach(disk);
   try {
     const database = new BoltReader(source);
     readBuckets(database, keyspace);

@@ -20,7 +20,7 @@ function sourceOf(file: Uint8Array): BoltSource {
 
 function fileOf(writer: BoltWriter): Buffer {
   for (const _ of writer.plan());
-  const file = Buffer.concat([...writer.write()].filter((part) => part !== undefined));
+  const file = Buffer.concat([...writer.write()].filter((part) => part instanceof Uint8Array));
   assert.equal(file.length, writer.size);
   return file;
 }

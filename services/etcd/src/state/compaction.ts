@@ -13,7 +13,7 @@ import { type Keyspace } from "./keyspace.ts";
 import { type Place } from "./log.ts";
 import { Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
-/** A segment is rewritten when at least one slot in this many is unreadable. */
+/** A segment is rewritten when at least one slot in this many is unreadable, or such large values take that part of its size. */
 const WORTHWHILE = 4;
 
 export class Sweeper {
@@ -24,8 +24,12 @@ export class Sweeper {
   /** Number of changes that may be examined before the next pause. */
   private credit = 0;
 
+  /** Whether to rewrite even the segments that are not worth it. */
+  private isThorough = false;
+
   /** Starts again after a compaction. */
-  restart(): void {
+  restart(isThorough: boolean = false): void {
+    this.isThorough = isThorough || (this.isThorough && this.pending);
     this.next = 0;
     this.pending = true;
     this.credit = 0;
@@ -57,7 +61,7 @@ export class Sweeper {
         this.pending = false;
         return;
       }
-      if (segment.superseded * WORTHWHILE < segment.count) {
+      if (!(this.isThorough ? segment.superseded > 0 : isWorthwhile(segment))) {
         this.credit--;
         this.next++;
         continue;
@@ -75,6 +79,8 @@ export class Sweeper {
     for (const place of placesOf(segment)) {
       const { slot } = place;
       if (isReadable(segment, slot, compactRevision)) kept.push(place);
+      else if (segment.refAt(slot) !== 0) keyspace.values.release(segment.refAt(slot));
+      // Only a deletion is both unreadable and the newest change of its key.
       else if (segment.isNewestAt(slot, Infinity)) keyspace.forget(segment.keyAt(slot));
     }
     if (kept.length === 0) return log.replace(this.next, 1, undefined);
@@ -84,6 +90,10 @@ export class Sweeper {
       log.replace(this.next - 1, 2, segmentOf([...placesOf(before), ...kept]));
     } else log.replace(this.next++, 1, segmentOf(kept));
   }
+}
+
+function isWorthwhile({ superseded, supersededBytes, count, footprint }: Segment): boolean {
+  return superseded * WORTHWHILE >= count || supersededBytes * WORTHWHILE >= footprint;
 }
 
 function placesOf(segment: Segment): readonly Place[] {
@@ -108,7 +118,7 @@ function segmentOf(places: readonly Place[]): Segment {
 function byteLengthOf(places: readonly Place[]): number {
   let bytes = 0;
   for (const { segment, slot } of places) {
-    bytes += segment.keyLengthAt(slot) + segment.valueLengthAt(slot);
+    bytes += segment.keyLengthAt(slot) + segment.smallLengthAt(slot);
   }
   return bytes;
 }

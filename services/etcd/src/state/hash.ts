@@ -10,7 +10,8 @@ import { writeRevision, writeStoredPair } from "./backend-pairs.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { isPut, type Place } from "./log.ts";
-import { STEP_COST } from "./segment.ts";
+import type { Segment } from "./segment.ts";
+import { isPause, type Pause, walk } from "./walk.ts";
 
 export interface HashResult {
   readonly type: "hash";
@@ -28,42 +29,32 @@ export interface HashResult {
 export function* hashInSteps(
   keyspace: Keyspace,
   upTo: number,
-): Generator<undefined, HashResult | Failure> {
-  const { revision, compactRevision, log } = keyspace;
+): Generator<Pause, HashResult | Failure> {
+  const { revision, compactRevision } = keyspace;
   if (upTo > 0 && upTo <= compactRevision) return FAILURES.compacted;
   if (upTo > revision) return FAILURES.futureRevision;
   const hashRevision = upTo > 0 ? upTo : revision;
   const writer = new Writer();
   writeBinary(writer, "key");
   let hash = crc32c(writer.view());
-  const keep = anyLiving(keyspace, hashRevision);
-  // History stays until the last step.
-  keyspace.pins++;
+  // etcd omits changes that a compaction at the hashed revision would remove, unless it would remove all.
+  const keptAt = anyLiving(keyspace, hashRevision) ? hashRevision : compactRevision;
+  const isHashed = (segment: Segment, slot: number): boolean =>
+    segment.modAt(slot) > compactRevision ||
+    (segment.versionAt(slot) !== 0 && segment.isNewestAt(slot, keptAt));
+  const hold = keyspace.hold();
   try {
-    for (const segment of log.segments) {
-      let cost = 0;
-      for (let slot = 0; slot < segment.count; slot++) {
-        const mod = segment.modAt(slot);
-        if (mod > hashRevision) break;
-        if (mod <= compactRevision) {
-          if (segment.versionAt(slot) === 0) continue;
-          // etcd omits changes that a compaction at the hashed revision would remove, unless it would
-          // remove all.
-          const at = keep ? hashRevision : compactRevision;
-          if (!segment.isNewestAt(slot, at)) continue;
-        }
-        writer.length = 0;
-        writeBackendPair(writer, keyspace, { segment, slot });
-        hash = crc32c(writer.bytes, 0, writer.length, hash);
-        cost += segment.readCostAt(slot);
-        if (cost < STEP_COST) continue;
-        cost = 0;
-        yield;
+    for (const step of walk(keyspace, hashRevision, isHashed)) {
+      if (isPause(step)) {
+        yield step;
+        continue;
       }
-      yield;
+      writer.length = 0;
+      writeBackendPair(writer, keyspace, step);
+      hash = crc32c(writer.bytes, 0, writer.length, hash);
     }
   } finally {
-    keyspace.pins--;
+    hold.end();
   }
   return { type: "hash", revision, hashRevision, compactRevision, hash };
 }

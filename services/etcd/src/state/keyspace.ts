@@ -4,7 +4,10 @@
  *
  * All changes of one command have the same revision, which {@link Keyspace.commit} makes the
  * current one. A log has all changes. A table finds the newest change of a key, and a tree ranges of keys.
+ * Large values are on disk.
  */
+
+import { type Hold, LARGE_VALUE_BYTES, Values } from "@quorate/consensus";
 
 import { type Binary } from "../wire/binary.ts";
 import { type KeyValue } from "../wire/kv.ts";
@@ -30,6 +33,8 @@ export class Keyspace {
   /** Number of changes in the current command. */
   changes = 0;
   readonly log: ChangeLog = new ChangeLog();
+  /** The values of more than `LARGE_VALUE_BYTES`, of all changes in the log. */
+  readonly values: Values = new Values();
   /** All keys with a change in the log. */
   readonly keys: KeyTable = new KeyTable(this.log);
   /** The same, in order. */
@@ -111,7 +116,7 @@ export class Keyspace {
   }
 
   /**
-   * Appends a change to the log and updates all derived state but {@link history}. Also used to restore snapshots.
+   * Appends a change to the log and updates all derived state but {@link history}. Also used for snapshots of earlier builds.
    * @returns the hash of the change.
    */
   record(change: Change): number {
@@ -119,7 +124,44 @@ export class Keyspace {
     return this.recordAfter(change, id, this.newestOf(id));
   }
 
-  /** The key-value pair at a position of the log. */
+  /** Keeps all changes and their values readable, also after another state has been installed. */
+  hold(): Hold {
+    const values = this.values.hold();
+    let pins = 1;
+    this.pins++;
+    return {
+      end: () => {
+        this.pins -= pins;
+        pins = 0;
+        values.end();
+      },
+    };
+  }
+
+  /** Loads the large values of these changes without blocking. Undefined if there is nothing to wait for. */
+  readAhead(places: readonly Place[]): Promise<void> | undefined {
+    const refs = places.map(({ segment, slot }) => segment.refAt(slot)).filter((ref) => ref !== 0);
+    return refs.length === 0 ? undefined : this.values.prefetch(refs);
+  }
+
+  /**
+   * Adds keys of a snapshot, after its changes.
+   * @param keys - A leaf of the tree: keys in order, after all others, with their newest changes.
+   */
+  index(keys: readonly { readonly key: Binary; readonly newest: Place }[]): void {
+    let live = 0;
+    const ids = keys.map(({ key, newest }) => {
+      if (isPut(newest)) live++;
+      this.noteNewest(key, newest);
+      return this.keys.add(key, newest.segment.sequenceAt(newest.slot));
+    });
+    this.tree.appendLeaf(ids, keys[0]!.key, live);
+  }
+
+  /**
+   * The key-value pair at a position of the log. A large value is read from the disk.
+   * @throws ValueLost
+   */
   keyValueAt(place: Place, keysOnly: boolean = false): KeyValue {
     const { segment, slot } = place;
     return {
@@ -127,7 +169,7 @@ export class Keyspace {
       createRevision: segment.createAt(slot),
       modRevision: segment.modAt(slot),
       version: segment.versionAt(slot),
-      value: keysOnly ? EMPTY : segment.valueAt(slot),
+      value: keysOnly ? EMPTY : this.valueAt(place),
       lease: segment.leaseAt(slot),
     };
   }
@@ -151,30 +193,40 @@ export class Keyspace {
     this.keys.remove(this.keys.find(key)!);
   }
 
+  private valueAt({ segment, slot }: Place): Uint8Array {
+    const ref = segment.refAt(slot);
+    return ref === 0 ? segment.smallValueAt(slot) : this.values.read(ref);
+  }
+
   private newestOf(id: KeyId | undefined): Place | undefined {
     return id === undefined ? undefined : this.keys.newestOf(id);
   }
 
   /** As {@link record}, with the id and the last change of the key, if it has any. */
   private recordAfter(change: Change, id: KeyId | undefined, last: Place | undefined): number {
-    const { key, version, create, lease } = change;
+    const { key, version, value } = change;
     const hash = hashChange(change);
     const wasLive = last !== undefined && isPut(last);
     if (wasLive) this.noteGone(key, last);
-    const { segment, slot } = this.log.append(change, hash, last);
-    const sequence = segment.sequenceAt(slot);
+    const ref = value.length > LARGE_VALUE_BYTES ? this.values.append(value) : 0;
+    const place = this.log.append(change, hash, last, ref);
+    const sequence = place.segment.sequenceAt(place.slot);
     const isLive = version > 0;
     if (id === undefined) this.tree.insert(key, this.keys.add(key, sequence), isLive);
     else {
       this.keys.update(id, sequence);
       if (isLive !== wasLive) this.tree.enliven(key, isLive ? 1 : -1);
     }
-    if (isLive) {
-      this.liveHash = (this.liveHash + hash) | 0;
-      this.liveBytes += key.length + change.value.length;
-      if (lease !== "") this.leases.attach(lease, key, create);
-    }
+    this.noteNewest(key, place);
     return hash;
+  }
+
+  private noteNewest(key: Binary, { segment, slot }: Place): void {
+    if (segment.versionAt(slot) === 0) return;
+    this.liveHash = (this.liveHash + segment.hashAt(slot)) | 0;
+    this.liveBytes += key.length + segment.valueLengthAt(slot);
+    const lease = segment.leaseAt(slot);
+    if (lease !== "") this.leases.attach(lease, key, segment.createAt(slot));
   }
 
   private noteGone(key: Binary, { segment, slot }: Place): void {

@@ -7,6 +7,7 @@
  * an old version of a key takes O(log versions) steps.
  */
 
+import type { ValueRef } from "@quorate/consensus";
 import { invariant } from "@quorate/kernel";
 
 import { type Binary } from "../wire/binary.ts";
@@ -26,6 +27,8 @@ export function isPut({ segment, slot }: Place): boolean {
 export class ChangeLog {
   /** Segments in revision order. */
   readonly segments: Segment[] = [];
+  /** Size of the large values of all changes. */
+  storedBytes = 0;
   /** Segments by sequence number / `SEGMENT_SLOTS`. Merged segments occur several times. */
   private readonly directory: Map<number, Segment> = new Map();
   /** The segment to which changes are appended. */
@@ -38,12 +41,21 @@ export class ChangeLog {
   /**
    * Appends a change.
    * @param last - The last change to the same key.
+   * @param ref - That of the value, if it is large; else 0.
    */
-  append(change: Change, hash: number, last: Place | undefined): Place {
+  append(change: Change, hash: number, last: Place | undefined, ref: ValueRef): Place {
     const ancestry = last && this.ancestryAfter(last);
     if (last !== undefined) this.supersede(last, change.revision);
-    const segment = this.tailFor(change.key.length + change.value.length);
-    return { segment, slot: segment.append(change, hash, ancestry) };
+    const stored = ref === 0 ? 0 : change.value.length;
+    this.storedBytes += stored;
+    const segment = this.tailFor(change.key.length + change.value.length - stored);
+    return { segment, slot: segment.append(change, hash, ancestry, ref) };
+  }
+
+  /** Appends a full segment of a snapshot. */
+  load(segment: Segment): void {
+    this.replace(this.segments.length, 0, segment);
+    this.nextNumber = Math.floor(segment.sequenceAt(segment.count - 1) / SEGMENT_SLOTS) + 1;
   }
 
   /** The segment for the next change with a key and value of this many bytes. */
@@ -171,6 +183,7 @@ export class ChangeLog {
     const replaced = this.segments.slice(index, index + count);
     for (const each of replaced) {
       if (each !== this.tail) this.fullBytes -= each.footprint;
+      this.storedBytes -= each.storedBytes;
       for (const number of numbersOf(each)) this.directory.delete(number);
     }
     if (replaced.at(-1) === this.tail) this.tail = undefined;
@@ -178,6 +191,7 @@ export class ChangeLog {
     else {
       this.segments.splice(index, count, replacement);
       this.fullBytes += replacement.footprint;
+      this.storedBytes += replacement.storedBytes;
       for (const number of numbersOf(replacement)) this.directory.set(number, replacement);
     }
   }

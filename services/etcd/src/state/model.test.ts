@@ -4,6 +4,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { copyState } from "@quorate/consensus";
 import { Random } from "@quorate/kernel";
 import { bytesOf } from "../wire/binary.ts";
 import {
@@ -277,7 +278,9 @@ class Run {
     const ignoreValue = random.chance(1, 10);
     return {
       key: this.key(),
-      value: bytesOf(ignoreValue ? "" : `v${random.below(1000)}`),
+      value: bytesOf(
+        ignoreValue ? "" : `v${random.below(1000)}`.repeat(random.chance(1, 3) ? 200 : 1),
+      ),
       lease: random.chance(1, 4) ? LEASES[random.below(LEASES.length)]! : "",
       prevKv: random.chance(1, 2),
       ignoreValue,
@@ -368,12 +371,8 @@ class Run {
 
   /** Replaces the replica by one that was restored from a snapshot. */
   private restore(): void {
-    const source = this.store.snapshot();
     const replica = new EtcdStore();
-    const sink = replica.receive();
-    for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
-    source.close();
-    replica.install(sink);
+    copyState(this.store, replica);
     assert.equal(replica.digest(), this.store.digest());
     assert.deepEqual(replica.hashKv(), this.store.hashKv());
     this.replica = replica;

@@ -1,5 +1,6 @@
 /** Short functions that create requests and commands for tests. */
 
+import { receiveWithValues, snapshotWithValues } from "@quorate/consensus";
 import { binaryOf, bytesOf } from "../wire/binary.ts";
 import {
   COMPARE_TARGET,
@@ -175,7 +176,7 @@ export function refusal(result: { readonly type: string }): string {
 
 /** All pieces of a snapshot. */
 export function snapshotOf(store: EtcdStore): Uint8Array[] {
-  const source = store.snapshot();
+  const source = snapshotWithValues(store);
   const pieces: Uint8Array[] = [];
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);
   source.close();
@@ -184,9 +185,9 @@ export function snapshotOf(store: EtcdStore): Uint8Array[] {
 
 export function restored(pieces: readonly Uint8Array[]): EtcdStore {
   const store = new EtcdStore();
-  const sink = store.receive();
+  const sink = receiveWithValues(store);
   for (const piece of pieces) sink.write(piece);
-  sink.finish?.();
-  store.install(sink);
+  sink.finish();
+  store.install(sink.machine);
   return store;
 }

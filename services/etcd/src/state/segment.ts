@@ -1,6 +1,6 @@
 /**
- * A segment of the change log: up to 1024 changes in revision order. The keys and values of all changes are in one
- * buffer, their numbers in typed arrays.
+ * A segment of the change log: up to 1024 changes in revision order. The keys and small values of all changes are in one
+ * buffer, their numbers in typed arrays. Of a large value it has the reference and the length.
  *
  * One JavaScript object and one `Uint8Array` per change would take about 250 bytes and slow down the garbage collector.
  * The first change to a key takes 24 bytes besides key and value. As soon as one key in the segment has an earlier or a
@@ -11,7 +11,8 @@
  * remaining ones.
  */
 
-import { uint, type Writer } from "@quorate/kernel";
+import type { ValueRef } from "@quorate/consensus";
+import { demand } from "@quorate/kernel";
 
 import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 
@@ -21,6 +22,8 @@ export const SEGMENT_SLOTS = 1024;
 export const SEGMENT_BYTES = 262_144;
 /** A step of a long read ends when its changes have this {@link Segment.readCostAt}. */
 export const STEP_COST: number = 1 << 20;
+/** What an access to the disk adds to that cost. */
+const DISK_COST = STEP_COST / 16;
 
 /** Columns of `numbers`: number in the revision, end of the key and end of the value in `bytes`, and hash. */
 const NUMBERS = 4;
@@ -37,6 +40,23 @@ const PREVIOUS = 2;
 const JUMP = 3;
 const DEPTH = 4;
 const UNTIL = 5;
+
+/** Columns of `stored`. */
+const STORED = 2;
+const REF = 0;
+const LENGTH = 1;
+
+/** The content of a segment; see its fields. */
+export interface Columns {
+  readonly first: number;
+  readonly sequences: Float64Array | undefined;
+  readonly revisions: Float64Array;
+  readonly numbers: Uint32Array;
+  readonly history: Float64Array | undefined;
+  readonly stored: Float64Array | undefined;
+  readonly leases: readonly { readonly slot: number; readonly id: string }[];
+  readonly bytes: Uint8Array;
+}
 
 /** A change to a key. */
 export interface Change {
@@ -70,13 +90,18 @@ export class Segment {
   count = 0;
   /** Number of slots with a deletion, or with a later change to the same key. */
   superseded = 0;
+  /** Size of the large values of all slots, and of the superseded ones. */
+  storedBytes = 0;
+  supersededBytes = 0;
   /** Sequence numbers by slot, ascending; `undefined` while the segment is dense. */
   sequences: number[] | undefined;
   private revisions: Float64Array;
   private numbers: Uint32Array;
   /** `undefined` while each slot has the only change to its key, which is a put. */
   private history: Float64Array | undefined;
-  /** The key and the value of each slot, one after the other. */
+  /** `undefined` while no slot has a large value. */
+  private stored: Float64Array | undefined;
+  /** The key and the small value of each slot, one after the other. */
   private bytes: Buffer;
   /** The leases of puts by slot. Slots without a lease may be missing. */
   private readonly leases: string[] = [];
@@ -86,6 +111,65 @@ export class Segment {
     this.revisions = new Float64Array(slots);
     this.numbers = new Uint32Array(slots * NUMBERS);
     this.bytes = Buffer.alloc(byteLength);
+  }
+
+  /**
+   * A full segment that keeps these arrays.
+   * @throws MalformedInput if they do not fit together.
+   */
+  static of(columns: Columns): Segment {
+    const { first, sequences, revisions, numbers, history, stored, leases, bytes } = columns;
+    const count = revisions.length;
+    const fits = (column: { length: number } | undefined, width: number): boolean =>
+      column === undefined || column.length === count * width;
+    demand(
+      count > 0 && count <= SEGMENT_SLOTS && first % SEGMENT_SLOTS === 0,
+      "an impossible segment",
+    );
+    demand(
+      fits(sequences, 1) &&
+        fits(numbers, NUMBERS) &&
+        fits(history, HISTORY) &&
+        fits(stored, STORED),
+      "the columns of a segment have one length",
+    );
+    const segment = new Segment(first, 0, 0);
+    segment.count = count;
+    segment.sequences = sequences && Array.from(sequences);
+    segment.revisions = revisions;
+    segment.numbers = numbers;
+    segment.history = history;
+    segment.stored = stored;
+    segment.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (const { slot, id } of leases) segment.leases[slot] = id;
+    demand(segment.byteLength === bytes.length, "a segment has its keys and values");
+    for (let slot = 0; slot < count; slot++) {
+      const earlier = Math.max(segment.previousAt(slot), segment.jumpAt(slot));
+      const hasLengths = segment.keyLengthAt(slot) >= 0 && segment.smallLengthAt(slot) >= 0;
+      demand(hasLengths && earlier < segment.sequenceAt(slot), "an impossible change");
+      segment.tally(slot);
+    }
+    return segment;
+  }
+
+  /** The content as it was at a revision, which is not before that of the first slot. Valid until the next change. */
+  columnsAt(revision: number): Columns {
+    let { count } = this;
+    while (this.modAt(count - 1) > revision) count--;
+    const history = this.history?.slice(0, count * HISTORY);
+    for (let at = UNTIL; history !== undefined && at < history.length; at += HISTORY) {
+      if (history[at]! > revision) history[at] = 0;
+    }
+    return {
+      first: this.first,
+      sequences: this.sequences && Float64Array.from(this.sequences).subarray(0, count),
+      revisions: this.revisions.subarray(0, count),
+      numbers: this.numbers.subarray(0, count * NUMBERS),
+      history,
+      stored: this.stored?.subarray(0, count * STORED),
+      leases: this.leases.flatMap((id, slot) => (slot < count ? [{ slot, id }] : [])),
+      bytes: this.bytes.subarray(0, this.startOf(count)),
+    };
   }
 
   /** The slot of a sequence number, or -1 if its change has been removed. */
@@ -152,6 +236,7 @@ export class Segment {
     const history = this.openHistory();
     history[slot * HISTORY + UNTIL] = revision;
     if (history[slot * HISTORY + VERSION] !== 0) this.superseded++;
+    this.supersededBytes += this.storedLengthAt(slot);
   }
 
   hashAt(slot: number): number {
@@ -170,15 +255,6 @@ export class Segment {
     return this.numbers[slot * NUMBERS + KEY_END]! - this.startOf(slot);
   }
 
-  /** Writes the length and the bytes of a key, without creating a string. */
-  writeKey(slot: number, writer: Writer): void {
-    const start = this.startOf(slot);
-    const length = this.keyLengthAt(slot);
-    uint.write(writer, length);
-    writer.reserve(length);
-    for (let at = 0; at < length; at++) writer.bytes[writer.length++] = this.bytes[start + at]!;
-  }
-
   /** Compares the key of a slot with another one, without creating a string: negative, 0 or positive. */
   compareKey(slot: number, key: Binary): number {
     const { bytes } = this;
@@ -193,30 +269,46 @@ export class Segment {
   }
 
   valueLengthAt(slot: number): number {
+    return this.smallLengthAt(slot) + this.storedLengthAt(slot);
+  }
+
+  /** The reference of a large value; 0 for a small one. */
+  refAt(slot: number): ValueRef {
+    return this.stored === undefined ? 0 : this.stored[slot * STORED + REF]!;
+  }
+
+  /** The length of a large value; 0 for a small one. */
+  private storedLengthAt(slot: number): number {
+    return this.stored === undefined ? 0 : this.stored[slot * STORED + LENGTH]!;
+  }
+
+  /** The length of a small value; 0 for a large one. */
+  smallLengthAt(slot: number): number {
     return this.numbers[slot * NUMBERS + END]! - this.numbers[slot * NUMBERS + KEY_END]!;
   }
 
   /** The work of reading the key and the value of a slot, in bytes. */
   readCostAt(slot: number): number {
-    return this.keyLengthAt(slot) + this.valueLengthAt(slot);
+    const access = this.refAt(slot) === 0 ? 0 : DISK_COST;
+    return this.keyLengthAt(slot) + this.valueLengthAt(slot) + access;
   }
 
-  /** The value of a slot, as a view that stays valid, since buffers are never reused. */
-  valueAt(slot: number): Uint8Array {
+  /** A small value, as a view that stays valid, since buffers are never reused. */
+  smallValueAt(slot: number): Uint8Array {
     const { buffer, byteOffset } = this.bytes;
     const start = byteOffset + this.numbers[slot * NUMBERS + KEY_END]!;
-    return new Uint8Array(buffer, start, this.valueLengthAt(slot));
+    return new Uint8Array(buffer, start, this.smallLengthAt(slot));
   }
 
-  /** Size of all keys and values in bytes. */
+  /** Size of all keys and small values in bytes. */
   get byteLength(): number {
     return this.startOf(this.count);
   }
 
   /** Memory used in bytes. */
   get footprint(): number {
-    const { bytes, revisions, numbers, history, leases } = this;
-    const wide = revisions.length + (history?.length ?? 0) + leases.length;
+    const { bytes, revisions, numbers, history, stored, leases } = this;
+    const wide = revisions.length + (history?.length ?? 0) + (stored?.length ?? 0) + leases.length;
     return bytes.length + 8 * wide + 4 * numbers.length;
   }
 
@@ -228,17 +320,19 @@ export class Segment {
   /**
    * Appends a change.
    * @param ancestry - `undefined` for the first change to the key.
+   * @param ref - That of the value, if it is large; else 0.
    * @returns the slot.
    */
-  append(change: Change, hash: number, ancestry: Ancestry | undefined): number {
+  append(change: Change, hash: number, ancestry: Ancestry | undefined, ref: ValueRef): number {
     const { key, revision, create, version, lease, value } = change;
     const slot = this.count;
     const start = this.byteLength;
     const keyEnd = start + key.length;
-    const end = keyEnd + value.length;
+    const end = ref === 0 ? keyEnd + value.length : keyEnd;
     this.makeRoom(slot, end);
     copyBinary(key, this.bytes, start);
-    this.bytes.set(value, keyEnd);
+    if (ref === 0) this.bytes.set(value, keyEnd);
+    else this.store(slot, ref, value.length);
     this.revisions[slot] = revision;
     const { numbers } = this;
     const row = slot * NUMBERS;
@@ -255,7 +349,7 @@ export class Segment {
       history[at + JUMP] = ancestry?.jump ?? 0;
       history[at + DEPTH] = ancestry?.depth ?? 0;
     }
-    if (version === 0) this.superseded++;
+    this.tally(slot);
     if (lease !== "") this.leases[slot] = lease;
     this.count = slot + 1;
     return slot;
@@ -280,7 +374,8 @@ export class Segment {
     if (lease !== "") this.leases[at] = lease;
     this.sequences ??= [];
     this.sequences.push(from.sequenceAt(slot));
-    if (from.versionAt(slot) === 0 || !from.isNewestAt(slot, Infinity)) this.superseded++;
+    if (from.refAt(slot) !== 0) this.store(at, from.refAt(slot), from.storedLengthAt(slot));
+    this.tally(at);
     this.count = at + 1;
   }
 
@@ -289,6 +384,20 @@ export class Segment {
     const { byteLength, count } = this;
     if (byteLength < this.bytes.length * 0.9) this.bytes = copyOf(this.bytes, byteLength);
     if (count < this.revisions.length * 0.9) this.resize(count);
+  }
+
+  private store(slot: number, ref: ValueRef, length: number): void {
+    this.stored ??= new Float64Array(this.revisions.length * STORED);
+    this.stored[slot * STORED + REF] = ref;
+    this.stored[slot * STORED + LENGTH] = length;
+  }
+
+  /** Adds a new slot to the totals. */
+  private tally(slot: number): void {
+    this.storedBytes += this.storedLengthAt(slot);
+    if (this.versionAt(slot) !== 0 && this.isNewestAt(slot, Infinity)) return;
+    this.superseded++;
+    this.supersededBytes += this.storedLengthAt(slot);
   }
 
   private makeRoom(slot: number, byteLength: number): void {
@@ -301,8 +410,8 @@ export class Segment {
   private resize(slots: number): void {
     this.revisions = resized(this.revisions, new Float64Array(slots));
     this.numbers = resized(this.numbers, new Uint32Array(slots * NUMBERS));
-    if (this.history === undefined) return;
-    this.history = resized(this.history, new Float64Array(slots * HISTORY));
+    this.stored &&= resized(this.stored, new Float64Array(slots * STORED));
+    this.history &&= resized(this.history, new Float64Array(slots * HISTORY));
   }
 
   private openHistory(): Float64Array {

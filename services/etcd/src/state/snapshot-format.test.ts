@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { snapshotWithValues } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 import {
   compact,
@@ -14,12 +15,34 @@ import {
 } from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 
+/** The snapshot without large values, which a checkpoint contains. */
+function rowsOf(store: EtcdStore): Buffer {
+  const source = store.snapshot();
+  const pieces: Uint8Array[] = [];
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);
+  source.close();
+  return Buffer.concat(pieces);
+}
+
+function fromRows(pieces: readonly Uint8Array[]): EtcdStore {
+  const store = new EtcdStore();
+  const sink = store.receive();
+  for (const piece of pieces) sink.write(piece);
+  sink.finish?.();
+  store.install(sink);
+  return store;
+}
+
 function busy(): EtcdStore {
   const store = new EtcdStore();
   run(store, grant("a1", 30), grant("a2", 40), revoke("a2"));
   for (let i = 0; i < 3000; i++) {
     const lease = i % 7 === 0 ? "a1" : "";
-    store.apply(i % 5 === 4 ? remove(`k${(i * 7) % 50}`) : put(`k${i % 50}`, `v${i}`, { lease }));
+    store.apply(
+      i % 5 === 4
+        ? remove(`k${(i * 7) % 50}`)
+        : put(`k${i % 50}`, `v${i}`.repeat(i % 11 === 0 ? 200 : 1), { lease }),
+    );
   }
   run(store, compact(1500));
   return store;
@@ -57,13 +80,20 @@ test("a snapshot restores history and leases", () => {
 test("a snapshot contains the state at its start, whatever changes while it is read", () => {
   const store = busy();
   const expected = snapshotOf(store);
-  const source = store.snapshot();
+  const source = snapshotWithValues(store);
   const pieces = [source.next()!];
-  run(store, put("new", "x"), revoke("a1"), remove("\0", "\0"), compact(store.revision));
+  run(
+    store,
+    put("k1", "x".repeat(999)),
+    put("new", "x"),
+    revoke("a1"),
+    remove("\0", "\0"),
+    compact(store.revision),
+  );
   store.sweep(Infinity);
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece);
   source.close();
-  assert.deepEqual(restored(pieces).digest(), restored(expected).digest());
+  assert.deepEqual(pieces, expected);
   assert.ok(store.sweep(Infinity));
   assert.equal(restored(snapshotOf(store)).digest(), store.digest());
 });
@@ -80,9 +110,9 @@ test("nothing is removed from the log while a snapshot is open", () => {
   assert.ok(store.sizes().total < before);
 });
 
-test("chunks have 1 byte to 256 KiB, also with larger values", () => {
+test("chunks have 1 byte to 256 KiB, also with larger keys", () => {
   const store = new EtcdStore();
-  run(store, put("a", "x".repeat(1_000_000)), put("b", "y"));
+  run(store, put("x".repeat(1_000_000), "a"), put("b", "y"));
   const pieces = snapshotOf(store);
   for (const { length } of pieces) assert.ok(length > 0 && length <= 262_144);
   assert.equal(restored(pieces).digest(), store.digest());
@@ -90,15 +120,15 @@ test("chunks have 1 byte to 256 KiB, also with larger values", () => {
 
 test("a snapshot can arrive in chunks of any size", () => {
   const store = busy();
-  const whole = Buffer.concat(snapshotOf(store));
+  const whole = rowsOf(store);
   const pieces: Uint8Array[] = [];
   for (let at = 0; at < whole.length; at += 7) pieces.push(whole.subarray(at, at + 7));
-  assert.equal(restored(pieces).digest(), store.digest());
+  assert.equal(fromRows(pieces).digest(), store.digest());
 });
 
 test("a truncated, altered or extended snapshot is not installed", () => {
   const store = busy();
-  const whole = Buffer.concat(snapshotOf(store));
+  const whole = rowsOf(store);
   const before = new EtcdStore();
   run(before, put("mine"));
   const refused = (bytes: Uint8Array): void => {
@@ -112,7 +142,7 @@ test("a truncated, altered or extended snapshot is not installed", () => {
   };
   refused(whole.subarray(0, whole.length - 1));
   refused(Buffer.concat([whole, whole]));
-  for (let at = 0; at < whole.length; at += 997) {
+  for (let at = 0; at < whole.length; at += 199) {
     const altered = Buffer.from(whole);
     altered[at]! ^= 0x55;
     refused(altered);
@@ -137,9 +167,26 @@ test("the format of snapshots on disk does not change", () => {
   const store = new EtcdStore();
   run(store, grant("a1", 30), put("k", "old"), put("k", "new", { lease: "a1" }));
   run(store, put("gone"), remove("gone"), compact(3));
-  const written =
+  const written = "NEW";
+  assert.equal(rowsOf(store).toString("hex"), written);
+  assert.equal(fromRows([Buffer.from(written, "hex")]).digest(), store.digest());
+  const ofEarlierBuilds =
     "09000000010105049abadce00e0700000002010261311e000e00000003000300016b02020261316e65770c0000000300040004676f6e6504010009" +
     "0000000301050004676f6e650f0000000403a0f6bba2aca3c70b90b7b49108";
-  assert.equal(Buffer.concat(snapshotOf(store)).toString("hex"), written);
-  assert.equal(restored([Buffer.from(written, "hex")]).digest(), store.digest());
+  assert.equal(fromRows([Buffer.from(ofEarlierBuilds, "hex")]).digest(), store.digest());
+});
+
+test("a restored tree of several levels counts, adds and removes keys", () => {
+  const store = new EtcdStore();
+  const keyOf = (i: number): string => `k${(i * 7919) % 10_000}`;
+  for (let i = 0; i < 10_000; i++) store.apply(put(keyOf(i), "v"));
+  run(store, remove("k2", "k3"));
+  const copy = restored(snapshotOf(store));
+  for (const each of [store, copy]) {
+    run(each, put("k25x"), remove("k7", "k75"), put("last"), compact(each.revision + 3));
+    each.sweep(Infinity);
+  }
+  assert.deepEqual(listed(copy), listed(store));
+  const range = { key: "k1234", rangeEnd: "k89" };
+  assert.equal(copy.countOf(range), store.countOf(range));
 });

@@ -1,13 +1,14 @@
 /**
- * Snapshots of a store: its log up to a revision, without what compaction has made unreadable, and
- * its leases. Opening one copies nothing, since the log is append-only and nothing is removed while
- * a snapshot is open.
+ * Snapshots of a store: its leases, the segments of its log up to a revision, and the order of its keys. So reading one
+ * searches nothing and hashes no value. Opening one copies nothing, since the log is append-only and nothing is removed
+ * while a snapshot is open. Large values are not part of it: the replica adds them for other members.
  */
 
-import { PADDING, type RowSink, type RowSource } from "@quorate/consensus";
+import { PADDING, type RowSink, type RowSource, type Values } from "@quorate/consensus";
 import {
   type Codec,
   decode,
+  demand,
   list,
   MalformedInput,
   type Reader,
@@ -17,21 +18,31 @@ import {
   type Writer,
 } from "@quorate/kernel";
 
-import { binaryOf } from "../wire/binary.ts";
+import { type Binary, binaryOf } from "../wire/binary.ts";
 import { type Alarm, alarmsCodec } from "./alarms.ts";
 import { type AuthState, authStateCodec } from "./auth/auth-table.ts";
-import { isReadable } from "./compaction.ts";
 import { Keyspace } from "./keyspace.ts";
 import { type Lease } from "./leases.ts";
 import { preparedCodec, type PreparedWork } from "./prepared.ts";
+import { Segment } from "./segment.ts";
+import { columnsCodec, float64s } from "./segment-format.ts";
+import { LEAF_KEYS } from "./tree.ts";
 
 const FORMAT = 1;
-/** Kinds of rows. Stored on disks: append, never renumber. */
-const KIND = { leases: 2, change: 3, prepared: 5, auth: 6, alarms: 7 } as const;
+/** Kinds of rows. Stored on disks: append, never renumber. Only earlier builds write `change`. */
+const KIND = {
+  leases: 2,
+  change: 3,
+  prepared: 5,
+  auth: 6,
+  alarms: 7,
+  segment: 8,
+  keys: 9,
+} as const;
 const DELETED = 1;
 
-/** Maximum number of unreadable changes to skip in one step. */
-const EXAMINED_CHANGES = 8192;
+/** Number of keys that are examined for one row. */
+const KEYS_PER_ROW = 64 * LEAF_KEYS;
 const LEASES_PER_ROW = 1000;
 
 interface Header {
@@ -59,7 +70,7 @@ interface Totals {
 
 const totalsCodec: Codec<Totals> = struct<Totals>({ changes: uint, digest: uint });
 
-/** Writes the leases of a store, then prepared transactions, then users and roles, then the changes in order. */
+/** Writes the leases of a store, then prepared transactions, then users and roles, then the segments, then the keys. */
 export class KeyspaceRows implements RowSource {
   readonly format: number = FORMAT;
   private readonly keyspace: Keyspace;
@@ -73,12 +84,10 @@ export class KeyspaceRows implements RowSource {
   private alarms: readonly Alarm[];
   private readonly digest: number;
   private nextLease = 0;
-  /** Position of the next change: segment of the log, and slot in it. */
-  private segment = 0;
-  private slot = 0;
+  private nextSegment = 0;
+  /** `undefined` after the last key. */
+  private nextKey: Binary | undefined = "";
   private changes = 0;
-  /** Number of unreadable changes skipped in this step. */
-  private examined = 0;
 
   constructor(keyspace: Keyspace) {
     this.keyspace = keyspace;
@@ -120,38 +129,36 @@ export class KeyspaceRows implements RowSource {
       this.alarms = [];
       return KIND.alarms;
     }
-    for (; this.examined < EXAMINED_CHANGES; this.examined++) {
-      const segment = this.keyspace.log.segments[this.segment];
-      if (segment !== undefined && this.slot === segment.count) {
-        this.segment++;
-        this.slot = 0;
-      } else if (segment === undefined || segment.modAt(this.slot) > this.revision) {
-        return undefined;
-      } else {
-        const slot = this.slot++;
-        if (!isReadable(segment, slot, this.compactRevision)) continue;
-        this.writeChange(writer, slot);
-        return KIND.change;
-      }
+    const segment = this.keyspace.log.segments[this.nextSegment];
+    if (segment !== undefined && segment.modAt(0) <= this.revision) {
+      this.nextSegment++;
+      const columns = segment.columnsAt(this.revision);
+      this.changes += columns.revisions.length;
+      columnsCodec.write(writer, columns);
+      return KIND.segment;
     }
-    this.examined = 0;
-    return PADDING;
+    return this.nextKey === undefined ? undefined : this.writeKeys(writer, this.nextKey);
   }
 
-  private writeChange(writer: Writer, slot: number): void {
-    const segment = this.keyspace.log.segments[this.segment]!;
-    const version = segment.versionAt(slot);
-    writer.byte(version === 0 ? DELETED : 0);
-    uint.write(writer, segment.modAt(slot));
-    uint.write(writer, segment.subAt(slot));
-    segment.writeKey(slot, writer);
-    if (version > 0) {
-      uint.write(writer, segment.createAt(slot));
-      uint.write(writer, version);
-      text.write(writer, segment.leaseAt(slot));
-      writer.raw(segment.valueAt(slot));
-    }
-    this.changes++;
+  /** Writes the sequence numbers of the newest changes of the next keys. */
+  private writeKeys(writer: Writer, from: Binary): number {
+    const { tree, log } = this.keyspace;
+    const sequences = new Float64Array(KEYS_PER_ROW);
+    let [count, examined] = [0, 0];
+    this.nextKey = undefined;
+    tree.scan(from, undefined, (newest) => {
+      if (examined++ === KEYS_PER_ROW) {
+        this.nextKey = newest.segment.keyAt(newest.slot);
+        return false;
+      }
+      const place = log.newestAt(newest, this.revision);
+      if (place !== undefined) sequences[count++] = place.segment.sequenceAt(place.slot);
+      return true;
+    });
+    // Many keys that are later than the snapshot take several steps.
+    if (count === 0) return PADDING;
+    float64s.write(writer, sequences.subarray(0, count));
+    return KIND.keys;
   }
 
   writeEnd(writer: Writer): void {
@@ -169,8 +176,17 @@ export class KeyspaceReader implements RowSink {
   readonly keyspace: Keyspace = new Keyspace();
   private revision = 0;
   private changes = 0;
+  /** Of the last change. */
+  private lastSequence = 0;
   private lastRevision = 0;
   private lastSub = -1;
+  /** Number of changes that are the newest of their key, and not in the index yet. */
+  private unindexed = 0;
+  private lastKey: Binary | undefined;
+
+  get values(): Values {
+    return this.keyspace.values;
+  }
 
   readHeader(reader: Reader): void {
     const { revision, compacted, history } = headerCodec.read(reader);
@@ -180,6 +196,8 @@ export class KeyspaceReader implements RowSink {
   }
 
   readRow(kind: number, reader: Reader): void {
+    if (kind === KIND.segment) return this.readSegment(reader);
+    if (kind === KIND.keys) return this.readKeys(reader);
     if (kind === KIND.change) return this.readChange(reader);
     if (kind === KIND.prepared) {
       // What was decoded refers to bytes that are overwritten later.
@@ -200,17 +218,54 @@ export class KeyspaceReader implements RowSink {
     }
   }
 
-  private readChange(reader: Reader): void {
+  private readSegment(reader: Reader): void {
+    const segment = Segment.of(columnsCodec.read(reader));
+    demand(this.lastKey === undefined, "segments precede keys");
+    for (let slot = 0; slot < segment.count; slot++) {
+      this.noteChange(segment.modAt(slot), segment.subAt(slot));
+      const sequence = segment.sequenceAt(slot);
+      demand(
+        Number.isSafeInteger(sequence) && sequence > this.lastSequence,
+        "sequence numbers ascend",
+      );
+      this.lastSequence = sequence;
+      if (segment.isNewestAt(slot, Infinity)) this.unindexed++;
+    }
+    this.keyspace.log.load(segment);
+  }
+
+  private readKeys(reader: Reader): void {
     const { keyspace } = this;
-    const deleted = reader.byte() === DELETED;
-    const revision = uint.read(reader);
-    const sub = uint.read(reader);
+    const sequences = float64s.read(reader);
+    for (let at = 0; at < sequences.length; at += LEAF_KEYS) {
+      const leaf = Array.from(sequences.subarray(at, at + LEAF_KEYS), (sequence) => {
+        const newest = Number.isInteger(sequence) ? keyspace.log.find(sequence) : undefined;
+        demand(newest?.segment.isNewestAt(newest.slot, Infinity) === true, "a key has a change");
+        const key = newest.segment.keyAt(newest.slot);
+        demand(this.lastKey === undefined || this.lastKey < key, "keys ascend");
+        this.lastKey = key;
+        return { key, newest };
+      });
+      keyspace.index(leaf);
+    }
+    this.unindexed -= sequences.length;
+  }
+
+  private noteChange(revision: number, sub: number): void {
     const isLater =
       revision > this.lastRevision || (revision === this.lastRevision && sub > this.lastSub);
     if (!isLater || revision > this.revision) throw new MalformedInput("changes are out of order");
     this.lastRevision = revision;
     this.lastSub = sub;
     this.changes++;
+  }
+
+  private readChange(reader: Reader): void {
+    const { keyspace } = this;
+    const deleted = reader.byte() === DELETED;
+    const revision = uint.read(reader);
+    const sub = uint.read(reader);
+    this.noteChange(revision, sub);
     const key = binaryOf(reader.take(uint.read(reader)));
     if (deleted) {
       const value = new Uint8Array(0);
@@ -229,7 +284,7 @@ export class KeyspaceReader implements RowSink {
   readEnd(reader: Reader): void {
     const { changes, digest } = totalsCodec.read(reader);
     this.keyspace.revision = this.revision;
-    if (changes !== this.changes || digest !== this.keyspace.digest()) {
+    if (changes !== this.changes || this.unindexed !== 0 || digest !== this.keyspace.digest()) {
       throw new MalformedInput("the rows do not match the totals");
     }
   }

@@ -15,6 +15,8 @@ import {
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type ValueDisk,
+  type Values,
   type Work,
 } from "@quorate/consensus";
 import type { HeldLock } from "@quorate/service";
@@ -67,6 +69,7 @@ import { endPrepared, prepare } from "./preparing.ts";
 import { committedRange, countNow, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
 import { transact } from "./txn.ts";
+import type { Pause } from "./walk.ts";
 
 /** The state of a lease. */
 export interface LeaseInfo {
@@ -116,6 +119,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   /** The first readable revision; -1 if nothing was compacted. */
   get compactRevision(): number {
     return this.keyspace.compactRevision;
+  }
+
+  get values(): Values {
+    return this.keyspace.values;
   }
 
   versionOf(command: Uint8Array): number | undefined {
@@ -245,24 +252,37 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   /** As {@link hashKv}, in steps, between which commands may be applied. */
-  hashInSteps(revision: number): Generator<undefined, HashResult | Failure> {
+  hashInSteps(revision: number): Generator<Pause, HashResult | Failure> {
     return hashInSteps(this.keyspace, revision);
   }
 
-  /** Removes all compacted history, in steps. */
-  *sweepInSteps(): Generator<undefined, void> {
+  /**
+   * Removes compacted history, in steps. Returns false if a reader still needs it.
+   * @param isThorough - Whether to remove it also where that frees little.
+   */
+  *sweepInSteps(isThorough: boolean): Work<boolean> {
+    if (isThorough) this.sweeper.restart(true);
     while (!this.sweep(SWEPT_PER_STEP)) yield;
+    return this.sweeper.idle;
   }
 
   get sizeBytes(): number {
-    return this.sizes().memory;
+    return this.sizes().total - this.keyspace.log.storedBytes;
+  }
+
+  /** {@link StoreSizes.total}, and the free space in the file of values. */
+  get allocatedBytes(): number {
+    const { memory, total } = this.sizes();
+    // The last values may not be in the file yet.
+    return Math.max(total, memory + this.values.sizes().diskBytes);
   }
 
   sizes(): StoreSizes {
     const { tree, keys, leases, log, liveBytes, prepared } = this.keyspace;
     const heap = tree.footprint + leases.footprint + prepared.footprint;
-    const memory = log.footprint + keys.footprint + heap;
-    return { keys: tree.live, leases: leases.size, live: liveBytes, heap, memory, total: memory };
+    const total = log.footprint + keys.footprint + heap + log.storedBytes;
+    const memory = this.values.file === undefined ? total : total - log.storedBytes;
+    return { keys: tree.live, leases: leases.size, live: liveBytes, heap, memory, total };
   }
 
   /**
@@ -297,8 +317,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   /** Replaces the state by that of an etcd's database ({@link readDatabase}). @throws MalformedInput */
-  load(database: BoltSource, secret: string): void {
-    this.replace(readDatabase(database, secret));
+  load(database: BoltSource, secret: string, disk?: ValueDisk): void {
+    this.replace(readDatabase(database, secret, disk));
   }
 
   /** Raises the revision and compacts all history. Only for the state with which a new cluster begins. */

@@ -13,6 +13,8 @@ import { type KeyId, type KeyTable } from "./key-table.ts";
 import { isPut, type Place } from "./log.ts";
 
 const MOST = 64;
+/** Keys in a leaf that was filled in ascending order. */
+export const LEAF_KEYS: number = MOST - 4;
 /** Memory for each key: its id, free places in leaves, and the nodes above. */
 const KEY_BYTES = 16;
 
@@ -60,10 +62,26 @@ export class KeyTree {
 
   /** Adds a key that is not in the tree. */
   insert(key: Binary, id: KeyId, isLive: boolean): void {
-    const { root } = this;
     this.size++;
-    const right = this.insertInto(root, key, id, isLive ? 1 : 0);
+    this.grow(this.insertInto(this.root, key, id, isLive ? 1 : 0));
+  }
+
+  /**
+   * Adds up to {@link LEAF_KEYS} keys in order, which are greater than all others.
+   * @param bound - The first of them.
+   * @param live - How many of them exist.
+   */
+  appendLeaf(ids: KeyId[], bound: Binary, live: number): void {
+    const node: Leaf = { ids, children: undefined, live };
+    if (this.size === 0) this.root = node;
+    else this.grow(appendTo(this.root, { node, bound }));
+    this.size += ids.length;
+  }
+
+  /** Adds a level if the root was split. */
+  private grow(right: Split | undefined): void {
     if (right === undefined) return;
+    const { root } = this;
     this.root = {
       children: [root, right.node],
       bounds: [right.bound],
@@ -149,7 +167,7 @@ export class KeyTree {
 
   /** @param isAscending - The last key was inserted now. Ascending insertions leave full leaves. */
   private splitLeaf(node: Leaf, isAscending: boolean): Split {
-    const ids = node.ids.splice(isAscending ? MOST - 4 : MOST >> 1);
+    const ids = node.ids.splice(isAscending ? LEAF_KEYS : MOST >> 1);
     const live = this.countLive(ids);
     node.live -= live;
     const { segment, slot } = this.keys.newestOf(ids[0]!);
@@ -204,6 +222,17 @@ function childFor(node: Inner, key: Binary): number {
     else high = middle;
   }
   return low;
+}
+
+/** Makes a leaf the last one below `node`, or beside it. */
+function appendTo(node: Node, leaf: Split): Split | undefined {
+  if (node.children === undefined) return leaf;
+  node.live += leaf.node.live;
+  const right = appendTo(node.children.at(-1)!, leaf);
+  if (right === undefined) return undefined;
+  node.children.push(right.node);
+  node.bounds.push(right.bound);
+  return node.children.length > MOST ? splitInner(node) : undefined;
 }
 
 function splitInner(node: Inner): Split {

@@ -1,0 +1,43 @@
+/** Calls that take as long as the store is large. As in etcd, only their client limits their time. */
+
+import { setTimeout as pause } from "node:timers/promises";
+
+import { ValueLost } from "@quorate/consensus";
+import { type ServerCall, Status } from "@quorate/grpc";
+
+import type { EtcdStore } from "../state/store.ts";
+import { inSteps } from "./steps.ts";
+
+/** Time between two attempts while a reader needs compacted history. */
+const RETRY_MS = 50;
+
+/** Calls `respond` after the work, unless the call has ended. */
+export function respondAfter<T>(
+  call: ServerCall,
+  work: Promise<T>,
+  respond: (result: T) => void,
+): void {
+  work
+    .then((result) => (call.done ? undefined : respond(result)))
+    .catch((error: unknown) => abort(call, error));
+}
+
+/** Ends a call after an error. A member that has lost a value fetches the state again, and others can answer meanwhile. */
+export function abort(call: ServerCall, error: unknown): void {
+  const reason = error instanceof Error ? error.message : String(error);
+  call.finish(
+    error instanceof ValueLost ? Status.unavailable : Status.internal,
+    `etcdserver: ${reason}`,
+  );
+}
+
+/** Resolves when compacted history is removed, or the call has ended. See {@link EtcdStore.sweepInSteps}. */
+export async function swept(
+  call: ServerCall,
+  store: EtcdStore,
+  isThorough: boolean,
+): Promise<void> {
+  // oxlint-disable-next-line no-await-in-loop -- the attempts follow each other
+  while (!call.done && !(await inSteps(store.sweepInSteps(isThorough), () => !call.done)))
+    await pause(RETRY_MS);
+}

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { mock, test } from "node:test";
+
+import { compact, listed, put, remove, restored, run, snapshotOf } from "./requests.fixture.ts";
+import { EtcdStore } from "./store.ts";
+import { isPause } from "./walk.ts";
+
+const LARGE = "x".repeat(10_000);
+
+function filled(keys: number): EtcdStore {
+  const store = new EtcdStore();
+  for (let i = 0; i < keys; i++) store.apply(put(`k${i}`, `${i}${LARGE}`));
+  return store;
+}
+
+/** The most values that one step reads. */
+function mostReads(
+  store: EtcdStore,
+  steps: Iterable<Uint8Array | Promise<void> | undefined>,
+): number {
+  const { mock: reads } = mock.method(store.values, "read");
+  let most = 0;
+  for (const step of steps) {
+    most = Math.max(most, reads.callCount());
+    if (isPause(step)) reads.resetCalls();
+  }
+  most = Math.max(most, reads.callCount());
+  reads.restore();
+  return most;
+}
+
+test("the state without its large values is small, and is written without reading them", (t) => {
+  const store = filled(2000);
+  assert.ok(store.sizeBytes < 2000 * 200 && store.sizes().total > 2000 * LARGE.length);
+  const read = t.mock.method(store.values, "read");
+  const source = store.snapshot();
+  let bytes = 0;
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) bytes += piece.length;
+  assert.ok(bytes < 2000 * 100, `${bytes} bytes`);
+  assert.equal(read.mock.callCount(), 0);
+});
+
+test("a compaction releases a large value also among many keys that stay", () => {
+  const store = filled(1000);
+  run(store, put("k500", "small"), put("last"));
+  run(store, compact(store.revision));
+  // The copy has the compacted value, too.
+  for (const each of [restored(snapshotOf(store)), store]) {
+    const before = each.sizes().total;
+    each.sweep(Infinity);
+    for (const _ of each.sweepInSteps(true));
+    assert.equal(each.values.count, 999);
+    assert.ok(each.sizes().total < before);
+    run(each, remove("k", "l"), put("last"), compact(each.revision + 2));
+    each.sweep(Infinity);
+    assert.deepEqual([each.values.count, each.values.sizes().memoryBytes], [0, 0]);
+    assert.ok(each.sizes().total < 100_000);
+  }
+});
+
+test("a few compacted values of a megabyte are released without a defragmentation", () => {
+  const store = filled(1000);
+  run(store, put("huge", LARGE.repeat(100)), put("huge", "small"), put("last"));
+  run(store, compact(store.revision));
+  store.sweep(Infinity);
+  assert.equal(store.values.count, 1000);
+});
+
+test("stores with different references have the same digest, hash and pairs", () => {
+  const [store, other] = [new EtcdStore(), new EtcdStore()];
+  other.values.release(other.values.append(new Uint8Array(1)));
+  for (const each of [store, other]) run(each, put("a", LARGE), put("b", `b${LARGE}`));
+  assert.deepEqual([other.digest(), other.hashKv()], [store.digest(), store.hashKv()]);
+  assert.deepEqual(listed(other), [`a=${LARGE}`, `b=b${LARGE}`]);
+});
+
+test("a hash and a snapshot for etcd read few values in a step, and its plan reads none", () => {
+  const store = filled(500);
+  assert.ok(mostReads(store, store.hashInSteps(0)) <= 16);
+  const database = store.database();
+  assert.equal(mostReads(store, database.plan()), 0);
+  const most = mostReads(store, database.write());
+  assert.ok(most > 0 && most <= 16, `${most} values`);
+});
+
+test("a hash keeps the values that are compacted while it runs", () => {
+  const store = filled(100);
+  const expected = store.hashKv();
+  const steps = store.hashInSteps(0);
+  let step = steps.next();
+  run(store, remove("k", "l"), put("last"), compact(store.revision + 2));
+  for (; step.done !== true; step = steps.next()) store.sweep(Infinity);
+  assert.deepEqual(step.value, expected);
+  store.sweep(Infinity);
+  assert.equal(store.values.count, 0);
+});

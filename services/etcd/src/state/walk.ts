@@ -1,0 +1,46 @@
+/** Reads the whole log in steps, for hashes and for etcd's snapshots. */
+
+import type { Keyspace } from "./keyspace.ts";
+import type { Place } from "./log.ts";
+import { type Segment, STEP_COST } from "./segment.ts";
+
+/** Between two steps of a long read. A promise resolves when the next values have been loaded from the disk. */
+export type Pause = Promise<void> | undefined;
+
+/** Values are loaded in groups of this size. */
+const AHEAD_BYTES = 4 << 20;
+
+export function isPause(step: object | undefined): step is Pause {
+  return step === undefined || step instanceof Promise;
+}
+
+/**
+ * The wanted changes up to a revision, in order. Needs {@link Keyspace.hold}.
+ * @param readsValues - Whether the caller does.
+ */
+export function* walk(
+  keyspace: Keyspace,
+  revision: number,
+  isWanted: (segment: Segment, slot: number) => boolean,
+  readsValues: boolean = true,
+): Generator<Place | Pause, void> {
+  for (const segment of keyspace.log.segments) {
+    for (let slot = 0; slot < segment.count && segment.modAt(slot) <= revision;) {
+      const places: Place[] = [];
+      for (let bytes = 0; bytes < AHEAD_BYTES && slot < segment.count; slot++) {
+        if (segment.modAt(slot) > revision || !isWanted(segment, slot)) continue;
+        places.push({ segment, slot });
+        bytes += segment.valueLengthAt(slot);
+      }
+      yield readsValues ? keyspace.readAhead(places) : undefined;
+      let cost = 0;
+      for (const place of places) {
+        yield place;
+        cost += segment.readCostAt(place.slot);
+        if (cost < STEP_COST) continue;
+        cost = 0;
+        yield undefined;
+      }
+    }
+  }
+}
