@@ -32,6 +32,7 @@ export {
   type PutResult,
   type TxnResult,
 } from "./state/results.ts";
-export { EtcdStore, type LeaseInfo, type StoreSizes } from "./state/store.ts";
+export { type StoreSizes } from "./state/sizes.ts";
+export { EtcdStore, type LeaseInfo } from "./state/store.ts";
 export { type Binary, binaryOf, bytesOf, NO_END, prefixEnd } from "./wire/binary.ts";
 export type { Denials } from "./gateway/operations.ts";

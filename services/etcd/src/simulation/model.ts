@@ -93,7 +93,7 @@ export function pairOf(
 ): Pair {
   const { lease, createRevision, modRevision, version } = kv;
   const key = typeof kv.key === "string" ? kv.key : binaryOf(kv.key);
-  return { key, value: binaryOf(kv.value), lease, createRevision, modRevision, version };
+  return { key, value: binaryOf(kv.value).trimEnd(), lease, createRevision, modRevision, version };
 }
 
 /** Contains every field, so that equal texts mean equal pairs. */

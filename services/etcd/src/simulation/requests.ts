@@ -1,5 +1,7 @@
 /** Converts between the model's transactions and etcd's messages. */
 
+import { LARGE_VALUE_BYTES } from "@quorate/consensus";
+
 import { bytesOf, prefixEnd } from "../wire/binary.ts";
 import { COMPARE_TARGET } from "../wire/kv.ts";
 import {
@@ -29,11 +31,16 @@ export function txnOf({ guard, success, failure }: Transaction): TxnRequestMessa
   return { compare, success: success.map(requestOf), failure: failure.map(requestOf) };
 }
 
+/** About half of the values are large, so that they are on the simulated disk. The model ignores the spaces. */
+function padded(value: string): string {
+  return /[02468]\./.test(value) ? value.padEnd(LARGE_VALUE_BYTES + 1) : value;
+}
+
 function requestOf(operation: Operation): RequestOpMessage {
   const range = rangeOf(operation.key);
   if (operation.type === "put") {
     const { value, lease } = operation;
-    const put = { key: range.key, value: bytesOf(value), lease, prevKv: true };
+    const put = { key: range.key, value: bytesOf(padded(value)), lease, prevKv: true };
     return { request: { type: "requestPut", value: putRequestMessage.create(put) } };
   }
   if (operation.type === "get") {

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
 
+import { copyState, ValueLost } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import fc from "fast-check";
 
 import type { AuthChange } from "../state/auth/auth-changes.ts";
@@ -13,6 +18,7 @@ import { keyValueMessage } from "../wire/kv-messages.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type Row } from "./bolt-writer.ts";
 import { readDatabase } from "./etcd-buckets.ts";
+import { importSnapshot } from "./import.ts";
 
 function sourceOf(file: Uint8Array): BoltSource {
   return { size: file.length, read: (offset, length) => file.subarray(offset, offset + length) };
@@ -222,4 +228,18 @@ test("a damaged database is rejected, and never read forever", () => {
     ),
     { numRuns: 300 },
   );
+});
+
+test("an imported snapshot keeps its large values in its file, and notices if that changes", (t) => {
+  const store = busy();
+  for (let i = 0; i < 50; i++) store.apply(put(`large${i}`, `${i}`.repeat(300 * i)));
+  const database = databaseOf(store);
+  const file = path.join(temporaryDirectory(t), "snapshot.db");
+  fs.writeFileSync(file, Buffer.concat([database, createHash("sha256").update(database).digest()]));
+  const { machine } = importSnapshot(file)!;
+  const copy = new EtcdStore();
+  copyState(machine, copy);
+  assert.deepEqual(copy.hashKv(), store.hashKv());
+  fs.truncateSync(file, 0);
+  for (let ref = 1; ref <= 50; ref++) assert.throws(() => machine.values!.read(ref), ValueLost);
 });

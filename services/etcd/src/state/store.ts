@@ -68,6 +68,7 @@ import { preparedCodec } from "./prepared.ts";
 import { endPrepared, prepare } from "./preparing.ts";
 import { committedRange, countNow, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
+import { allocatedBytes, sizesOf, type StoreSizes } from "./sizes.ts";
 import { transact } from "./txn.ts";
 import type { Pause } from "./walk.ts";
 
@@ -78,21 +79,6 @@ export interface LeaseInfo {
   readonly ttl: number;
   /** Number of renewals. */
   readonly renewals: number;
-}
-
-/** Size of the store: bytes and counts. */
-export interface StoreSizes {
-  /** Number of existing keys. */
-  readonly keys: number;
-  readonly leases: number;
-  /** Size of existing keys and values. */
-  readonly live: number;
-  /** Estimated memory for keys, leases and prepared transactions in the heap of the process. */
-  readonly heap: number;
-  /** Estimated memory for all versions, with `heap`. */
-  readonly memory: number;
-  /** The same, and the values on disk. */
-  readonly total: number;
 }
 
 type Begun = EtcdResult | Slices<EtcdResult>;
@@ -270,19 +256,12 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.sizes().total - this.keyspace.log.storedBytes;
   }
 
-  /** {@link StoreSizes.total}, and the free space in the file of values. */
   get allocatedBytes(): number {
-    const { memory, total } = this.sizes();
-    // The last values may not be in the file yet.
-    return Math.max(total, memory + this.values.sizes().diskBytes);
+    return allocatedBytes(this.keyspace);
   }
 
   sizes(): StoreSizes {
-    const { tree, keys, leases, log, liveBytes, prepared } = this.keyspace;
-    const heap = tree.footprint + leases.footprint + prepared.footprint;
-    const total = log.footprint + keys.footprint + heap + log.storedBytes;
-    const memory = this.values.file === undefined ? total : total - log.storedBytes;
-    return { keys: tree.live, leases: leases.size, live: liveBytes, heap, memory, total };
+    return sizesOf(this.keyspace);
   }
 
   /**
