@@ -19,6 +19,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has discarded its state of {{ $labels.group }} since its start; its log says why"
+      - alert: QuorateBlockRejected
+        expr: quorate_events_total{group="ethereum",type="invalid"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has rejected a block since its start: a validator is faulty, or releases differ"
       - alert: QuorateSettingsDiffer
         expr: quorate_setting_differences > 0
         for: 30m

@@ -59,6 +59,7 @@ const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
     { group: { supportedVersion: 2 } },
     /^versions: etcd has cluster version 1; .* upgrade of n1, n2/,
   ],
+  [{ stats: { ethereum: { blocksRejected: 2 } } }, /^versions: n3 has rejected 2 blocks/],
   [{ differences: ["--max-txn-ops is 1 on n1, but 2 on n3"] }, /^settings: --max-txn-ops is 1/],
   [{ electionMs: 900 }, /^settings: --election-ms is 500 on n1, 500 on n2, 900 on n3/],
   [{ wrongClocksMs: { n2: -599_990 } }, /^clocks: the clock of n2 is 10 min 0 s behind/],

@@ -3,8 +3,8 @@
 import type { NodeReport } from "@quorate/server/client";
 
 import { wrongClocks } from "../status/clocks.ts";
-import { upgradesOf } from "../status/status.ts";
 import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
+import { rejectedBlocks, upgradesOf } from "../status/status.ts";
 import type { Survey } from "../status/survey.ts";
 import { counted, duration, mebibytes } from "../terminal/units.ts";
 
@@ -90,6 +90,9 @@ function versions(seen: Survey, reports: Reports): Result {
     ...upgradesOf(seen),
   ];
   const findings = problems.map((problem) => ({ problem, remedy }));
+  for (const problem of rejectedBlocks(seen)) {
+    findings.push({ problem, remedy: "its log says why: run one release, or remove the proposer" });
+  }
   return { summary: reports[0]?.version ?? "", findings };
 }
 

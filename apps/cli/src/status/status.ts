@@ -163,8 +163,8 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
   verdicts.push(
-    ...[...differences, ...upgradesOf(seen), ...wrongClocks(seen)].map((line) =>
-      paint("yellow", line),
+    ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...wrongClocks(seen)].map(
+      (line) => paint("yellow", line),
     ),
   );
   verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
@@ -180,6 +180,14 @@ export function upgradesOf({ groups, nodes }: Survey): readonly string[] {
     if (behind.length === 0 || behind.length === nodes.length) return [];
     const names = behind.map((node) => node.name).join(", ");
     return `${name} has cluster version ${version}; the next waits for an upgrade of ${names}`;
+  });
+}
+
+/** One line for each node whose execution of a block had another result than that of its proposer. */
+export function rejectedBlocks({ nodes }: Survey): readonly string[] {
+  return nodes.flatMap(({ name, report }) => {
+    const count = report?.stats["ethereum"]?.["blocksRejected"] ?? 0;
+    return count === 0 ? [] : [`${name} has rejected ${counted(count, "block")} as invalid`];
   });
 }
 

@@ -3,6 +3,7 @@ import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
+import { Executor } from "../chain/executor.ts";
 import { call } from "../clients/node.fixture.ts";
 import type { EngineKind } from "./engines.ts";
 import { addressOf } from "./identity.ts";
@@ -34,6 +35,16 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   for (const other of others) assert.deepEqual(other, receipt);
   assert.deepEqual(network.problems, []);
 }
+
+test("a node reports a block whose execution has another result there", async (t) => {
+  const execute = t.mock.method(Executor.prototype, "execute");
+  execute.mock.mockImplementationOnce(() => Promise.resolve({ type: "invalid", reason: "a bug" }));
+  const { running } = await startNetwork(t, { kind: "proof-of-authority" });
+  const counts = () =>
+    [...running.values()].flatMap((n) => n.chain.stats()["blocksRejected"] ?? []);
+  await until("a node reports it", () => Promise.resolve(counts().length > 0), CHAIN_MS);
+  assert.deepEqual(counts(), [1]);
+});
 
 test("clients of a node that restarts at once see none of its earlier blocks as new", async (t) => {
   // With a single validator, no block is replaced.

@@ -100,6 +100,7 @@ export class NetworkNode {
   private readonly gossip: Driver<GossipVocabulary>;
   private readonly createdMs: number;
   private isClosed = false;
+  private blocksRejected = 0;
   private readonly miner: Miner;
   private readonly link: ConsensusLink;
   private endpoint: Endpoint | undefined;
@@ -137,7 +138,10 @@ export class NetworkNode {
       genesis: genesisHash,
       ask: (request) => this.consensus.request(request, () => {}),
       mine: (header, target) => this.miner.search(header, target),
-      onInvalid: (hash, reason) => node.logger.warn({ hash, reason }, "invalid block"),
+      onInvalid: (hash, reason) => {
+        this.blocksRejected++;
+        node.logger.warn({ hash, reason }, "invalid block");
+      },
       onFatal: options.onFatal,
     });
     const shared = {
@@ -257,6 +261,7 @@ export class NetworkNode {
       ),
       finalized: numberOf(chain.finalized),
       transactionsWaiting: pool.size,
+      ...(this.blocksRejected > 0 && { blocksRejected: this.blocksRejected }),
       validators: this.engine.validators.length,
       ...this.powers(),
       subscribers: this.endpoint?.connections ?? 0,
