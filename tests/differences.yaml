@@ -101,7 +101,11 @@ zookeeper:
   - case: the tree takes half of the process's heap
     original: the server runs out of memory, and again after each restart
     source: "3.8.0, `DataTree.java` has no limit"
-    quorate: writes that add data are refused (-125), deletions are not; `NODE_OPTIONS=--max-old-space-size=MB` sets the size of the heap
+    quorate: data of 256 bytes or more is on disk, up to `--zookeeper-bytes`; beyond either limit, writes that add data are refused (-125), deletions are not
+  - case: watches take a quarter of the process's heap
+    original: the server runs out of memory
+    source: "3.8.0, `WatchManager.java` has no limit"
+    quorate: a connection that asks for more than its share is closed
   - case: a one-shot watch fires where the client has a persistent watch, too
     original: the persistent watch is removed
     source: "3.8.0, measured; ZOOKEEPER-4466, fixed in 3.9.0"

@@ -1,5 +1,5 @@
 /**
- * Limits the state that a service keeps in memory. Without a limit, a client that only adds data exhausts the memory.
+ * Limits the state of a service, and its part in memory. Without a limit, a client that only adds data exhausts both.
  *
  * Pending writes count, since concurrent writes would all see the same state. The gateway reserves their bytes when it
  * accepts them, which may be long before it submits their commands. Pending writes of other nodes do not count.
@@ -8,28 +8,54 @@
  * are always accepted.
  */
 
+import type { Values } from "@quorate/consensus";
+
+import { heapBudget } from "./heap-budget.ts";
+import type { StateSize } from "./service-host.ts";
+
+/** These are read for each write, so they must only read counters. */
+interface LimitedState {
+  /** Estimated memory, without `values`. */
+  readonly memoryBytes: number;
+  /** Bytes in `values`. They count as memory while those have no file. */
+  readonly storedBytes?: number;
+  readonly values?: Values;
+}
+
+interface Limits {
+  readonly quotaBytes?: number | undefined;
+  readonly memoryQuotaBytes?: number | undefined;
+}
+
 export class Quota {
-  private readonly sizeOf: () => number;
-  private readonly limitOf: () => number;
+  private readonly state: LimitedState;
+  private readonly group: Limits;
+  private readonly own: Limits;
   private reserved = 0;
 
-  /**
-   * @param sizeOf - The size of the state in bytes. It is called for each write, so it must only read counters.
-   * @param limitOf - The quota in the group's log; that of this member until there is one.
-   */
-  constructor(sizeOf: () => number, limitOf: () => number) {
-    this.sizeOf = sizeOf;
-    this.limitOf = limitOf;
+  /** @param own - The quotas of this member, which hold until the log of the group has some. */
+  constructor(state: LimitedState, group: Limits, own: Limits) {
+    this.state = state;
+    this.group = group;
+    this.own = own;
   }
 
   /** Maximum size of the state in bytes. */
   get bytes(): number {
-    return this.limitOf();
+    return this.group.quotaBytes ?? this.own.quotaBytes ?? Infinity;
   }
 
-  /** Whether the state and the pending writes together exceed the limit. The last accepted write may cross it. */
+  /** Whether the state and the pending writes together exceed a limit. The last accepted write may cross it. */
   get exceeded(): boolean {
-    return this.sizeOf() + this.reserved > this.bytes;
+    const room = Math.min(this.bytes - this.usedBytes, this.maxMemoryBytes - this.memoryBytes);
+    return this.reserved > room || heapBudget.isExceeded;
+  }
+
+  /** For the status of the node. */
+  size(): StateSize {
+    const { usedBytes: bytes, bytes: maxBytes, memoryBytes, maxMemoryBytes } = this;
+    const fileBytes = this.state.values?.sizes().diskBytes;
+    return { bytes, maxBytes, memoryBytes, maxMemoryBytes, fileBytes };
   }
 
   /** Bytes of the accepted writes without an outcome. */
@@ -45,5 +71,18 @@ export class Quota {
   /** Must be called once for each reservation, when its write has an outcome of any kind. */
   release(bytes: number): void {
     this.reserved -= bytes;
+  }
+
+  private get usedBytes(): number {
+    return this.state.memoryBytes + (this.state.storedBytes ?? 0);
+  }
+
+  private get memoryBytes(): number {
+    return this.state.values?.file === undefined ? this.usedBytes : this.state.memoryBytes;
+  }
+
+  private get maxMemoryBytes(): number {
+    const { group, own, bytes } = this;
+    return Math.min(bytes, group.memoryQuotaBytes ?? own.memoryQuotaBytes ?? Infinity);
   }
 }

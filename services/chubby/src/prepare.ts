@@ -3,7 +3,14 @@
 import { readFileSync } from "node:fs";
 
 import { Cell } from "@quorate/locks";
-import { done, operation, type PreparedService, refused, type ServiceHost } from "@quorate/service";
+import {
+  done,
+  heapBudget,
+  operation,
+  type PreparedService,
+  refused,
+  type ServiceHost,
+} from "@quorate/service";
 import * as v from "valibot";
 
 import { Identities } from "./gateway/identities.ts";
@@ -20,15 +27,17 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
   const identities = new Identities(tokens);
   const server = new ChubbyServer({ group, cell, identities, clock, onError });
   const names = new NameServer(cell, () => group.fault !== "");
+  const leaveHeap = heapBudget.add(() => cell.memoryBytes);
   return {
     listen: async () => ({ dns: await names.listen(host.listenAt("dns")) }),
     close: async (graceMs) => {
+      leaveHeap();
       await server.drain(graceMs);
       server.close();
       await names.close();
     },
     stats: () => server.stats(),
-    size: () => server.size,
+    size: () => server.quota.size(),
     locks: () => server.locks(),
     routes: server.port.routes,
     upgrades: server.port.upgrades,

@@ -7,7 +7,7 @@ import type { ThreadHost, ThreadService } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import { type Access, tokenAccess } from "./gateway/access.ts";
-import { DocumentServer } from "./gateway/server.ts";
+import { DocumentServer, LIST_BYTES } from "./gateway/server.ts";
 import { documentOperations } from "./operations.ts";
 import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
@@ -19,7 +19,12 @@ export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadSe
   const { node, logger } = host;
   const { documentsKeyFile, documentsBytes } = settings;
   const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE);
-  const group = node.replicate({ ...host.group, machine: documents, quotaBytes: documentsBytes });
+  const group = node.replicate({
+    ...host.group,
+    machine: documents,
+    quotaBytes: documentsBytes,
+    memoryQuotaBytes: LIST_BYTES,
+  });
   const server = new DocumentServer({
     node,
     group,
@@ -33,7 +38,7 @@ export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadSe
     listen: () => Promise.resolve({}),
     close: (graceMs) => server.close(graceMs),
     stats: () => server.stats(),
-    size: () => ({ bytes: server.stats().bytes, maxBytes: group.quotaBytes ?? documentsBytes }),
+    size: () => server.size(),
     upgrades: server.upgrades,
     operations: documentOperations(server.administration),
   };

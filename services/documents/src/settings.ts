@@ -17,9 +17,9 @@ export const settings: SettingTable<DocumentsSettings> = {
   },
   documentsBytes: {
     argument: "<bytes>",
-    description: "size of all documents, with their versions, above which edits are refused",
+    description: "size of all documents and their versions on disk, above which edits are refused",
     ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
-    fallback: 2 ** 30,
+    fallback: 2 ** 33,
     isCompared: true,
   },
   documentsRate: {

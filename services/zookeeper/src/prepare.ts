@@ -1,7 +1,7 @@
 /** The ZooKeeper service on a node: the replicated tree and its client port. */
 
 import { type Address, isLoopback } from "@quorate/net";
-import type { PreparedService, ServiceHost } from "@quorate/service";
+import { heapBudget, type PreparedService, type ServiceHost } from "@quorate/service";
 
 import { ConfiguredPorts } from "./compat/configured-ports.ts";
 import { withZooConfig } from "./compat/translate.ts";
@@ -11,7 +11,11 @@ import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
 import { heldLocks } from "./gateway/held-locks.ts";
-import { type ServerSettings, serverSettings, TREE_BYTES } from "./gateway/server-settings.ts";
+import {
+  type ServerSettings,
+  serverSettings,
+  TREE_MEMORY_BYTES,
+} from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
 import { LOG_SETTINGS } from "./log-settings.ts";
 import type { ZooKeeperSettings } from "./settings.ts";
@@ -32,7 +36,13 @@ export function prepare(
   const { zooConfig } = settings;
   const store = new ZooKeeperStore();
   const log = { ...LOG_SETTINGS, ...host.group.log, hierarchy: zooConfig?.groups?.hierarchy };
-  const group = host.node.replicate({ ...host.group, log, machine: store, quotaBytes: TREE_BYTES });
+  const group = host.node.replicate({
+    ...host.group,
+    log,
+    machine: store,
+    quotaBytes: settings.zookeeperBytes,
+    memoryQuotaBytes: TREE_MEMORY_BYTES,
+  });
   const ensemble = new Ensemble(host, group, store, {
     allowsReconfig: settings.zookeeperReconfig,
     servers: zooConfig?.servers,
@@ -47,6 +57,7 @@ export function prepare(
   const ports: ConfiguredPorts | undefined =
     zooConfig && new ConfiguredPorts(zooConfig, host, server);
   server.observe(host.node.metrics.registry);
+  const leaveHeap = heapBudget.add(() => store.memoryBytes);
   return {
     listen: async () => {
       const bound = await (ports?.listen() ?? listen(host, server));
@@ -54,11 +65,13 @@ export function prepare(
       return bound;
     },
     close: async (graceMs) => {
+      leaveHeap();
       ensemble.close();
       await ports?.close();
       await server.close(graceMs);
     },
     reconfigure: (changes) => ensemble.change(changes),
+    size: () => server.size(),
     locks: () => heldLocks(store.tree),
     stats: () => {
       const { tree, sessions } = store;

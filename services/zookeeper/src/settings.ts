@@ -18,6 +18,7 @@ export interface ZooKeeperSettings {
   readonly zookeeperMaxConnectionsPerAddress: number;
   readonly zookeeperMaxOutstanding: number;
   readonly zookeeperMaxPacketBytes: number;
+  readonly zookeeperBytes: number;
   readonly zookeeperEnforceQuotas: boolean;
   readonly zookeeperWords: readonly string[];
   readonly zookeeperReconfig: boolean;
@@ -62,6 +63,13 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     fallback: 0xfffff,
     isCompared: true,
     ...wholeNumber("a whole number of bytes", 1, MAX_PACKET_BYTES),
+  },
+  zookeeperBytes: {
+    argument: "<bytes>",
+    description: "size of ZooKeeper's tree in memory and on disk, above which writes are rejected",
+    fallback: 2 ** 33,
+    isCompared: true,
+    ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
   },
   zookeeperEnforceQuotas: {
     ...toggle("reject writes beyond the hard quotas in /zookeeper/quota"),

@@ -184,7 +184,7 @@ function quotas(reports: Reports): Result {
       );
       findings.push({
         problem: `${name} has ${mebibytes(memoryBytes)} of memory, and could run out of it within its quotas: ${parts.join(", ")}`,
-        remedy: `give it ${mebibytes(neededBytes)}, or lower --quota-memory-bytes or --documents-bytes on all members`,
+        remedy: `give it ${mebibytes(neededBytes)}, or lower --quota-memory-bytes on all members`,
       });
     }
     for (const { group, size } of limited) {

@@ -74,10 +74,10 @@ const LISTED_HOLDERS = 10;
 
 export class ChubbyServer {
   readonly port: CallPort;
+  readonly quota: Quota;
   private readonly cell: Cell;
   private readonly identities: Identities;
   private readonly clock: Clock;
-  private readonly quota: Quota;
   private readonly calls: GroupCalls<CellResult>;
   private readonly server: CellServer;
   private readonly closing: readonly (() => unknown)[];
@@ -94,8 +94,7 @@ export class ChubbyServer {
     this.cell = cell;
     this.clock = clock;
     this.identities = options.identities ?? new Identities();
-    const sizeOf = (): number => cell.memoryBytes;
-    this.quota = new Quota(sizeOf, () => group.quotaBytes ?? options.quotaBytes ?? CELL_BYTES);
+    this.quota = new Quota(cell, group, { quotaBytes: options.quotaBytes ?? CELL_BYTES });
     this.server = new CellServer(settings);
     const { onError } = options;
     this.calls = new GroupCalls(group, { onError, clock, ...(timeoutMs && { timeoutMs }) });
@@ -124,10 +123,6 @@ export class ChubbyServer {
     const { files, sessions } = this.cell;
     const isMaster = Number(this.isMaster);
     return { files: files.size, bytes: files.bytes, sessions: sessions.size, isMaster };
-  }
-
-  get size(): { readonly bytes: number; readonly maxBytes: number } {
-    return { bytes: this.cell.memoryBytes, maxBytes: this.quota.bytes };
   }
 
   /** Some held locks, except those of files that not every client may read. */

@@ -128,7 +128,7 @@ test("edits that a full cluster has refused are stored when there is room", limi
   doc.root("text", SharedText).insert(0, "later");
   await until(() => notes.status === "offline");
   assert.ok(!notes.isStored);
-  service.documents.documents.delete("large");
+  await service.server.administration.delete("large");
   await until(() => notes.isStored);
   assert.equal(service.documents.documents.get("notes")!.edits, 1);
 });

@@ -19,10 +19,15 @@ import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
 export interface GatewayOptions
   extends RoomsOptions, StoreCallsOptions, Pick<ConnectionOptions, "authorize" | "rate"> {
   readonly group: CallableGroup<DocumentResult> &
-    Pick<Group<DocumentResult>, "listen" | "status" | "nowMs" | "quotaBytes" | "fault">;
+    Pick<
+      Group<DocumentResult>,
+      "listen" | "status" | "nowMs" | "quotaBytes" | "memoryQuotaBytes" | "fault"
+    >;
   readonly documents: DocumentStore;
   /** Maximum size of all documents with their versions. */
   readonly quotaBytes: number;
+  /** The same for what stays in memory while they are closed. Default: no other limit. */
+  readonly memoryQuotaBytes?: number;
   /** Called for each edit of a client. */
   readonly onOutcome: (outcome: EditOutcome["type"]) => void;
 }
@@ -54,10 +59,7 @@ export class DocumentGateway {
     this.options = options;
     this.calls = new StoreCalls(options);
     this.administration = new Administration(documents, this.calls, options.randomId);
-    const quota = new Quota(
-      () => documents.bytes,
-      () => group.quotaBytes ?? options.quotaBytes,
-    );
+    const quota = new Quota(documents, group, options);
     this.editing = new Editing(documents, this.calls, quota, clock, options.onOutcome);
     this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
     documents.onUpdate = (name, update) => this.rooms.onUpdate(name, update);
@@ -72,8 +74,8 @@ export class DocumentGateway {
   /** For the status of the node. */
   stats(): DocumentStats {
     const { rooms, connections, options } = this;
-    const { size: documents, bytes, indexBytes, openBytes } = options.documents;
-    const memory = indexBytes + openBytes;
+    const { size: documents, storedBytes: bytes, memoryBytes, openBytes } = options.documents;
+    const memory = memoryBytes + openBytes;
     return { documents, bytes, memory, open: rooms.size, connections: connections.size };
   }
 

@@ -5,12 +5,13 @@
 
 import { randomInt } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { getHeapStatistics } from "node:v8";
 
 import type { Driver, Group, ServiceNode } from "@quorate/host";
 import type { AcceptUpgrade } from "@quorate/http";
 import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
-import { drain, systemClock } from "@quorate/service";
+import { drain, type StateSize, systemClock } from "@quorate/service";
 
 import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
@@ -42,6 +43,8 @@ const PATH = "/documents";
 
 /** Longer messages are not received. Other servers for Yjs have the same limit, the default of `ws`. */
 const MESSAGE_BYTES = 100 << 20;
+/** The quota on memory that this member asks for: the part of the heap for the list of documents and versions. */
+export const LIST_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 4);
 /** Time between pings: a client that sends nothing between two is gone. */
 const PING_MS = 30_000;
 
@@ -84,6 +87,7 @@ export class DocumentServer {
       group,
       documents,
       quotaBytes: settings.documentsBytes,
+      memoryQuotaBytes: LIST_BYTES,
       rate: settings.documentsRate,
       clock: { ...systemClock, wallMs: node.clock.wallMs },
       randomId: () => randomInt(1, 2 ** 32),
@@ -118,6 +122,11 @@ export class DocumentServer {
   /** For the status of the node. */
   stats(): DocumentStats {
     return this.gateway.stats();
+  }
+
+  /** The size of all documents, and their quotas. */
+  size(): StateSize {
+    return this.gateway.editing.quota.size();
   }
 
   private accept(client: ClientSocket, request: IncomingMessage): void {

@@ -306,8 +306,8 @@ test("closed documents and versions are values, which a checkpoint neither write
   text.insert(0, "y");
   send();
   store.close(document);
-  assert.deepEqual([store.values.count, store.bytes], [2, document.bytes]);
-  assert.ok(store.bytes > 20_000 && store.indexBytes + store.openBytes < 1000);
+  assert.deepEqual([store.values.count, store.storedBytes], [2, document.bytes]);
+  assert.ok(store.storedBytes > 20_000 && store.memoryBytes + store.openBytes < 1000);
   const read = t.mock.method(store.values, "read");
   const [source, sink] = [store.snapshot(), store.receive()];
   const piece = source.next()!;
@@ -316,8 +316,8 @@ test("closed documents and versions are values, which a checkpoint neither write
   sink.finish?.();
   assert.ok(piece.length < 200 && read.mock.callCount() === 0);
   apply({ type: "delete", name: "a" });
-  assert.deepEqual([store.values.count, store.bytes], [1, document.bytes]);
-  assert.ok(store.bytes < 100);
+  assert.deepEqual([store.values.count, store.storedBytes], [1, document.bytes]);
+  assert.ok(store.storedBytes < 100);
 });
 
 test("a snapshot has a document that is closed while it is open", () => {
@@ -329,7 +329,7 @@ test("a snapshot has a document that is closed while it is open", () => {
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
   source.close();
   sink.finish();
-  const totals = () => [store.size, store.bytes, store.indexBytes, store.values.count];
+  const totals = () => [store.size, store.storedBytes, store.memoryBytes, store.values.count];
   const before = totals();
   store.install(sink.machine);
   assert.deepEqual([textIn(store), totals()], ["text", before]);

@@ -84,12 +84,12 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /** Bytes of all documents and versions on disk, approximately. */
-  get bytes(): number {
+  get storedBytes(): number {
     return this.contents.bytes;
   }
 
   /** Estimated memory that stays while all documents are closed. */
-  get indexBytes(): number {
+  get memoryBytes(): number {
     return this.contents.indexBytes;
   }
 

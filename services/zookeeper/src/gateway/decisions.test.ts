@@ -115,7 +115,7 @@ decision("a container is empty", async (t) => {
 });
 
 decision("the tree takes half of the process's heap", async (t) => {
-  const { port } = await serve(t, { treeBytes: 3000 });
+  const { port } = await serve(t, { treeMemoryBytes: 3000 });
   const client = await RawClient.connect(t, port);
   const codeOf = async (operation: Operation): Promise<number> => {
     return (await ask(client, operation)).code;
@@ -126,6 +126,18 @@ decision("the tree takes half of the process's heap", async (t) => {
   assert.equal(await codeOf(multi(remove("/a"), create("/b"))), Code.quotaExceeded);
   assert.equal(await codeOf(multi(remove("/a"))), Code.ok);
   assert.equal(await codeOf(create("/b")), Code.ok);
+});
+
+decision("watches take a quarter of the process's heap", async (t) => {
+  const { port } = await serve(t, { watchBytes: 1 << 20 });
+  const [modest, greedy] = [await RawClient.connect(t, port), await RawClient.connect(t, port)];
+  const watch = (client: RawClient, path: string) => ask(client, read("exists", path, true));
+  await watch(modest, "/a");
+  await assert.rejects(async () => {
+    for (let i = 0; i < 10; i++) await watch(greedy, `/${i}${"x".repeat(100_000)}`);
+  });
+  // The memory of the closed connection is free again.
+  assert.equal((await watch(modest, `/${"x".repeat(300_000)}`)).code, Code.noNode);
 });
 
 decision("a one-shot watch fires where the client has a persistent watch, too", async (t) => {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { read } from "../client/requests.ts";
 import { Code } from "../state/errors.ts";
 import { create, type Operation, setData } from "../state/requests.fixture.ts";
 import { RawClient, serve } from "./server.fixture.ts";
@@ -40,19 +39,4 @@ test("access control lists count towards the limit of the tree", async (t) => {
     codes.push(...(await atOnce(t, port, [create(`/${i}`, { acl })])));
   }
   assert.equal(codes.at(-1), Code.quotaExceeded);
-});
-
-test("a connection with too many watches is closed, and others keep theirs", async (t) => {
-  const { port } = await serve(t, { watchBytes: 1 << 20 });
-  const [modest, greedy] = [await RawClient.connect(t, port), await RawClient.connect(t, port)];
-  const watch = (client: RawClient, path: string) => {
-    const { op, record } = read("exists", path, true);
-    return client.request(op, record);
-  };
-  await watch(modest, "/a");
-  await assert.rejects(async () => {
-    for (let i = 0; i < 10; i++) await watch(greedy, `/${i}${"x".repeat(100_000)}`);
-  });
-  // The memory of the closed connection is free again.
-  assert.equal((await watch(modest, `/${"x".repeat(300_000)}`)).code, Code.noNode);
 });

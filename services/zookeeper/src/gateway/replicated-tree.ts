@@ -37,6 +37,7 @@ export type TreeGroup = Pick<
   | "isLeader"
   | "nowMs"
   | "quotaBytes"
+  | "memoryQuotaBytes"
   | "fault"
 >;
 
@@ -50,8 +51,10 @@ export interface CallLimits {
   readonly requestClock?: Pick<Clock, "every">;
   /** The largest packet that a client may send, in bytes. */
   readonly maxPacketBytes: number;
-  /** Memory of the tree at which writes are refused that add data, in bytes. */
+  /** Size of the tree at which writes are refused that add data, in bytes. */
   readonly treeBytes: number;
+  /** The same for its part in memory. */
+  readonly treeMemoryBytes: number;
   /** Memory for the watches of all connections, in bytes. */
   readonly watchBytes: number;
   /** Logs rejected and failed connections. */
@@ -101,8 +104,10 @@ export class ReplicatedTree {
       limits.warnings?.warn("zookeeper", text);
       this.holders.get(watcher.session)?.abort();
     });
-    const sizeOf = (): number => store.memoryBytes + store.storedBytes;
-    this.quota = new Quota(sizeOf, () => group.quotaBytes ?? limits.treeBytes);
+    this.quota = new Quota(store, group, {
+      quotaBytes: limits.treeBytes,
+      memoryQuotaBytes: limits.treeMemoryBytes,
+    });
     store.observe();
     // Applied commands of other servers, and their snapshots.
     group.listen((output) => {

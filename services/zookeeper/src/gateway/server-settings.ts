@@ -15,8 +15,8 @@ import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
 
-/** The quota that this member asks for. */
-export const TREE_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 2);
+/** The quota on memory that this member asks for. */
+export const TREE_MEMORY_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 2);
 
 export interface ServerSettings extends GatewaySettings {
   readonly warnings: PeerWarnings | undefined;
@@ -70,8 +70,9 @@ export function serverSettings(
     requiredSchemes: new Set(given.zookeeperRequiredSchemes),
     skipsAcl: given.zookeeperSkipAcl,
     // The rest is for requests, snapshots and watches. NODE_OPTIONS=--max-old-space-size=MB changes the limit.
-    treeBytes: TREE_BYTES,
-    watchBytes: TREE_BYTES / 2,
+    treeBytes: given.zookeeperBytes,
+    treeMemoryBytes: TREE_MEMORY_BYTES,
+    watchBytes: TREE_MEMORY_BYTES / 2,
     requestMs: 10_000,
     maxPending: 1000,
     clock: systemClock,

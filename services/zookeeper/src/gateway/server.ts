@@ -15,6 +15,7 @@ import {
   type PortTls,
 } from "@quorate/net";
 import type { Registry } from "prom-client";
+import type { StateSize } from "@quorate/service";
 
 import { exportTree, importTree } from "../migration/transfer.ts";
 import type { FullRecord } from "../state/data-tree.ts";
@@ -91,6 +92,11 @@ export class ZooKeeperServer {
     const listening = this.listen(address);
     this.further = this.ports.at(-1);
     await listening;
+  }
+
+  /** The size of the tree, and its quotas. */
+  size(): StateSize {
+    return this.tree.quota.size();
   }
 
   /** The tree in the format of ZooKeeper's snapshot files, by default with the last zxid at the end. */
