@@ -2,8 +2,8 @@
 
 import { HostError } from "@quorate/host";
 import { ListenError } from "@quorate/net";
+import type { Logger } from "@quorate/net/logging";
 import {
-  type Addresses,
   type CompleteSettings,
   findPlace,
   nodeSettings,
@@ -13,6 +13,7 @@ import {
 import { reasonOf, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
 
+import { changedFiles } from "./changed-files.ts";
 import { CliError, EXIT, type ExitStatus } from "./errors.ts";
 import { collectLater, collectSooner } from "./gc.ts";
 import { ParentChannel } from "./ipc.ts";
@@ -27,20 +28,25 @@ export interface ServeFlags {
 const GRACE_MS = 2000;
 /** Time for the process to exit by itself after the node has stopped. */
 const LINGER_MS = 1000;
+/** Interval at which the files with certificates are checked for changes, besides at each handshake with a client. */
+const FILES_MS = 1000;
 
 /** The reason why a node stops: a request, or `error`. */
 type End = { readonly graceMs: number } | { readonly error: unknown };
 
 /**
  * Runs a node until it is asked to stop.
- * @param presets - Flags that all other sources override.
  * @throws ServerError or CliError if it could not start or stopped by itself.
  */
-export async function serve(
-  { config: file, ...flags }: ServeFlags,
+export function serve({ config: file, ...flags }: ServeFlags, terminal: Terminal): Promise<ExitStatus> {
+  return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal);
+}
+
+/** As {@link serve}, with the parameters of {@link runNode}. */
+export async function serveWith(
+  read: () => CompleteSettings,
   terminal: Terminal,
-  onServing: (addresses: Addresses) => void = () => {},
-  presets: Readonly<Record<string, unknown>> = {},
+  hooks: NodeHooks = {},
 ): Promise<ExitStatus> {
   const parent = new ParentChannel();
   process.on("uncaughtException", (error) => {
@@ -48,10 +54,7 @@ export async function serve(
     process.exit(EXIT.bug);
   });
   try {
-    const read = (): CompleteSettings => {
-      return nodeSettings({ flags, environment: process.env, file, presets });
-    };
-    await runNode(read, parent, terminal, { onServing });
+    await runNode(read, parent, terminal, hooks);
     return EXIT.fine;
   } catch (error) {
     const reason = reasonOf(error);
@@ -69,7 +72,11 @@ export async function serve(
 }
 
 interface NodeHooks {
-  readonly onServing?: (addresses: Addresses) => void;
+  readonly logger?: Logger;
+  /** The ports are open. */
+  readonly onServing?: () => void;
+  /** The leaders have confirmed that the node can serve. */
+  readonly onReady?: () => void;
   /** A group has a leader. */
   readonly onLeader?: () => void;
   /** Stops the node, like a signal. */
@@ -85,7 +92,7 @@ export async function runNode(
   read: () => CompleteSettings,
   parent: ParentChannel,
   terminal: Terminal,
-  { onServing, onLeader, signal }: NodeHooks,
+  { logger, onServing, onReady, onLeader, signal }: NodeHooks,
 ): Promise<void> {
   let end: (end: End) => void = () => {};
   const ended = new Promise<End>((resolve) => (end = resolve));
@@ -93,6 +100,9 @@ export async function runNode(
   let node: RunningNode | undefined;
   let settings: CompleteSettings | undefined;
   const renew = (): void => renewCertificates(node, read, terminal);
+  let hasChanged = (): boolean => false;
+  const renewChanged = (): void => void (node !== undefined && hasChanged() && renew());
+  const watching = setInterval(renewChanged, FILES_MS).unref();
   process.on("SIGHUP", renew);
   parent.onMessage((message) => {
     if (message.type === "stop") end({ graceMs: message.graceMs });
@@ -100,6 +110,7 @@ export async function runNode(
   });
   try {
     const given = read();
+    hasChanged = changedFiles(given.certificateFiles);
     const stop = new AbortController();
     void ended.then(() => stop.abort());
     const onWait = (reason: string) => terminal.write(`${given.name} is waiting for ${reason}\n`);
@@ -111,6 +122,8 @@ export async function runNode(
     else collectLater();
     node = new RunningNode({
       settings,
+      logger,
+      beforeHandshake: renewChanged,
       onLeader: (leadership) => {
         void parent.send({ type: "leader", ...leadership });
         if (leadership.leader !== null) onLeader?.();
@@ -122,7 +135,8 @@ export async function runNode(
     void parent.send({ type: "serving", addresses, isReplicated: node.isReplicated });
     const ports = Object.entries(addresses).map((entry) => entry.join(" "));
     terminal.write(`${name} serves ${ports.join(", ")}\n`);
-    onServing?.(addresses);
+    onServing?.();
+    if (onReady !== undefined) void node.ready().then((isReady) => isReady && onReady());
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);
     // A removed node leaves the gossip of the members, like a stopped one.
@@ -135,6 +149,7 @@ export async function runNode(
     throw settings === undefined ? error : withoutLostData(settings, error);
   } finally {
     release();
+    clearInterval(watching);
     process.off("SIGHUP", renew);
   }
 }

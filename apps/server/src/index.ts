@@ -21,6 +21,7 @@ export {
   RunningNode,
   type RunningNodeOptions,
 } from "./running-node.ts";
-export { requestTls } from "./tls.ts";
+export type { Listeners } from "./listeners.ts";
+export { memberRequestTls } from "./tls.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { findPlace, withoutLostData } from "./members/place.ts";

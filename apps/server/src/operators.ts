@@ -26,10 +26,12 @@ interface OperatorSettings {
   readonly clientTls: { readonly ca?: string } | undefined;
   readonly operators: readonly string[];
   readonly operatorTokenFile: string;
+  readonly listeners?: { readonly http: readonly unknown[] } | undefined;
 }
 
 /**
- * Creates the token file if it is missing. A node that checks certificates accepts a token only from a named file.
+ * Creates the token file if it is missing. A node that checks certificates, or has no HTTP port, accepts a token only from a
+ * named file.
  *
  * @param warn - Called if the default file is unusable, as without a home directory. The node then has no operators.
  * @throws ServerError if a named file is unusable
@@ -41,7 +43,8 @@ export function operatorRules(
   const { clientTls, operatorTokenFile: named } = settings;
   const checksCertificates = clientTls?.ca !== undefined;
   const operators = checksCertificates ? settings.operators : [];
-  if (checksCertificates && named === "") return { operators, tokenFile: undefined };
+  const hasHttpPort = settings.listeners?.http.length !== 0;
+  if ((checksCertificates || !hasHttpPort) && named === "") return { operators, tokenFile: undefined };
   try {
     const tokenFile = named || defaultTokenFile();
     createOperatorToken(tokenFile);

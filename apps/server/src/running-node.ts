@@ -6,32 +6,30 @@
 import { isDeepStrictEqual } from "node:util";
 
 import { pause } from "@quorate/calls";
-import { type Group, type GroupOptions, mutualTls, Node, type NodeGroup } from "@quorate/host";
-import { HttpPort, upgradeRouter } from "@quorate/http";
+import { type Group, type GroupOptions, Node, type NodeGroup } from "@quorate/host";
 import {
   type Address,
   formatAddress,
   parseAddress,
-  type PortTls,
   RenewableTls,
 } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
-import type { Operation, PreparedService, Service } from "@quorate/service";
-import { ServerError } from "@quorate/service/settings";
+import type { PreparedService, Service } from "@quorate/service";
+import { reasonOf, ServerError } from "@quorate/service/settings";
 import type { Disk } from "@quorate/storage";
 
 import { backupOperation } from "./backup/operation.ts";
 import { engineOf, load, servicesNamed } from "./catalogue.ts";
 import { consensusOperations } from "./consensus-operations.ts";
 import { ClusterView } from "./http/cluster-view.ts";
+import { HttpPorts } from "./http/http-ports.ts";
 import type { RequestOptions } from "./http/requests.ts";
-import { routes } from "./http/routes.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { saveKnownMembers } from "./members/known-members.ts";
 import { memberOperations } from "./members/operations.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
-import { HTTP, NODE_PORTS, PEER, portIn } from "./ports.ts";
+import { NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
 import { saveKept } from "./settings/kept-settings.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
@@ -41,7 +39,7 @@ import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
 import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
 import { prepareThread } from "./threads/service-thread.ts";
-import { clientCertificates, type ClientPortTls, portTls, requestTls } from "./tls.ts";
+import { type Certificates, clientCertificates, type ClientPortTls, memberRequestTls, portTls } from "./tls.ts";
 import { version } from "./version.ts";
 
 /** `host:port` by the name of the port: `http`, `peer` and those of the services. */
@@ -59,6 +57,10 @@ export interface RunningNodeOptions {
   readonly settings: CompleteSettings;
   /** Default: the local disk. */
   readonly disk?: Disk;
+  /** Default: one for standard error. */
+  readonly logger?: Logger | undefined;
+  /** Called before each TLS handshake with a client. It may call {@link RunningNode.renewCertificates}. */
+  readonly beforeHandshake?: () => void;
   readonly onLeader?: (leadership: Leadership) => void;
   /**
    * The node takes part in its groups, and accepts other members at the address `peer`. Services without a group wait for the
@@ -73,10 +75,7 @@ const UPKEEP_MS = 1000;
 /** Shorter turns or writes never make a node slow: a garbage collection can take as long. */
 const MIN_SLOW_MS = 250;
 const HTTP_TIMEOUT_MS = 700;
-/** Half of them from one address. Each session of the lock service needs one. */
-const HTTP_CONNECTIONS = 24_000;
-/** Time to upload a snapshot of some gigabytes. */
-const REQUEST_MS = 600_000;
+const READY_MS = 20;
 /** Time that other services wait for the leaders of the replicated ones. */
 const LEADER_MS = 1000;
 
@@ -97,8 +96,9 @@ export class RunningNode {
   private readonly tls: RenewableTls | undefined;
   /** To the http ports of the other nodes. */
   private readonly request: RequestOptions;
+  private requestTls: RequestOptions["tls"];
   private readonly rules: OperatorRules;
-  private readonly http: HttpPort[] = [];
+  private readonly http: HttpPorts;
   private upkeep: NodeJS.Timeout | undefined;
 
   constructor(options: RunningNodeOptions) {
@@ -113,8 +113,9 @@ export class RunningNode {
     }
     this.options = options;
     this.clientTls = settings.clientTls;
-    this.tls = this.clientTls && new RenewableTls(portTls(this.clientTls));
-    const ownTls = () => settings.hostTls ?? requestTls(this.clientTls);
+    this.tls = this.clientTls && new RenewableTls(portTls(this.clientTls), options.beforeHandshake);
+    this.requestTls = memberRequestTls(settings);
+    const ownTls = () => this.requestTls;
     this.request = {
       timeoutMs: HTTP_TIMEOUT_MS,
       get tls() {
@@ -122,7 +123,7 @@ export class RunningNode {
       },
     };
     this.definitions = servicesNamed(settings.services);
-    this.logger = createLogger(name, settings.logLevel);
+    this.logger = options.logger ?? createLogger(name, settings.logLevel);
     this.rules = operatorRules(settings, (text) => this.logger.warn(text));
     this.node = this.createNode();
     this.history = new History(this.node);
@@ -141,6 +142,7 @@ export class RunningNode {
       configured: cluster,
       announced: (member) => this.node.announced.ports.get(member),
       request: this.request,
+      sharesPeerPort: settings.listeners?.sharesPeerPort,
     });
     this.reporter = new Reporter(
       this.node,
@@ -149,6 +151,7 @@ export class RunningNode {
       this.definitions,
       this.supervisor,
     );
+    this.http = this.createHttp();
   }
 
   /**
@@ -162,10 +165,12 @@ export class RunningNode {
     for (const door of openDoors(this.options.settings)) this.logger.warn(door);
     try {
       // Opened first, so that a second process with the same settings fails before it writes.
-      this.bound.set(HTTP.name, await this.listenHttp());
+      for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
       for (const definition of replicated) await this.supervisor.prepare(definition);
-      this.bound.set(PEER.name, await this.node.start());
+      const peer = await this.node.start();
+      if (peer.port > 0) this.bound.set(PEER.name, peer);
       this.save();
+      if (this.options.settings.listeners !== undefined) await this.listenForOperators();
       this.options.onListening?.(this.addresses);
       for (const definition of replicated) await this.supervisor.listen(definition);
       this.announce();
@@ -185,6 +190,15 @@ export class RunningNode {
       throw error;
     }
     return this.addresses;
+  }
+
+  /** Resolves to true when the leaders have confirmed that the node can serve; to false if it stops before. */
+  async ready(): Promise<boolean> {
+    const { signal } = this.stopping;
+    while (!signal.aborted && (await this.reporter.confirmedReason()) !== "") {
+      await pause(READY_MS, { signal });
+    }
+    return !signal.aborted;
   }
 
   /** Whether a service has a replicated group, and so a leader. */
@@ -213,8 +227,9 @@ export class RunningNode {
    * Uses other certificates and revocation lists from now on. Clients stay connected, unless their
    * certificate is no longer trusted. Whether there is TLS, and for which clients, does not change.
    */
-  renewCertificates({ clientTls, peerTls }: Pick<CompleteSettings, "clientTls" | "peerTls">): void {
-    if (clientTls === undefined && peerTls === undefined) {
+  renewCertificates(renewed: Certificates): void {
+    const { clientTls, peerTls, hostTls, listeners } = renewed;
+    if ((clientTls ?? peerTls ?? hostTls ?? listeners?.peerTls) === undefined) {
       return this.logger.info(
         "no certificates were reloaded from --cert-file or --peer-cert-file: neither is set",
       );
@@ -223,8 +238,10 @@ export class RunningNode {
       this.clientTls = clientTls;
       this.tls?.renew(portTls(clientTls));
     }
-    if (peerTls !== undefined) this.node.renewTls(peerTls);
-    this.reporter.certificates.set({ clientTls, peerTls });
+    this.requestTls &&= memberRequestTls(renewed) ?? this.requestTls;
+    this.node.renewTls(hostTls ?? peerTls, listeners?.peerTls);
+    if (hostTls !== undefined) this.http.renewTls(hostTls);
+    this.reporter.certificates.set(renewed);
     this.logger.info("certificates and revocation lists were reloaded");
   }
 
@@ -259,7 +276,7 @@ export class RunningNode {
       try {
         await this.node.stop({ graceMs });
       } finally {
-        await Promise.all(this.http.map((port) => port.close()));
+        await this.http.close();
       }
     }
   }
@@ -295,12 +312,16 @@ export class RunningNode {
   private createNode(): Node {
     const { options } = this;
     const { settings } = options;
-    const { name, cluster, founders, host, portOf } = settings;
+    const { name, cluster, founders, host, portOf, listeners } = settings;
     return new Node({
       name,
       members: new Map(cluster.map((member) => [member.name, member])),
       founders: founders.map((founder) => founder.name),
-      listen: { host, port: portOf(PEER) },
+      listen: {
+        listeners: listeners?.peer ?? [{ host, port: portOf(PEER) }],
+        tls: listeners?.peerTls,
+        onHttp: listeners?.sharesPeerPort ? (...args) => this.http.acceptMember(...args) : undefined,
+      },
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),
       dataDir: settings.dataDir,
@@ -373,62 +394,51 @@ export class RunningNode {
     this.watchGroups();
   }
 
-  private async listenHttp(): Promise<Address> {
+  private createHttp(): HttpPorts {
+    const { node, members, reporter, history, supervisor } = this;
     const { settings } = this.options;
-    const { host, hostNames, portOf, name } = settings;
-    const view = new ClusterView({
-      self: name,
-      report: () => this.reporter.report(),
-      history: () => this.history.read(),
-      request: this.request,
-    });
+    const { host, hostNames, name } = settings;
     const checksCertificates =
       (settings.hostTls ?? settings.peerTls ?? this.clientTls?.ca) !== undefined;
     const shared = [
-      ...memberOperations(this.members, settings.insecure && !checksCertificates),
-      ...consensusOperations(this.node),
-      backupOperation(this.node, settings, () => this.members.known()),
+      ...memberOperations(members, settings.insecure && !checksCertificates),
+      ...consensusOperations(node),
+      backupOperation(node, settings, () => members.known()),
     ];
-    const operations = (): readonly Operation[] => {
-      const own = [...this.services.values()].flatMap((service) => service.operations ?? []);
-      return this.node.groups.length === 0 ? own : [...shared, ...own];
-    };
-    const names = (): readonly string[] => {
-      const own = this.members.list().filter((member) => member.name === name);
-      return [host, ...hostNames, ...own.map((member) => member.host)];
-    };
-    const options = {
-      requestMs: REQUEST_MS,
-      handler: routes({
-        reporter: this.reporter,
-        history: this.history,
-        view,
-        registry: this.supervisor.registry,
-        serviceChanges: () => this.supervisor.changes,
-        operations,
-        rules: this.rules,
-        hostNames: names,
-        ofServices: () =>
-          [...this.services.values()].flatMap(({ routes: own = new Map() }) => Array.from(own)),
+    return new HttpPorts({
+      settings,
+      tls: this.tls,
+      services: this.services,
+      warnings: node.warnings,
+      reporter,
+      history,
+      view: new ClusterView({
+        self: name,
+        report: () => reporter.report(),
+        history: () => history.read(),
+        request: this.request,
       }),
-      onUpgrade: upgradeRouter({
-        upgrades: () =>
-          [...this.services.values()].flatMap(({ upgrades = new Map() }) => Array.from(upgrades)),
-        hostNames: names,
-      }),
-      limits: { connections: HTTP_CONNECTIONS },
-      warnings: this.node.warnings,
-    };
-    const listen = (address: Address, tls?: PortTls): Promise<Address> => {
-      const port = new HttpPort({ ...options, tls });
-      this.http.push(port);
-      return port.listen(address);
-    };
-    const { hostTls, localHttpPort } = settings;
-    if (localHttpPort !== undefined) {
-      this.bound.set("local-http", await listen({ host: "127.0.0.1", port: localHttpPort }));
+      registry: supervisor.registry,
+      serviceChanges: () => supervisor.changes,
+      operations: () => {
+        const own = [...this.services.values()].flatMap((service) => service.operations ?? []);
+        return node.groups.length === 0 ? own : [...shared, ...own];
+      },
+      rules: this.rules,
+      hostNames: () => {
+        const own = members.list().filter((member) => member.name === name);
+        return [host, ...hostNames, ...own.map((member) => member.host)];
+      },
+    });
+  }
+
+  /** Some file systems have no sockets, and the original would run there. */
+  private async listenForOperators(): Promise<void> {
+    try {
+      this.bound.set("socket", await this.http.listenForOperators());
+    } catch (error) {
+      this.logger.warn(`the quorate commands cannot reach this node: ${reasonOf(error)}`);
     }
-    return listen({ host, port: portOf(HTTP) }, hostTls ? mutualTls(hostTls) : this.tls);
   }
 
   /** Announces the ports that other members cannot derive from this node's peer address. */
@@ -444,8 +454,10 @@ export class RunningNode {
       const isDerived = port === undefined || port === portIn(portBase, named);
       return isDerived ? [] : [[named.name, port]];
     });
-    const clientUrls = [...this.services.values()].flatMap((service) => service.clientUrls ?? []);
-    this.node.announce(Object.fromEntries(ports), clientUrls);
+    const services = [...this.services.values()];
+    const clientUrls = services.flatMap((service) => service.clientUrls ?? []);
+    const alias = services.find((service) => service.alias !== undefined)?.alias;
+    this.node.announce(Object.fromEntries(ports), clientUrls, alias);
   }
 
   private watchGroups(): void {

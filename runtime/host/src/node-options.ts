@@ -5,6 +5,7 @@ import type { Disk } from "@quorate/storage";
 
 import type { NodeEvent } from "./hosted-group.ts";
 import type { HostTls, PeerTls } from "./transport/certificates.ts";
+import type { PeerPort } from "./transport/peer-port.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 
 export interface NodeOptions {
@@ -21,8 +22,8 @@ export interface NodeOptions {
    * `members`. Any other node joins: it waits until `Group.reconfigure` on a member adds it.
    */
   readonly founders?: readonly NodeId[];
-  /** Address of the peer port, if it differs from this node's address in `members`. */
-  readonly listen?: Address;
+  /** The peer port, if it is not at this node's address in `members`. */
+  readonly listen?: Address | PeerPort;
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
   /** What members compare, besides the engines of their groups. */

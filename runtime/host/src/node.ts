@@ -34,7 +34,6 @@ import {
   type ThreadSurroundings,
 } from "./thread/thread-processes.ts";
 import type { Refused } from "./transport/handshake.ts";
-import type { PeerTls } from "./transport/certificates.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
 
@@ -174,13 +173,13 @@ export class Node {
   }
 
   /** Replaces the certificates for connections between nodes. TLS cannot be switched on or off. */
-  renewTls(certificates: PeerTls): void {
-    this.transport?.renewTls(certificates);
+  renewTls(...certificates: Parameters<Transport["renewTls"]>): void {
+    this.transport?.renewTls(...certificates);
   }
 
-  /** Sends this node's ports and URLs to the other members, now and on each later connection. */
-  announce(ports: Ports, clientUrls: readonly string[] = []): void {
-    this.announced.announce(this.name, ports, clientUrls);
+  /** Sends this node's ports, URLs and alias to the other members, now and on each later connection. */
+  announce(ports: Ports, clientUrls: readonly string[] = [], alias: string = ""): void {
+    this.announced.announce(this.name, ports, clientUrls, alias);
   }
 
   /** Sets a member's ports as if that member had announced them. */

@@ -4,6 +4,7 @@ import {
   type Address,
   HttpConnections,
   type HttpOptions,
+  type Listener,
   Port,
   type PortLimits,
   type PortTls,
@@ -35,8 +36,8 @@ export class HttpPort {
     });
   }
 
-  /** @throws ListenError */
-  listen(address: Address): Promise<Address> {
+  /** May be called for several addresses. @throws ListenError */
+  listen(address: Listener): Promise<Address> {
     return this.port.listen(address);
   }
 

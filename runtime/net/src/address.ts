@@ -1,4 +1,4 @@
-/** Addresses of ports, in the form `host:port`, with brackets around an IPv6 host. */
+/** Addresses of ports, in the form `host:port`, with brackets around an IPv6 host, or `unix:path`. */
 
 import { isIPv6 } from "node:net";
 
@@ -9,11 +9,25 @@ export interface Address {
   readonly port: number;
 }
 
+const UNIX = "unix:";
+
+/** The address of a Unix socket. Its host is `unix:path`. Its port has no meaning, but 0 would stand for an unknown one. */
+export function socketAddress(path: string): Address {
+  return { host: UNIX + path, port: 1 };
+}
+
+/** The path of a Unix socket; undefined for other addresses. */
+export function socketPath({ host }: Pick<Address, "host">): string | undefined {
+  return host.startsWith(UNIX) ? host.slice(UNIX.length) : undefined;
+}
+
 /**
- * Reads `host:port` or `[::1]:port`. With `defaultPort` the port can be omitted, and then also the
+ * Reads `host:port`, `[::1]:port` or `unix:path`. With `defaultPort` the port can be omitted, and then also the
  * brackets. Returns undefined for any other text.
  */
 export function parseAddress(text: string, defaultPort?: number): Address | undefined {
+  // A host may have this name, too.
+  if (/^unix:(?!\d*$)/.test(text)) return socketAddress(text.slice(UNIX.length));
   const match = /^(?:\[([\w:.%-]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?$/.exec(text);
   if (match === null && defaultPort !== undefined && isIPv6(text))
     return { host: text, port: defaultPort };
@@ -28,22 +42,26 @@ export interface ServerUrl extends Address {
   readonly isSecure: boolean;
 }
 
-/** Reads `http://host:port` or `https://host:port`. Returns undefined for any other text. */
+/** Reads `http://host:port` and `unix://path`, or with TLS `https` and `unixs`. Returns undefined for any other text. */
 export function parseUrl(text: string): ServerUrl | undefined {
-  const [, scheme, rest = ""] = /^(https?):\/\/(.+?)\/?$/.exec(text) ?? [];
-  const address = parseAddress(rest);
-  return address && { ...address, isSecure: scheme === "https" };
+  const [, scheme, secure, rest = ""] = /^(http|unix)(s?):\/\/(.+?)\/?$/.exec(text) ?? [];
+  const address = scheme === "unix" ? socketAddress(rest) : parseAddress(rest);
+  return address && { ...address, isSecure: secure === "s" };
 }
 
 export function formatUrl(url: ServerUrl): string {
-  return `${url.isSecure ? "https" : "http"}://${formatAddress(url)}`;
+  const path = socketPath(url);
+  const scheme = (path === undefined ? "http" : "unix") + (url.isSecure ? "s" : "");
+  return `${scheme}://${path ?? formatAddress(url)}`;
 }
 
 export function formatAddress({ host, port }: Address): string {
+  if (host.startsWith(UNIX)) return host;
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /** Whether only processes on this machine can reach a host. */
 export function isLoopback(host: string): boolean {
+  if (host.startsWith(UNIX)) return true;
   return host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host);
 }

@@ -6,6 +6,8 @@ export {
   type ServerUrl,
   parseAddress,
   parseUrl,
+  socketAddress,
+  socketPath,
 } from "./address.ts";
 export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
 export {
@@ -23,23 +25,24 @@ export {
 export { HttpConnections, type HttpHandler, type HttpOptions } from "./http-connections.ts";
 export { hasMoreValues } from "./json-values.ts";
 export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";
+export { type Listener, ListenError, listenersAt, netOptions } from "./listener.ts";
 export type { OperatorDenial } from "./operator-denial.ts";
 export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";
 export {
   type Incoming,
-  ListenError,
   Port,
   type PortLimits,
   type PortOptions,
   type PortTls,
 } from "./port.ts";
-export { type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
+export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
 export { budgetBytes, memoryBytes } from "./memory.ts";
 export { SharedBudget } from "./shared-budget.ts";
 export {
   CLOSED_WITHOUT_ANSWER,
   isTlsHello,
+  NOT_ALLOWED,
   NOT_TLS_HERE,
   REVOKED,
   tlsFault,

@@ -9,7 +9,8 @@ import { localCredentials } from "@quorate/testkit/authority";
 
 import type { Address } from "./address.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
-import { type Incoming, ListenError, originOf, Port, type PortOptions } from "./port.ts";
+import { ListenError } from "./listener.ts";
+import { type Incoming, originOf, Port, type PortOptions } from "./port.ts";
 
 const { ca, cert, key } = localCredentials();
 

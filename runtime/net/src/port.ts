@@ -1,5 +1,5 @@
 /**
- * A TCP port with or without TLS, and with limits that protect the process.
+ * A port with or without TLS, at one or more addresses, with limits that protect the process.
  *
  * - The number of connections is limited, in total and per remote address, and file descriptors
  *   are reserved for the log.
@@ -11,18 +11,22 @@
  * - TCP keepalive ends the connections of machines that have vanished without closing them.
  */
 
-import { lostAuthority, watchExpiry } from "./accepted-certificate.ts";
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { createServer, type Server, type Socket } from "node:net";
 import {
   createServer as createTlsServer,
   type Server as TlsServer,
   type TlsOptions,
+  type TLSSocket,
 } from "node:tls";
 
+import { invariant } from "@quorate/kernel";
+
+import { lostAuthority, watchExpiry } from "./accepted-certificate.ts";
 import { type Address, formatAddress } from "./address.ts";
 import { connectionDescriptors } from "./descriptors.ts";
+import { bind, type Listener } from "./listener.ts";
 import type { PeerWarnings } from "./peer-warnings.ts";
-import { RenewableTls } from "./renewable-tls.ts";
+import { type CheckClient, RenewableTls } from "./renewable-tls.ts";
 import { carrier, endpoint, REVOKED, watchHandshakes } from "./tls-faults.ts";
 
 export interface PortLimits {
@@ -58,22 +62,8 @@ export interface PortOptions {
 
 /** Idle time before the first keepalive probe. Node then allows only ten seconds for an answer. */
 const KEEPALIVE_MS = 120_000;
-
-/** A port cannot be listened on. */
-export class ListenError extends Error {
-  override readonly name = "ListenError";
-  readonly address: Address;
-  /** Whether the port is in use, by this or another process. */
-  readonly inUse: boolean;
-
-  constructor(address: Address, cause: NodeJS.ErrnoException) {
-    const inUse = cause.code === "EADDRINUSE";
-    const reason = inUse ? "the port is in use" : cause.message;
-    super(`cannot listen on ${formatAddress(address)}: ${reason}`, { cause });
-    this.address = address;
-    this.inUse = inUse;
-  }
-}
+/** The first byte of a TLS handshake (RFC 8446 §5.1). */
+const TLS_HANDSHAKE = 0x16;
 
 /** An accepted connection. */
 export interface Incoming {
@@ -111,7 +101,7 @@ export class Port {
   expired = 0;
   private readonly options: PortOptions;
   private readonly limits: PortLimits;
-  private readonly server: Server;
+  private readonly servers: Server[] = [];
   private readonly tls: RenewableTls | undefined;
   private readonly secure: TlsServer | undefined;
   private stopRenewing: (() => void) | undefined;
@@ -131,7 +121,6 @@ export class Port {
       exactAddresses: options.limits?.exactAddresses ?? false,
       handshakeMs: options.limits?.handshakeMs ?? 10_000,
     };
-    this.server = createServer({ noDelay: true }, (socket) => this.accept(socket));
     const { tls } = options;
     this.tls = tls === undefined || tls instanceof RenewableTls ? tls : new RenewableTls(tls);
     this.secure = this.tls && this.createSecure(this.tls);
@@ -142,23 +131,19 @@ export class Port {
   }
 
   /**
-   * Resolves to the address with the port that was chosen for port 0.
+   * Resolves to the address with the port that was chosen for port 0. May be called for several addresses, which share
+   * the limits.
    *
    * @throws ListenError
    */
-  async listen(address: Address): Promise<Address> {
-    const { server } = this;
-    await new Promise<void>((resolve, reject) => {
-      const fail = (error: Error): void => reject(new ListenError(address, error));
-      server.once("error", fail);
-      server.listen(address.port, address.host, () => {
-        server.off("error", fail);
-        server.on("error", (error) => this.warn(formatAddress(address), error.message));
-        resolve();
-      });
-    });
-    // `address()` returns an object for servers that listen on a TCP port.
-    return { host: address.host, port: (server.address() as AddressInfo).port };
+  async listen(listener: Listener): Promise<Address> {
+    const { encryption = this.secure === undefined ? "none" : "required" } = listener;
+    invariant(encryption === "none" || this.secure !== undefined, "TLS has certificates");
+    const server = createServer({ noDelay: true }, (socket) => this.accept(socket, encryption));
+    this.servers.push(server);
+    const address = await bind(server, listener);
+    server.on("error", (error) => this.warn(formatAddress(address), error.message));
+    return address;
   }
 
   /**
@@ -167,9 +152,7 @@ export class Port {
    */
   async close(graceMs: number = 0): Promise<void> {
     this.stopRenewing?.();
-    const stopped = new Promise<void>((resolve) => {
-      this.server.close(() => resolve());
-    });
+    const stopped = this.servers.map((server) => new Promise((resolve) => server.close(resolve)));
     const emptied = new Promise<void>((resolve) => {
       this.onEmpty = resolve;
       if (this.open.size === 0) resolve();
@@ -179,7 +162,7 @@ export class Port {
     const cut = setTimeout(() => {
       for (const tcp of this.open.keys()) tcp.destroy();
     }, graceMs);
-    await Promise.all([stopped, emptied]);
+    await Promise.all([...stopped, emptied]);
     clearTimeout(cut);
   }
 
@@ -193,7 +176,7 @@ export class Port {
       else {
         watchExpiry(socket, () => this.refuse(connection, "its certificate has expired"));
         // TLS does not check the certificate of a resumed session, which may have expired already.
-        if (!connection.tcp.destroyed) this.serve(connection, socket);
+        if (!connection.tcp.destroyed) this.admit(connection, socket, tls.options.checkClient);
       }
     });
     let previous = tls.options;
@@ -212,7 +195,7 @@ export class Port {
     return server;
   }
 
-  private accept(tcp: Socket): void {
+  private accept(tcp: Socket, encryption: Listener["encryption"]): void {
     tcp.on("error", () => tcp.destroy());
     tcp.setKeepAlive(true, KEEPALIVE_MS);
     // Stores the address, which is not available after the end of the connection.
@@ -229,8 +212,30 @@ export class Port {
     this.silent.add(connection);
     this.perNetwork.set(network, (this.perNetwork.get(network) ?? 0) + 1);
     tcp.once("close", () => this.forget(connection));
-    if (this.secure === undefined) this.serve(connection, tcp);
-    else this.secure.emit("connection", tcp);
+    if (encryption !== "optional") return this.begin(connection, encryption === "required");
+    tcp.once("data", (first) => {
+      tcp.pause().unshift(first);
+      const isSecure = first[0] === TLS_HANDSHAKE;
+      this.begin(connection, isSecure);
+      if (!isSecure) tcp.resume();
+    });
+  }
+
+  private begin(connection: Open, isSecure: boolean): void {
+    if (!isSecure) return this.serve(connection, connection.tcp);
+    this.tls!.beforeHandshake();
+    this.secure!.emit("connection", connection.tcp);
+  }
+
+  private admit(connection: Open, socket: TLSSocket, check: CheckClient | undefined): void {
+    if (check === undefined || !socket.authorized) return this.serve(connection, socket);
+    socket.on("error", () => socket.destroy());
+    void check(socket)
+      .catch(String)
+      .then((fault) => {
+        if (fault !== undefined) this.refuse(connection, fault);
+        else if (!connection.tcp.destroyed) this.serve(connection, socket);
+      });
   }
 
   private serve(connection: Open, socket: Socket): void {

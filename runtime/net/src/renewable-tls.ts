@@ -6,16 +6,23 @@ import { type TlsOptions, TLSSocket } from "node:tls";
 
 import type { RevocationLists } from "./revocation-lists.ts";
 
+/** Resolves to the reason for which a client with a trusted certificate is refused, if there is one. */
+export type CheckClient = (socket: TLSSocket) => Promise<string | undefined>;
+
 export interface RenewableOptions extends TlsOptions {
   /** Certificates that are refused although an authority has signed them. */
   readonly revoked?: RevocationLists | undefined;
+  readonly checkClient?: CheckClient | undefined;
 }
 
 export class RenewableTls {
+  readonly beforeHandshake: () => void;
   private current: RenewableOptions;
   private readonly listeners = new Set<() => void>();
 
-  constructor(options: RenewableOptions) {
+  /** @param beforeHandshake - Called by ports for each connection. It may call {@link renew}. */
+  constructor(options: RenewableOptions, beforeHandshake: () => void = () => {}) {
+    this.beforeHandshake = beforeHandshake;
     this.current = options;
   }
 

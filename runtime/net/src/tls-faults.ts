@@ -18,6 +18,9 @@ export const NOT_TLS_HERE = "it uses TLS, which is not configured here";
 
 export const REVOKED = "its certificate was revoked";
 
+/** The code of an error from `checkServerIdentity` with a message that explains itself. */
+export const NOT_ALLOWED = "ERR_TLS_CERT_NOT_ALLOWED";
+
 /** Results of the verification of the other end's certificate, by OpenSSL's names. */
 const CHECKED: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "its certificate has expired",
@@ -65,6 +68,7 @@ export function tlsFault(error: unknown, socket?: unknown): string | undefined {
   const refused: unknown = socket instanceof TLSSocket ? socket.authorizationError : undefined;
   const code = codeOf(refused) || codeOf(error);
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return wrongName(error);
+  if (code === NOT_ALLOWED && error instanceof Error) return error.message;
   const checked = CHECKED[code] ?? (UNSIGNED.test(code) ? UNTRUSTED : undefined);
   return checked ?? FAILED.find(([pattern]) => pattern.test(code))?.[1];
 }

@@ -120,6 +120,8 @@ export interface PreparedService {
   readonly reconfigure?: (changes: readonly MembershipChange[]) => Promise<void>;
   /** For etcd's list of members: where clients reach this node, if not at its address for peers. */
   readonly clientUrls?: readonly string[];
+  /** For that list: the name of this node, if not that in the log. */
+  readonly alias?: string | undefined;
   /** Metrics of the service for the node's status. */
   readonly stats: () => Readonly<Record<string, number>>;
   /**

@@ -2,10 +2,9 @@
 
 import net from "node:net";
 
-import type { ClientTls } from "@quorate/calls";
-import { parseAddress } from "@quorate/net";
+import { netOptions, parseAddress } from "@quorate/net";
 import type { KnownMember, SavedGroup } from "@quorate/server";
-import { fetchStatus, type NodeReport } from "@quorate/server/client";
+import { fetchStatus, type NodeReport, type RequestOptions } from "@quorate/server/client";
 
 import { counted } from "../terminal/units.ts";
 
@@ -21,7 +20,7 @@ export interface Running {
 
 export async function askMembers(
   members: readonly KnownMember[],
-  tls: ClientTls | undefined,
+  tls: RequestOptions["tls"],
 ): Promise<Running> {
   const asked = members.map(({ http }) => fetchStatus(http, { timeoutMs: STATUS_MS, tls }));
   const results = await Promise.all(asked);
@@ -68,7 +67,7 @@ function isListening({ peer }: KnownMember): Promise<boolean> {
   const address = parseAddress(peer);
   if (address === undefined || address.port === 0) return Promise.resolve(false);
   return new Promise((resolve) => {
-    const socket = net.connect({ ...address, timeout: STATUS_MS }).resume();
+    const socket = net.connect({ ...netOptions(address), timeout: STATUS_MS }).resume();
     socket.on("timeout", () => {
       resolve(!socket.connecting);
       socket.destroy();

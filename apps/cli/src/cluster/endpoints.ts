@@ -1,11 +1,15 @@
 /** The nodes that a command connects to, from its flags. */
 
+import fs from "node:fs";
+import path from "node:path";
+
 import type { ClientTls } from "@quorate/calls";
 import { readOperatorToken } from "@quorate/http";
 import { formatAddress, parseAddress } from "@quorate/net";
 import {
   type NamedPort,
   nodeTable,
+  operatorSocket,
   portBaseOf,
   portIn,
   readAuthorities,
@@ -17,6 +21,7 @@ import {
 /** Flags of the commands that connect to a cluster. */
 export interface ClusterFlags {
   readonly endpoints?: string;
+  readonly dataDir?: string;
   readonly portBase?: string;
   readonly json?: boolean;
   readonly operatorTokenFile?: string;
@@ -41,10 +46,11 @@ export interface Endpoints {
 const USUAL_NODES = 3;
 
 /**
- * The endpoints for one kind of port: those of --endpoints, or of a cluster on this machine.
+ * The endpoints for one kind of port: the socket in --data-dir, those of --endpoints, or those of a cluster on this machine.
  * @throws ServerError
  */
 export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
+  if (flags.dataDir !== undefined) return socketIn(flags.dataDir, flags);
   const given = flags.endpoints !== undefined;
   const raw = given ? split(flags.endpoints) : localEndpoints(flags.portBase, port);
   const isSecure = raw.some((endpoint) => endpoint.startsWith("https://"));
@@ -57,6 +63,16 @@ export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
     throw new ServerError({ code: "setting", source: "--endpoints", value: endpoint, allowed });
   }
   return { endpoints, given, tls: tlsOf(flags, isSecure), tokenFile: tokenFileOf(flags) };
+}
+
+/** The directory may also be the one that etcd's flag names. @throws ServerError */
+function socketIn(dataDir: string, flags: ClusterFlags): Endpoints {
+  if (flags.endpoints !== undefined) {
+    throw new ServerError({ code: "usage", reason: "give --data-dir or --endpoints, not both" });
+  }
+  const member = path.join(dataDir, "member");
+  const socket = operatorSocket(fs.existsSync(member) ? member : dataDir);
+  return { endpoints: [formatAddress(socket)], given: true, tls: undefined };
 }
 
 /** @throws ServerError for an unusable file. */

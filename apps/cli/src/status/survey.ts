@@ -5,6 +5,7 @@
 
 import type { ClientTls } from "@quorate/calls";
 import {
+  fetchMembers,
   fetchStatus,
   type GroupReport,
   type NodeReport,
@@ -63,7 +64,9 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   );
   const answered = new Map(reports.map((report) => [report.name, report]));
   const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
-  const more = await fetchAll(left, tls);
+  const [seed = ""] = endpoints;
+  // The ports of the others may need the credentials of a member.
+  const more = seed.startsWith("unix:") ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS }) : await fetchAll(left, tls);
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;

@@ -39,6 +39,15 @@ const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not a Quorate node", abse
 const ANSWER_BYTES = 1 << 20;
 
 const refusalSchema = v.object({ error: v.string(), code: v.optional(v.string(), "") });
+const membersSchema = v.object({
+  members: v.array(
+    v.object({
+      http: v.string(),
+      report: v.optional(v.unknown()),
+      reason: v.optional(v.string(), FOREIGN.reason),
+    }),
+  ),
+});
 
 /** Gets the status of the node at `host:port`. Never throws. */
 export async function fetchStatus(
@@ -54,6 +63,19 @@ export async function fetchStatus(
   } catch (error) {
     return noAnswer(error, options);
   }
+}
+
+/** Gets the status of all members, as the node at `host:port` receives it; none without an answer. Never throws. */
+export async function fetchMembers(
+  endpoint: string,
+  options: RequestOptions,
+): Promise<readonly { readonly endpoint: string; readonly result: StatusResult }[]> {
+  const answer = await exchange(endpoint, "/cluster", undefined, options).catch(() => undefined);
+  const parsed = v.safeParse(membersSchema, answer?.value);
+  return (parsed.success ? parsed.output.members : []).map(({ http, report: sent, reason }) => {
+    const report = parseReport(sent);
+    return { endpoint: http, result: report ? { type: "report", report } : { ...FOREIGN, reason } };
+  });
 }
 
 /** Gets the history of the node at `host:port`; undefined without an answer. Never throws. */

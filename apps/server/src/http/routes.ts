@@ -32,15 +32,13 @@ export interface RoutesOptions {
 }
 
 export function routes(options: RoutesOptions): HttpHandler {
-  const { reporter, history, view, registry, operations, rules, hostNames } = options;
-  const get = (answer: Route["answer"]): Route => ({ method: "GET", answer });
+  const { reporter, view, registry, operations, rules, hostNames } = options;
   const metrics = async (): Promise<HttpResponse> => {
     return { status: 200, type: registry.contentType, body: await registry.metrics() };
   };
   const table: readonly (readonly [string, Route])[] = [
     ["/health", get(({ url = "" }) => health(reporter, new URLSearchParams(url.split("?")[1])))],
-    ["/status", get(async () => json(200, await reporter.report()))],
-    ["/history", get(() => json(200, history.read()))],
+    ...reports(options),
     ["/cluster", get(async () => json(200, (await view.look()) satisfies ClusterStatus))],
     [
       "/cluster/history",
@@ -63,6 +61,33 @@ export function routes(options: RoutesOptions): HttpHandler {
     headers: PAGE_HEADERS,
     hostNames,
   });
+}
+
+/**
+ * The routes that members use, for the peer port. They give no data of services. Its clients can act as members, so they
+ * need no further credential to take the place of an unstarted one.
+ */
+export function memberRoutes(options: Omit<RoutesOptions, "ofServices">): HttpHandler {
+  const { operations, rules, hostNames } = options;
+  const claims = (): readonly (readonly [string, Route])[] => {
+    const found = operations().filter(({ path }) => path === "/members/claim");
+    return found.map((each) => [each.path, operationRoute({ ...each, isOpen: true }, rules)]);
+  };
+  return router({ routes: () => new Map([...reports(options), ...claims()]), hostNames });
+}
+
+function reports({
+  reporter,
+  history,
+}: Pick<RoutesOptions, "reporter" | "history">): readonly (readonly [string, Route])[] {
+  return [
+    ["/status", get(async () => json(200, await reporter.report()))],
+    ["/history", get(() => json(200, history.read()))],
+  ];
+}
+
+function get(answer: Route["answer"]): Route {
+  return { method: "GET", answer };
 }
 
 /** In etcd's format, so that probes for etcd work. A serializable check asks this node alone. */

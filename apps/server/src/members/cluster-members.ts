@@ -47,6 +47,8 @@ export interface ClusterMembersOptions {
   /** The ports that a member has announced. */
   readonly announced: (name: string) => Ports | undefined;
   readonly request: RequestOptions;
+  /** Whether the members answer these requests at their peer ports. */
+  readonly sharesPeerPort?: boolean | undefined;
 }
 
 /** Maximum time to retry after temporary errors, such as an election or an earlier change. */
@@ -82,7 +84,9 @@ export class ClusterMembers {
 
   /** `host:port` of one of a member's ports. */
   addressOf(member: Member, port: NamedPort): string {
-    return addressOf(member, port, this.options.announced(member.name));
+    const { sharesPeerPort = false, announced } = this.options;
+    const used = sharesPeerPort && port.name === HTTP.name ? PEER : port;
+    return addressOf(member, used, announced(member.name));
   }
 
   /** The members with the addresses at which an operator's command can ask them. */

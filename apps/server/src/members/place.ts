@@ -9,7 +9,7 @@ import { ServerError } from "@quorate/service/settings";
 import { PEER } from "../ports.ts";
 import { withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
-import { requestTls } from "../tls.ts";
+import { memberRequestTls } from "../tls.ts";
 import { join, type JoinOptions } from "./join.ts";
 import { type WaitOptions } from "./persist.ts";
 import { rejoin } from "./rejoin.ts";
@@ -26,10 +26,10 @@ export async function findPlace(
   given: CompleteSettings,
   waiting: WaitOptions,
 ): Promise<CompleteSettings | undefined> {
-  const { join: contacts, clientTls, portOf } = given;
+  const { join: contacts, portOf } = given;
   const requests: Omit<JoinOptions, "self"> = {
     contacts,
-    request: { timeoutMs: ASK_MS, tls: requestTls(clientTls), tokenFile: given.operatorTokenFile },
+    request: { timeoutMs: ASK_MS, tls: memberRequestTls(given), tokenFile: given.operatorTokenFile },
     ...waiting,
   };
   const hasNoData = given.rejoin && !fs.existsSync(given.dataDir);

@@ -30,9 +30,13 @@ export function readAuthorities(file: NamedFile): string {
   return text;
 }
 
-/** @throws ServerError with the file and its error. */
+/** Reads lists in PEM, or one in DER. @throws ServerError with the file and its error. */
 export function readRevocationLists(file: NamedFile): RevocationLists {
-  const text = readText(file.path, file.source);
+  const content = readText(file.path, file.source, "latin1");
+  const base64 = Buffer.from(content, "latin1").toString("base64");
+  // DER begins with the tag of a sequence.
+  const isDer = content.startsWith("\u0030") && !content.includes("-----BEGIN");
+  const text = isDer ? `-----BEGIN X509 CRL-----${base64}-----END X509 CRL-----` : content;
   try {
     return new RevocationLists(text);
   } catch (error) {

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 
-import { givenName, type HostTls, type PeerTls } from "@quorate/host";
+import { givenName, type PeerTls } from "@quorate/host";
 import { formatAddress, isLoopback } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -13,7 +13,7 @@ import { isAnyAddress } from "../members/members.ts";
 import { latestMember } from "../members/rejoin.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
-import type { ClientPortTls } from "../tls.ts";
+import type { Certificates, ClientPortTls } from "../tls.ts";
 import {
   type NamedFile,
   readAuthorities,
@@ -26,7 +26,7 @@ import { checkNames, checkTimes, type Resolved, resolveSettings, type Sources } 
 import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./table.ts";
 
 /** Validated settings with which a node can start. */
-export interface CompleteSettings extends NodeSettings {
+export interface CompleteSettings extends NodeSettings, Certificates {
   /** The members that are known at the start, this node included. */
   readonly cluster: readonly Member[];
   readonly founders: readonly Member[];
@@ -43,10 +43,8 @@ export interface CompleteSettings extends NodeSettings {
   readonly kept: KeptSettings;
   /** The cluster that has just accepted the node, which saves it at its start. */
   readonly joinedCluster?: SavedCluster;
-  readonly clientTls: ClientPortTls | undefined;
-  readonly peerTls: PeerTls | undefined;
-  /** Mutual TLS at both the peer port and the HTTP port, in place of the two above. */
-  readonly hostTls?: HostTls | undefined;
+  /** The files with certificates, keys and revocation lists. A running node reads its settings again when one changes. */
+  readonly certificateFiles: readonly string[];
   /** A second HTTP port, on loopback and without TLS. */
   readonly localHttpPort?: number | undefined;
   /** The removed members, for the status of a node that runs before it has been added. */
@@ -55,8 +53,19 @@ export interface CompleteSettings extends NodeSettings {
 
 type ResolvedNode = Resolved<NodeSettings>;
 
-/** @throws ServerError that names the first invalid setting. */
-export function nodeSettings(sources: Sources): CompleteSettings {
+const CERTIFICATE_FILES: readonly FileSetting[] = [
+  "certFile", "keyFile", "trustedCaFile", "clientCrlFile",
+  "peerCertFile", "peerKeyFile", "peerTrustedCaFile", "peerCrlFile",
+];
+
+/**
+ * @param ofOriginal - What the settings of etcd or ZooKeeper can say, and those of a node cannot.
+ * @throws ServerError that names the first invalid setting.
+ */
+export function nodeSettings(
+  sources: Sources,
+  ofOriginal: Pick<Certificates, "listeners" | "hostTls"> = {},
+): CompleteSettings {
   checkNames(sources.flags, "flags");
   const resolved = resolveSettings(nodeTable, sources);
   const { values, given, sourceOf } = resolved;
@@ -101,19 +110,24 @@ export function nodeSettings(sources: Sources): CompleteSettings {
     kept: NOTHING_KEPT,
     clientTls: readClientTls(resolved),
     peerTls: readPeerTls(resolved, name),
+    certificateFiles: CERTIFICATE_FILES.map((file) => values[file]).filter((file) => file !== ""),
+    ...ofOriginal,
   };
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);
-  // A node that rejoins finds its former member by this address. The data of a restored node may contain none.
-  const needsAddress = isFounder || values.rejoin;
-  const founders = continues(saved, name) ? complete.cluster : [];
-  if ((needsAddress ? cluster : founders).some(({ host }) => isAnyAddress(host))) {
-    const example = `--cluster ${values.name}=HOST:${alone.port}`;
-    const reason = `other nodes and clients cannot connect to ${values.host}: give this node's address by ${example}`;
-    throw new ServerError({ code: "settings", reason });
+  if (complete.listeners === undefined) {
+    // A node that rejoins finds its former member by this address. The data of a restored node may contain none.
+    const founders = continues(saved, name) ? complete.cluster : [];
+    checkAddresses(isFounder || values.rejoin ? cluster : founders, alone);
+    if (!given("host")) checkReach(complete);
   }
-  if (!given("host")) checkReach(complete);
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
+}
+
+function checkAddresses(members: readonly Member[], { name, host, port }: Member): void {
+  if (!members.some((member) => isAnyAddress(member.host))) return;
+  const reason = `other nodes and clients cannot connect to ${host}: give this node's address by --cluster ${name}=HOST:${port}`;
+  throw new ServerError({ code: "settings", reason });
 }
 
 /** The others could not connect to the default host. With a proxy in front of it, `--host 127.0.0.1` says so. */

@@ -132,9 +132,9 @@ export function checkNames(values: object, source: string): void {
 }
 
 /** @throws ServerError that contains `what` and the path. */
-export function readText(path: string, what: string): string {
+export function readText(path: string, what: string, encoding: BufferEncoding = "utf8"): string {
   try {
-    return fs.readFileSync(path, "utf8");
+    return fs.readFileSync(path, encoding);
   } catch (error) {
     throw new ServerError({ code: "settings", reason: `cannot read ${what}: ${reasonOf(error)}` });
   }

@@ -74,7 +74,7 @@ export class CertificateEnds {
       const end = `${leftMs > 0 ? "expires" : "has expired"} on ${this.first.get(use)!.validTo}`;
       this.node.logger.warn(
         { use, subject },
-        `a certificate for ${use} ${end}: replace it and send SIGHUP`,
+        `a certificate for ${use} ${end}: replace its file`,
       );
     }
   }

@@ -3,7 +3,7 @@
 import http from "node:http";
 import https from "node:https";
 
-import { checkServerIdentity } from "@quorate/net";
+import { checkServerIdentity, netOptions, parseAddress } from "@quorate/net";
 
 export interface TextResponse {
   readonly status: number;
@@ -42,7 +42,7 @@ export class JsonClient {
   }
 
   /**
-   * Sends a POST, or a GET without a body, to the node at `host:port`.
+   * Sends a POST, or a GET without a body, to the node at `host:port` or `unix:path`.
    * @throws Error with the code `ETIMEDOUT` without a whole response within `waitMs`. The node may have received the request.
    */
   send(
@@ -101,10 +101,14 @@ export class JsonClient {
     more: Headers | undefined,
   ): http.ClientRequest {
     const { agent, isSecure } = this;
-    const url = `${isSecure ? "https" : "http"}://${endpoint}${path}`;
+    const address = parseAddress(endpoint);
+    const target = address && netOptions(address);
+    const socketPath = target !== undefined && "path" in target ? target.path : undefined;
+    const host = socketPath === undefined ? endpoint : "localhost";
+    const url = `${isSecure ? "https" : "http"}://${host}${path}`;
     const method = body === undefined ? "GET" : "POST";
     const headers = { "Content-Type": "application/json", ...more };
-    const request = (isSecure ? https : http).request(url, { agent, headers, method });
+    const request = (isSecure ? https : http).request(url, { agent, headers, method, socketPath });
     if (!this.keepAlive) limitConnecting(request);
     return request.end(body && JSON.stringify(body));
   }

@@ -18,7 +18,7 @@ interface Attempt {
 }
 
 /** Errors that occur before the request is sent. */
-const UNSENT = new Set(["ECONNREFUSED", "ENOTFOUND", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN"]);
+const UNSENT = new Set(["ECONNREFUSED", "ENOTFOUND", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN", "ENOENT", "EACCES"]);
 
 export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer {
   const code = codeOf(error);
@@ -28,6 +28,7 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   if (code === "ABORT_ERR" || code === "ETIMEDOUT")
     return because(`no answer within ${timeoutMs} ms`, true);
   if (code === "ECONNREFUSED") return because("connection refused", true);
+  if (code === "ENOENT") return because("no such socket", true);
   if (code === "ENOTFOUND") return because("unknown host", true);
   // Also the code of a connection that was reset during the handshake.
   if (code === "ECONNRESET")

@@ -5,9 +5,14 @@ import type {
   ConnectionOptions,
   PeerCertificate,
   SecureContextOptions,
+  TLSSocket,
 } from "node:tls";
 
-import type { RenewableOptions, RevocationLists } from "@quorate/net";
+import type { NodeId } from "@quorate/kernel";
+import { isIssuedTo, type RenewableOptions, type RevocationLists, tlsFault } from "@quorate/net";
+
+import { givenName } from "../reused-name.ts";
+import type { Refused } from "./handshake.ts";
 
 /**
  * Certificates for connections between nodes: both sides show one signed by
@@ -40,4 +45,22 @@ export function mutualTls(certificates: PeerTls | HostTls): RenewableOptions {
   // At a port, node:tls calls this option with other parameters.
   const pskCallback = keyOf && ((_socket: unknown, identity: string) => keyOf(identity) ?? null);
   return { ...certificates, pskCallback, requestCert: true, rejectUnauthorized: true };
+}
+
+/** The certificate of a dialler must be issued to the node named in its hello, or fit the host in that node's address. */
+export function checkIdentity(
+  socket: TLSSocket,
+  node: NodeId,
+  host: string | undefined,
+  certificates: PeerTls | HostTls | undefined,
+): Refused | undefined {
+  const refuse = (text: string): Refused => ({ type: "refused", reason: "unknownNode", text });
+  if (isHostTls(certificates)) {
+    if (host === undefined) return undefined;
+    const error = certificates.checkServerIdentity(host, socket.getPeerCertificate());
+    return error && refuse(`${node} is rejected: ${tlsFault(error) ?? error.message}`);
+  }
+  const name = givenName(node);
+  if (isIssuedTo(socket.getPeerX509Certificate(), name)) return undefined;
+  return refuse(`the certificate was not issued to ${name} (a DNS name in its subjectAltName)`);
 }

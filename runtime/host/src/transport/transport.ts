@@ -27,26 +27,24 @@ import {
   formatAddress,
   FramedConnection,
   type Incoming,
-  isIssuedTo,
   lengthPrefixed,
+  netOptions,
   type PeerWarnings,
   Port,
   RenewableTls,
   REVOKED,
   SharedBudget,
-  tlsFault,
   type Turn,
 } from "@quorate/net";
 
 import { givenName } from "../reused-name.ts";
-import { type HostTls, isHostTls, mutualTls, type PeerTls } from "./certificates.ts";
+import { checkIdentity, type HostTls, isHostTls, mutualTls, type PeerTls } from "./certificates.ts";
 import {
   type Answer,
   answerCodec,
   type Departure,
   HANDSHAKE_BYTES,
   HANDSHAKE_MS,
-  type Hello,
   helloCodec,
   type Identity,
   judge,
@@ -56,6 +54,7 @@ import {
   type Refused,
 } from "./handshake.ts";
 import { Link, POSITION, URGENT } from "./link.ts";
+import { dispatch, type PeerPort } from "./peer-port.ts";
 import { differencesOf, type SharedSetting } from "./shared-settings.ts";
 
 /** Handles the messages for one group. */
@@ -70,7 +69,7 @@ export interface TransportOptions {
   readonly settings: () => readonly SharedSetting[];
   /** The ids of the clusters that this one replaces. */
   readonly formerClusters?: readonly string[] | undefined;
-  readonly listen: Address;
+  readonly listen: Address | PeerPort;
   /** All other members. */
   readonly peers: Iterable<NodeId>;
   /** The address of a member. Called before each attempt to connect, since the port may become known later. */
@@ -112,6 +111,7 @@ export class Transport {
   private certificates: PeerTls | HostTls | undefined;
   /** At the port. */
   private readonly tls: RenewableTls | undefined;
+  private readonly peerPort: PeerPort;
   private readonly port: Port;
   /** Accepted connections of peers. */
   private readonly inbound = new Map<FramedConnection<Uint8Array>, NodeId>();
@@ -130,11 +130,13 @@ export class Transport {
 
   constructor(options: TransportOptions) {
     this.options = options;
-    const { warnings } = options;
+    const { warnings, listen } = options;
+    this.peerPort = "listeners" in listen ? listen : { listeners: [listen] };
     this.certificates = options.tls;
-    this.tls = options.tls && new RenewableTls(mutualTls(options.tls));
+    const atPort = this.peerPort.tls ?? (options.tls && mutualTls(options.tls));
+    this.tls = atPort && new RenewableTls(atPort);
     this.port = new Port({
-      onConnection: (incoming) => this.accept(incoming),
+      onConnection: (incoming) => dispatch(incoming, this.accept.bind(this), this.peerPort.onHttp),
       tls: this.tls,
       limits: { handshakeMs: HANDSHAKE_MS },
       warnings,
@@ -191,11 +193,11 @@ export class Transport {
    * Uses other certificates, and ends connections to peers with a revoked one. Connections with this node's former
    * certificate are replaced at random times: at its expiry all would end at once, which can cause an election.
    */
-  renewTls(certificates: PeerTls): void {
-    if (this.tls === undefined) return;
-    const isNew = certificates.cert !== this.certificates?.cert;
-    this.certificates = certificates;
-    this.tls.renew(mutualTls(certificates));
+  renewTls(certificates: PeerTls | HostTls | undefined, ofPort?: PeerPort["tls"]): void {
+    const isNew = certificates?.cert !== this.certificates?.cert;
+    this.certificates &&= certificates ?? this.certificates;
+    const atPort = ofPort ?? (certificates && mutualTls(certificates));
+    if (atPort !== undefined) this.tls?.renew(atPort);
     for (const link of this.known.values()) {
       if (link.check() && isNew) link.reconnectAfter(Math.random() * RENEWAL_MS);
     }
@@ -210,9 +212,11 @@ export class Transport {
     this.receivers.delete(group);
   }
 
-  /** @throws ListenError */
-  listen(): Promise<Address> {
-    return this.port.listen(this.options.listen);
+  /** Resolves to the address of the first listener. @throws ListenError */
+  async listen(): Promise<Address> {
+    const addresses: Address[] = [];
+    for (const each of this.peerPort.listeners) addresses.push(await this.port.listen(each));
+    return addresses[0] ?? UNKNOWN;
   }
 
   /** Dials the other members. */
@@ -282,8 +286,8 @@ export class Transport {
           : { servername: givenName(peer), checkServerIdentity };
         const socket =
           certificates === undefined
-            ? net.connect(address, connected)
-            : tls.connect({ ...certificates, ...address, ...byName }, connected);
+            ? net.connect(netOptions(address), connected)
+            : tls.connect({ ...certificates, ...netOptions(address), ...byName }, connected);
         return { socket, address };
       },
       faultOf: (socket) => (this.tls?.refuses(socket) === true ? REVOKED : undefined),
@@ -336,7 +340,7 @@ export class Transport {
     }
     const { identity, formerClusters, known, departure } = this.options;
     const settings = this.options.settings();
-    const isProven = this.tls !== undefined;
+    const isProven = socket instanceof tls.TLSSocket && this.peerPort.tls === undefined;
     const members = new Set(this.known.keys());
     const { certificates } = this;
     const { node } = hello.identity;
@@ -344,9 +348,7 @@ export class Transport {
     // A node without an address has no host to check. `judge` rejects it, and reports whether it was removed.
     if (isHostTls(certificates) && host === undefined) members.delete(node);
     const refused =
-      (isHostTls(certificates)
-        ? checkHost(socket, node, host, certificates)
-        : checkCertificate(socket, hello)) ??
+      (isProven ? checkIdentity(socket, node, host, certificates) : undefined) ??
       judge(hello, {
         own: identity,
         settings,
@@ -393,27 +395,4 @@ function framed<T>(codec: Codec<T>, value: T, tag?: number): Uint8Array {
   codec.write(writer, value);
   endFrame(writer, start);
   return writer.finish();
-}
-
-/** With TLS, the certificate must be issued to the node named in the hello. */
-function checkCertificate(socket: net.Socket, { identity }: Hello): Refused | undefined {
-  if (!(socket instanceof tls.TLSSocket)) return undefined;
-  const name = givenName(identity.node);
-  if (isIssuedTo(socket.getPeerX509Certificate(), name)) return undefined;
-  const text = `the certificate was not issued to ${name} (a DNS name in its subjectAltName)`;
-  return { type: "refused", reason: "unknownNode", text };
-}
-
-/** The certificate must fit the host in the address of the node named in the hello. */
-function checkHost(
-  socket: net.Socket,
-  node: NodeId,
-  host: string | undefined,
-  certificates: HostTls,
-): Refused | undefined {
-  if (!(socket instanceof tls.TLSSocket) || host === undefined) return undefined;
-  const error = certificates.checkServerIdentity(host, socket.getPeerCertificate());
-  if (error === undefined) return undefined;
-  const text = `${node} is rejected: ${tlsFault(error) ?? error.message}`;
-  return { type: "refused", reason: "unknownNode", text };
 }

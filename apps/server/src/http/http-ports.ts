@@ -1,0 +1,113 @@
+/** The places at which a node serves HTTP: its HTTP port, the socket in its data directory, and its peer port. */
+
+import fs from "node:fs";
+
+import { type HostTls, mutualTls } from "@quorate/host";
+import { HttpPort, upgradeRouter } from "@quorate/http";
+import {
+  type Address,
+  HttpConnections,
+  type Incoming,
+  type Listener,
+  type PeerWarnings,
+  type PortTls,
+  RenewableTls,
+  socketPath,
+} from "@quorate/net";
+import type { Operation, PreparedService } from "@quorate/service";
+
+import { operatorSocket } from "../listeners.ts";
+import { HTTP } from "../ports.ts";
+import type { CompleteSettings } from "../settings/node-settings.ts";
+import { memberRoutes, routes, type RoutesOptions } from "./routes.ts";
+
+export interface HttpPortsOptions extends Omit<RoutesOptions, "ofServices"> {
+  readonly settings: CompleteSettings;
+  /** For clients. */
+  readonly tls: PortTls | undefined;
+  readonly services: ReadonlyMap<string, PreparedService>;
+  readonly warnings: PeerWarnings;
+}
+
+/** Half of them from one address. Each session of the lock service needs one. */
+const CONNECTIONS = 24_000;
+/** Time to upload a snapshot of some gigabytes. */
+const REQUEST_MS = 600_000;
+
+export class HttpPorts {
+  private readonly options: HttpPortsOptions;
+  private readonly ports: HttpPort[] = [];
+  /** For an HTTP port that only members may use. */
+  private readonly hostTls: RenewableTls | undefined;
+  private ofMembers: HttpConnections | undefined;
+
+  constructor(options: HttpPortsOptions) {
+    this.options = options;
+    const { hostTls, listeners } = options.settings;
+    const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;
+    this.hostTls = isForMembers ? new RenewableTls(mutualTls(hostTls)) : undefined;
+  }
+
+  /** Opens the TCP ports. Resolves to their addresses by name. @throws ListenError */
+  async listen(): Promise<Readonly<Record<string, Address>>> {
+    const { settings, tls, operations } = this.options;
+    const { host, portOf, localHttpPort, listeners } = settings;
+    const port = this.create(operations, this.hostTls ?? tls);
+    const bound: Record<string, Address> = {};
+    if (localHttpPort !== undefined) {
+      const local: Listener = { host: "127.0.0.1", port: localHttpPort, encryption: "none" };
+      bound["local-http"] = await port.listen(local);
+    }
+    for (const listener of listeners?.http ?? [{ host, port: portOf(HTTP) }]) {
+      const address = await port.listen(listener);
+      bound[HTTP.name] ??= address;
+    }
+    return bound;
+  }
+
+  /** Opens the socket in the data directory, which the node must have locked. @throws ListenError */
+  async listenForOperators(): Promise<Address> {
+    const { settings, operations } = this.options;
+    const port = this.create(() => operations().map(opened), undefined);
+    const address = await port.listen(operatorSocket(settings.dataDir));
+    fs.chmodSync(socketPath(address)!, 0o600);
+    return address;
+  }
+
+  /** Serves a connection to the peer port, from which `first` has been read. */
+  acceptMember(incoming: Incoming, first: Buffer): void {
+    const { options } = this;
+    const { warnings } = options;
+    this.ofMembers ??= new HttpConnections({ handler: memberRoutes(options), warnings });
+    this.ofMembers.accept(incoming, first);
+  }
+
+  renewTls(certificates: HostTls): void {
+    this.hostTls?.renew(mutualTls(certificates));
+  }
+
+  async close(): Promise<void> {
+    this.ofMembers?.close();
+    await Promise.all(this.ports.map((port) => port.close()));
+  }
+
+  private create(operations: RoutesOptions["operations"], tls: PortTls | undefined): HttpPort {
+    const { services, hostNames, warnings } = this.options;
+    const ofServices = () => [...services.values()].flatMap((each) => [...(each.routes ?? [])]);
+    const upgrades = () => [...services.values()].flatMap((each) => [...(each.upgrades ?? [])]);
+    const port = new HttpPort({
+      requestMs: REQUEST_MS,
+      handler: routes({ ...this.options, operations, ofServices }),
+      onUpgrade: upgradeRouter({ upgrades, hostNames }),
+      limits: { connections: CONNECTIONS },
+      warnings,
+      tls,
+    });
+    this.ports.push(port);
+    return port;
+  }
+}
+
+function opened(operation: Operation): Operation {
+  return { ...operation, isOpen: true };
+}

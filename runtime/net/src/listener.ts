@@ -1,0 +1,92 @@
+/** The addresses at which a port listens: TCP ports and Unix sockets, each with or without TLS. */
+
+import { once } from "node:events";
+import fs from "node:fs";
+import net from "node:net";
+import path from "node:path";
+
+import { type Address, formatAddress, type ServerUrl, socketPath } from "./address.ts";
+
+export interface Listener extends Address {
+  /** With `optional`, the first byte of each connection decides. Default: `required` if the port has certificates. */
+  readonly encryption?: "none" | "optional" | "required";
+}
+
+/** A port cannot be listened on. */
+export class ListenError extends Error {
+  override readonly name = "ListenError";
+  readonly address: Address;
+  /** Whether the port is in use, by this or another process. */
+  readonly inUse: boolean;
+
+  constructor(address: Address, cause: NodeJS.ErrnoException) {
+    const inUse = cause.code === "EADDRINUSE";
+    const reason = inUse ? "the port is in use" : cause.message;
+    super(`cannot listen on ${formatAddress(address)}: ${reason}`, { cause });
+    this.address = address;
+    this.inUse = inUse;
+  }
+}
+
+/** The longest path of a Unix socket that all systems accept. Node cuts longer ones without an error. */
+const PATH_BYTES = 103;
+/** Descriptors of the directories of sockets with longer paths, by device and inode. They stay open. */
+const directories = new Map<string, number>();
+
+/** One listener for each address. An address that is listed with and without TLS accepts both. */
+export function listenersAt(urls: readonly ServerUrl[]): readonly Listener[] {
+  const listeners: Listener[] = [];
+  for (const { host, port, isSecure } of urls) {
+    const encryption = isSecure ? "required" : "none";
+    const at = listeners.findIndex((each) => each.host === host && each.port === port && port > 0);
+    if (at < 0) listeners.push({ host, port, encryption });
+    else if (listeners[at]!.encryption !== encryption) {
+      listeners[at] = { host, port, encryption: "optional" };
+    }
+  }
+  return listeners;
+}
+
+/** An address as `listen` and `connect` of node:net take it. */
+export function netOptions({ host, port }: Address): Address | { readonly path: string } {
+  const file = socketPath({ host });
+  return file === undefined ? { host, port } : { path: shortened(file) };
+}
+
+/**
+ * Resolves to the address with the port that was chosen for port 0. Replaces the socket of a process that was killed.
+ * @throws ListenError
+ */
+export async function bind(server: net.Server, address: Address): Promise<Address> {
+  try {
+    const options = netOptions(address);
+    if ("path" in options) await removeStale(options.path);
+    await once(server.listen(options), "listening");
+  } catch (error) {
+    throw new ListenError(address, error as NodeJS.ErrnoException);
+  }
+  const bound = server.address();
+  return { host: address.host, port: typeof bound === "string" ? address.port : bound!.port };
+}
+
+/** @throws Error of the file system, or if the system has no shorter path. */
+function shortened(file: string): string {
+  if (Buffer.byteLength(file) <= PATH_BYTES) return file;
+  const directory = path.dirname(file);
+  const found = fs.statSync(directory, { throwIfNoEntry: false });
+  // The attempt to use it reports the missing directory.
+  if (found === undefined) return file;
+  if (process.platform !== "linux") throw new Error(`${file} has more than ${PATH_BYTES} bytes`);
+  const id = `${found.dev}:${found.ino}`;
+  if (!directories.has(id)) directories.set(id, fs.openSync(directory, "r"));
+  return `/proc/self/fd/${directories.get(id)}/${path.basename(file)}`;
+}
+
+async function removeStale(file: string): Promise<void> {
+  if (fs.lstatSync(file, { throwIfNoEntry: false })?.isSocket() !== true) return;
+  const probe = net.connect(file);
+  await once(probe, "connect").catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ECONNREFUSED") fs.rmSync(file);
+  });
+  probe.destroy();
+}
