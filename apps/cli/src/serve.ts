@@ -38,7 +38,10 @@ type End = { readonly graceMs: number } | { readonly error: unknown };
  * Runs a node until it is asked to stop.
  * @throws ServerError or CliError if it could not start or stopped by itself.
  */
-export function serve({ config: file, ...flags }: ServeFlags, terminal: Terminal): Promise<ExitStatus> {
+export function serve(
+  { config: file, ...flags }: ServeFlags,
+  terminal: Terminal,
+): Promise<ExitStatus> {
   return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal);
 }
 

@@ -22,6 +22,5 @@ export {
   type RunningNodeOptions,
 } from "./running-node.ts";
 export type { Listeners } from "./listeners.ts";
-export { memberRequestTls } from "./tls.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { findPlace, withoutLostData } from "./members/place.ts";

@@ -44,7 +44,8 @@ export function operatorRules(
   const checksCertificates = clientTls?.ca !== undefined;
   const operators = checksCertificates ? settings.operators : [];
   const hasHttpPort = settings.listeners?.http.length !== 0;
-  if ((checksCertificates || !hasHttpPort) && named === "") return { operators, tokenFile: undefined };
+  if ((checksCertificates || !hasHttpPort) && named === "")
+    return { operators, tokenFile: undefined };
   try {
     const tokenFile = named || defaultTokenFile();
     createOperatorToken(tokenFile);

@@ -7,12 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 
 import { pause } from "@quorate/calls";
 import { type Group, type GroupOptions, Node, type NodeGroup } from "@quorate/host";
-import {
-  type Address,
-  formatAddress,
-  parseAddress,
-  RenewableTls,
-} from "@quorate/net";
+import { type Address, formatAddress, parseAddress, RenewableTls } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import type { PreparedService, Service } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
@@ -39,7 +34,13 @@ import { memberChanges } from "./status/member-changes.ts";
 import { Reporter } from "./status/report.ts";
 import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
 import { prepareThread } from "./threads/service-thread.ts";
-import { type Certificates, clientCertificates, type ClientPortTls, memberRequestTls, portTls } from "./tls.ts";
+import {
+  type Certificates,
+  clientCertificates,
+  type ClientPortTls,
+  memberRequestTls,
+  portTls,
+} from "./tls.ts";
 import { version } from "./version.ts";
 
 /** `host:port` by the name of the port: `http`, `peer` and those of the services. */
@@ -320,7 +321,9 @@ export class RunningNode {
       listen: {
         listeners: listeners?.peer ?? [{ host, port: portOf(PEER) }],
         tls: listeners?.peerTls,
-        onHttp: listeners?.sharesPeerPort ? (...args) => this.http.acceptMember(...args) : undefined,
+        onHttp: listeners?.sharesPeerPort
+          ? (...args) => this.http.acceptMember(...args)
+          : undefined,
       },
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),

@@ -10,6 +10,7 @@ export {
   socketPath,
 } from "./address.ts";
 export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
+export { openSslCipher } from "./cipher-names.ts";
 export {
   connectionDescriptors,
   lendDescriptors,
@@ -28,13 +29,7 @@ export { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";
 export { type Listener, ListenError, listenersAt, netOptions } from "./listener.ts";
 export type { OperatorDenial } from "./operator-denial.ts";
 export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";
-export {
-  type Incoming,
-  Port,
-  type PortLimits,
-  type PortOptions,
-  type PortTls,
-} from "./port.ts";
+export { type Incoming, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
 export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
 export { budgetBytes, memoryBytes } from "./memory.ts";

@@ -1,7 +1,9 @@
 /** The etcd service on a node: the replicated store and its gateway. */
 
+import { TLSSocket } from "node:tls";
+
 import { memberAddress } from "@quorate/host";
-import { type Address, formatAddress, formatUrl, isTrusted } from "@quorate/net";
+import { type Address, formatUrl, isTrusted, parseAddress } from "@quorate/net";
 import { heapBudget, type Member, type PreparedService, type ServiceHost } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import { type Registry } from "prom-client";
@@ -9,10 +11,11 @@ import { type Registry } from "prom-client";
 import { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
 import { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
 import type { Retention } from "./gateway/auto-compaction.ts";
+import { idSources } from "./gateway/founders.ts";
 import type { MemberUrls } from "./gateway/members.ts";
 import type { Denials } from "./gateway/operations.ts";
 import { EtcdServer } from "./gateway/server.ts";
-import type { EtcdSettings } from "./settings.ts";
+import type { EtcdSettings, MemberSettings } from "./settings.ts";
 import { EtcdStore } from "./state/store.ts";
 
 export { importSnapshot } from "./snapshot/import.ts";
@@ -25,11 +28,11 @@ export interface EtcdService extends PreparedService {
 /** @param registry - For metrics; the node's takes those of one store only. */
 export function prepare(
   host: ServiceHost,
-  settings: EtcdSettings,
+  settings: MemberSettings,
   registry: Registry = host.node.metrics.registry,
 ): EtcdService {
   const { quotaBytes, quotaMemoryBytes, etcdClientsAreOperators } = settings;
-  const { node, clusterToken, changeMembers, founders, peersUseTls } = host;
+  const { node, clusterToken, changeMembers, founders } = host;
   const store = new EtcdStore();
   const group = node.replicate({
     ...host.group,
@@ -37,20 +40,12 @@ export function prepare(
     quotaBytes,
     memoryQuotaBytes: quotaMemoryBytes,
   });
-  const peerScheme = peersUseTls ? "https" : "http";
   const server = new EtcdServer({
     node,
     group,
     store,
     clock: host.clock,
-    // Ids of founders are computed from these URLs, which must be unique and never change.
-    members: new Map(
-      founders.map((founder) => {
-        const { name, port } = founder;
-        const url = `${peerScheme}://${port === 0 ? name : formatAddress(founder)}`;
-        return [name, { peerUrls: [url], clientUrls: [] }];
-      }),
-    ),
+    ...idSources(clusterToken, founders),
     urlsOf: (name, address) => {
       const place = memberAddress(address);
       const member = place ? { name, ...place } : founders.find((each) => each.name === name);
@@ -58,11 +53,10 @@ export function prepare(
     },
     change: changeMembers,
     denials: denialsOf(host, etcdClientsAreOperators),
-    clusterToken,
     electionMs: host.group.log?.electionMs,
     settings,
     retention: retentionOf(settings.autoCompactionRetention),
-    tokens: tokensOf(settings.authToken),
+    tokens: tokensOf(settings),
     registry,
   });
   const onError = (error: unknown): void => {
@@ -79,6 +73,7 @@ export function prepare(
     },
     keyspace,
     clientUrls: settings.etcdAdvertiseUrls.map(formatUrl),
+    alias: settings.member?.alias,
     alarms: () => [[group.name, server.alarms]],
     size: () => server.size,
     locks: () => store.locks(),
@@ -100,7 +95,9 @@ function denialsOf(
 ): Denials {
   if (clientCertificates !== "ignored") {
     const byCertificate: typeof denialOf = (client, header) => {
-      return clientsAreOperators && isTrusted(client) ? undefined : denialOf(client, header);
+      // A listener without TLS has no certificates to check.
+      const isAdmitted = isTrusted(client) || !(client instanceof TLSSocket);
+      return clientsAreOperators && isAdmitted ? undefined : denialOf(client, header);
     };
     return { store: byCertificate, members: byCertificate };
   }
@@ -117,11 +114,12 @@ function urlsOf(
   { node, group, tls, peersUseTls, addressOf }: ServiceHost,
 ): MemberUrls {
   const url = (port: string, isSecure: boolean): string => {
-    return `${isSecure ? "https" : "http"}://${addressOf(member, port)}`;
+    return formatUrl({ ...parseAddress(addressOf(member, port))!, isSecure });
   };
   // Members announce URLs for the etcd service, not for other key spaces.
   const announced = group.name === "etcd" ? (node.announced.clientUrls.get(member.name) ?? []) : [];
   return {
+    alias: node.announced.aliases.get(member.name) || undefined,
     clientUrls: announced.length > 0 ? announced : [url("etcd", tls !== undefined)],
     peerUrls: [url("peer", peersUseTls)],
   };
@@ -131,11 +129,17 @@ function urlsOf(
 async function listen(
   server: EtcdServer,
   { listenAt, tls }: ServiceHost,
-  { etcdAddresses, etcdMetricsUrls }: EtcdSettings,
+  { member, etcdMetricsUrls }: MemberSettings,
 ): Promise<Readonly<Record<string, Address>>> {
-  const [first = listenAt("etcd"), ...others] = etcdAddresses;
-  const bound: Record<string, Address> = { etcd: await server.listen(first, tls) };
-  for (const address of others) await server.listen(address, tls);
+  const bound: Record<string, Address> = {};
+  for (const listener of member?.listeners ?? [listenAt("etcd")]) {
+    const address = await server.listen(listener, tls);
+    bound["etcd"] ??= address;
+  }
+  for (const listener of member?.httpListeners ?? []) {
+    const address = await server.listenForHttp(listener, tls);
+    bound["etcd-http"] ??= address;
+  }
   for (const url of etcdMetricsUrls) {
     if (url.isSecure && tls === undefined) {
       const reason = `metrics at ${formatUrl(url)} need TLS for clients: --cert-file and --key-file`;
@@ -160,9 +164,10 @@ function retentionOf(text: string): Retention | undefined {
 }
 
 /** @throws ServerError */
-function tokensOf(authToken: string): TokenOptions {
+function tokensOf({ authToken, authTokenTtl }: EtcdSettings): TokenOptions {
   try {
-    return readTokenOptions(authToken);
+    const options = readTokenOptions(authToken);
+    return options.type === "simple" ? { ...options, ttlMs: authTokenTtl * 1000 } : options;
   } catch (error) {
     throw new ServerError({ code: "settings", reason: `--auth-token: ${reasonOf(error)}` });
   }

@@ -1,4 +1,5 @@
-import { type Address, parseAddress, parseUrl, type ServerUrl } from "@quorate/net";
+import type { Http2Limits } from "@quorate/grpc";
+import { type Listener, parseUrl, type ServerUrl } from "@quorate/net";
 import {
   parsedText,
   type SettingTable,
@@ -19,14 +20,38 @@ export interface EtcdSettings {
   readonly quotaBytes: number;
   readonly quotaMemoryBytes: number;
   readonly authToken: string;
-  readonly etcdAddresses: readonly Address[];
+  readonly authTokenTtl: number;
+  readonly bcryptCost: number;
   readonly etcdAdvertiseUrls: readonly ServerUrl[];
   readonly etcdMetricsUrls: readonly ServerUrl[];
   readonly etcdClientsAreOperators: boolean;
   readonly watchProgressMs: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
+  readonly maxConcurrentStreams: number;
   readonly autoCompactionRetention: string;
+}
+
+/** What the flags of `quorate etcd` can say, and the settings of a node cannot. */
+export interface MemberFlags {
+  /** The name in the list of members. */
+  readonly alias: string;
+  /** In place of the port `etcd`. */
+  readonly listeners: readonly Listener[];
+  /** If there are any, they serve HTTP, and the others only gRPC. */
+  readonly httpListeners: readonly Listener[];
+  readonly hasJsonGateway: boolean;
+  /** Those of web pages that may use the port; `*` for all. */
+  readonly origins: readonly string[];
+  /** If there are any, requests over HTTP without TLS must name one of them. */
+  readonly hosts: readonly string[];
+  readonly keepalive: Partial<
+    Pick<Http2Limits, "minPingMs" | "keepaliveMs" | "keepaliveTimeoutMs">
+  >;
+}
+
+export interface MemberSettings extends EtcdSettings {
+  readonly member?: MemberFlags | undefined;
 }
 
 export const settings: SettingTable<EtcdSettings> = {
@@ -34,26 +59,16 @@ export const settings: SettingTable<EtcdSettings> = {
     argument: "<bytes>",
     description:
       "size of the etcd state in memory and on disk, history included, above which writes are rejected",
-    ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
+    ...wholeNumber("a whole number of bytes", 1, 68_719_476_736),
     fallback: 2 ** 31,
     isCompared: true,
   },
   quotaMemoryBytes: {
     argument: "<bytes>",
     description: "the same for its part in memory: keys, small values and leases",
-    ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
+    ...wholeNumber("a whole number of bytes", 1, 68_719_476_736),
     fallback: 2 ** 31,
     isCompared: true,
-  },
-  etcdAddresses: {
-    argument: "<list>",
-    description: "addresses for etcd clients instead of --host with --etcd-port: HOST:PORT,…",
-    ...parsedText("a comma-separated list of HOST:PORT", (list) => {
-      const addresses = list.split(",").map((each) => parseAddress(each.trim()));
-      return addresses.every((each) => each !== undefined) ? addresses : undefined;
-    }),
-    fallback: [],
-    isPerNode: true,
   },
   etcdAdvertiseUrls: {
     argument: "<list>",
@@ -84,6 +99,24 @@ export const settings: SettingTable<EtcdSettings> = {
       "what users of etcd get for their password: simple, or jwt,sign-method=RS256,priv-key=FILE",
     ...text("simple, or jwt with options", (options) => /^(?:simple$|jwt,)/.test(options)),
     fallback: "simple",
+  },
+  authTokenTtl: {
+    argument: "<seconds>",
+    description: "time without a use after which a simple token of etcd expires",
+    ...wholeNumber("a whole number of seconds", 1, 2 ** 31),
+    fallback: 300,
+  },
+  bcryptCost: {
+    argument: "<cost>",
+    description: "cost of bcrypt for new passwords of etcd's users; each step doubles the time",
+    ...wholeNumber("a whole number", 4, 31),
+    fallback: 10,
+  },
+  maxConcurrentStreams: {
+    argument: "<count>",
+    description: "calls that one connection of an etcd client may have open",
+    ...wholeNumber("a whole number", 1, 2 ** 31 - 1),
+    fallback: 2 ** 31 - 1,
   },
   maxTxnOps: {
     argument: "<count>",

@@ -78,7 +78,7 @@ function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdSe
   };
   const settings = {
     ...host.settingsOf(etcd),
-    etcdAddresses: [],
+    member: undefined,
     etcdAdvertiseUrls: [],
     etcdMetricsUrls: [],
     // A key space has its own users. They must neither get tokens that etcd accepts, nor change the members.

@@ -13,7 +13,7 @@ import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-/** A member with TLS and one certificate for its name and host. */
+/** A member with TLS and one certificate for its host, and the address from which it connects. */
 class Machine {
   readonly name: string;
   readonly host: string = ownAddress();
@@ -25,7 +25,7 @@ class Machine {
   constructor(t: TestContext, name: string, authority: Authority) {
     this.name = name;
     this.directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-etcd-"));
-    const { cert, key } = authority.issue({ names: [name, this.host] });
+    const { cert, key } = authority.issue({ names: [this.host, "127.0.0.1"] });
     for (const [file, text] of Object.entries({ cacert: authority.pem, cert, key })) {
       fs.writeFileSync(this.file(file), text, { mode: 0o600 });
     }

@@ -8,7 +8,10 @@ export function overHttp(command: Command): Command {
     command
       .option("--endpoints <list>", "HTTP addresses of nodes: host:port,…")
       .option("--port-base <port>", "first port of a cluster on this machine (default: 7000)")
-      .option("--data-dir <dir>", "directory of a running quorate etcd or zookeeper, to use its socket")
+      .option(
+        "--data-dir <dir>",
+        "directory of a running quorate etcd or zookeeper, to use its socket",
+      )
       .option(
         "--operator-token-file <file>",
         "token for operations (default: that of this user's nodes)",

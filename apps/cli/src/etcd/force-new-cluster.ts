@@ -7,16 +7,10 @@
 import fs from "node:fs";
 import path from "node:path";
 
-import { presetsIn, statusAddressOf, type Translation } from "@quorate/etcd/compat";
+import type { Translation } from "@quorate/etcd/compat";
+import type { HostTls } from "@quorate/host";
 import { formatAddress } from "@quorate/net";
-import {
-  hasNodeData,
-  type KnownMember,
-  nodeSettings,
-  recover,
-  type Remains,
-  requestTls,
-} from "@quorate/server";
+import { hasNodeData, type KnownMember, recover, type Remains } from "@quorate/server";
 import { readSavedCluster } from "@quorate/server/settings";
 import { syncDirectorySync } from "@quorate/storage";
 
@@ -31,10 +25,12 @@ const MARKER = "force-new-cluster";
 
 /**
  * Makes the member the only one of a new cluster, or logs why the flag has no effect.
+ * @param tls - For requests to the other members.
  * @throws CliError if another member has a leader, or runs and its status is unknown; as {@link recover}.
  */
 export async function forceNewCluster(
-  { flags, name, dataDir, cluster }: Translation,
+  { name, dataDir, urls: { cluster } }: Translation,
+  tls: HostTls | undefined,
   terminal: Terminal,
 ): Promise<void> {
   const log = (line: string): void => terminal.warn(`quorate: --force-new-cluster ${line}`);
@@ -70,7 +66,7 @@ export async function forceNewCluster(
     }
     // The data lacks founders that were never connected, and may lack the addresses of all founders.
     const named = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
-    await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], flags);
+    await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], tls);
     log(`drops the other members. ${survey(remains).join("\n")}`);
     return true;
   });
@@ -90,19 +86,14 @@ export function recordFlag(dataDir: string, isGiven: boolean): void {
 }
 
 /** A member with a leader accepts writes, which the new cluster would not have. */
-async function refuseSplit(peers: Remains["peers"], flags: Translation["flags"]): Promise<void> {
-  const { clientTls } = nodeSettings({
-    flags,
-    environment: process.env,
-    presets: presetsIn(process.env),
-  });
-  const cause = stillWorks(await askMembers(peers.map(known), requestTls(clientTls)));
+async function refuseSplit(peers: Remains["peers"], tls: HostTls | undefined): Promise<void> {
+  const cause = stillWorks(await askMembers(peers.map(known), tls));
   if (cause !== undefined)
     throw refusal(cause, "start without the flag, or stop the other members first");
 }
 
 function known(peer: Remains["peers"][number]): KnownMember {
-  return { name: peer.name, peer: formatAddress(peer), http: statusAddressOf(peer) };
+  return { name: peer.name, peer: formatAddress(peer), http: formatAddress(peer) };
 }
 
 function refusal(cause: string, remedy: string): CliError {

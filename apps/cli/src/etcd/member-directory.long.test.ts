@@ -8,7 +8,7 @@ import { test, type TestContext } from "node:test";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { addressIn, ask, run, Running } from "../harness.fixture.ts";
+import { ask, run, Running } from "../harness.fixture.ts";
 
 const ANY = "http://127.0.0.1:0";
 const URLS = [
@@ -21,8 +21,8 @@ const URLS = [
 async function stoppedMember(t: TestContext): Promise<{ dataDir: string; file: string }> {
   const [dataDir, file] = [temporaryDirectory(t), path.join(temporaryDirectory(t), "backup")];
   const member = new Running(t, ["etcd", "--data-dir", dataDir, ...URLS]);
-  const http = addressIn(await member.line((line) => line.includes(" serves ")), "http");
-  await until(async () => (await ask("backup", file, "--endpoints", http)).status === 0);
+  await member.line((line) => line.includes(" serves "));
+  await until(async () => (await ask("backup", file, "--data-dir", dataDir)).status === 0);
   member.child.kill("SIGTERM");
   await member.exited;
   return { dataDir, file };

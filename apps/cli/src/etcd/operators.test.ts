@@ -8,12 +8,12 @@ import { until } from "@quorate/testkit/wait";
 
 import { run, Running } from "../harness.fixture.ts";
 
-test("the http port of an etcd member gives a backup and changes members only with the token", async (t) => {
+test("an http port that is opened for an etcd member gives a backup and changes members only with the token", async (t) => {
   const directory = temporaryDirectory(t);
   const any = "http://127.0.0.1:0";
   const urls = ["client", "peer"].map((port) => `--listen-${port}-urls=${any}`);
   const place = [`--data-dir=${directory}/data`, `--initial-cluster=default=${any}`];
-  const member = new Running(t, ["etcd", ...place, ...urls]);
+  const member = new Running(t, ["etcd", ...place, ...urls], { QUORATE_HTTP_PORT: "0" });
   const line = await member.line((each) => each.startsWith("default serves"));
   const [, http = ""] = /http\D+(127\S+:\d+)/.exec(line) ?? assert.fail(line);
   await until(async () => (await fetch(`http://${http}/health`)).ok);

@@ -3,62 +3,88 @@
 import { spawn } from "node:child_process";
 import path from "node:path";
 
-import { help, presetsIn, readEtcdOptions, translate } from "@quorate/etcd/compat";
-import { type Addresses, hasNodeData, saveCluster } from "@quorate/server";
-import { ServerError, version } from "@quorate/server/settings";
+import {
+  type EtcdOptions,
+  help,
+  readEtcdOptions,
+  translate,
+  type Translation,
+  usage,
+  withEtcdFlags,
+} from "@quorate/etcd/compat";
+import { createLogger, type Logger } from "@quorate/net/logging";
+import { type CompleteSettings, hasNodeData, saveCluster } from "@quorate/server";
+import { reasonOf, ServerError, version } from "@quorate/server/settings";
 
 import { EXIT, type ExitStatus } from "../errors.ts";
-import { serve } from "../serve.ts";
+import { serveWith } from "../serve.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { certificatesOf } from "./certificates.ts";
 import { forceNewCluster, recordFlag } from "./force-new-cluster.ts";
+import { memberSettings } from "./member-settings.ts";
 import { membershipOf } from "./membership.ts";
 
-/** @throws ServerError for unknown flags, and as {@link serve}. */
+/** @throws ServerError for unknown flags, and as {@link serveWith}. */
 export async function etcd(args: readonly string[], terminal: Terminal): Promise<ExitStatus> {
   if (/^--?version$/.test(args[0] ?? "")) {
     terminal.write(`etcd Version: 3.5.24\nQuorate Version: ${version()}\n`);
     return EXIT.fine;
   }
   const options = await readEtcdOptions(args, process.env);
-  if (options.has("help")) {
+  if (options === undefined) {
     terminal.write(help());
     return EXIT.fine;
   }
-  const isForced = options.get("force-new-cluster") === "true";
+  return runMember(options, terminal).catch((error: unknown) => {
+    if (!(error instanceof ServerError)) throw error;
+    if (error.data.code === "setting") throw usage(withEtcdFlags(error.message));
+    if (error.data.code !== "removed") throw error;
+    // As in etcd, a removal is no failure, so a unit with Restart=on-failure stays stopped.
+    const remedy = "to join again it needs etcdctl member add and an empty directory";
+    terminal.warn(
+      `quorate: ${options.get("name") ?? "default"} was removed from the cluster; ${remedy}`,
+    );
+    return EXIT.fine;
+  });
+}
+
+async function runMember(options: EtcdOptions, terminal: Terminal): Promise<ExitStatus> {
   const translation = translate(options, hasNodeData);
-  const { name, dataDir, ignored } = translation;
-  if (isForced) await forceNewCluster(translation, terminal);
+  const { dataDir } = translation;
+  const certificates = await certificatesOf(options, translation);
+  const isForced = options.isOn("force-new-cluster");
+  if (isForced) await forceNewCluster(translation, certificates.readPeers().dialling, terminal);
   const { flags, founded } = await membershipOf(translation, options);
-  if (ignored.length > 0) {
-    terminal.warn(`quorate: these settings have no effect: ${ignored.join(", ")}`);
-  }
+  const read = (): CompleteSettings => memberSettings(translation, certificates, flags);
+  const logger = loggerOf(translation, read());
+  for (const note of options.notes) terminal.warn(`quorate: ${note}`);
   if (path.basename(dataDir) !== "member") {
     terminal.warn(
       `quorate: scripts that test or delete ${path.join(dataDir, "member")} miss the data of this member: stop it, and move the content of ${dataDir} there`,
     );
   }
-  const onServing = (addresses: Addresses): void => {
-    if (founded !== undefined) saveCluster(dataDir, founded);
-    recordFlag(dataDir, isForced);
-    // Launchers made for etcd wait for these words.
-    const urls = `[http://${addresses["etcd"] ?? ""}]`;
-    terminal.warn(`published {Name:${name} ClientURLs:${urls}} to cluster`);
-    terminal.warn("ready to serve client requests");
-    notifySystemd();
-  };
-  const served = serve(
-    { ...translation.flags, ...flags },
-    terminal,
-    onServing,
-    presetsIn(process.env),
-  );
-  return served.catch((error: unknown) => {
-    if (!(error instanceof ServerError) || error.data.code !== "removed") throw error;
-    // As in etcd, a removal is no failure, so a unit with Restart=on-failure stays stopped.
-    const remedy = "to join again it needs etcdctl member add and an empty directory";
-    terminal.warn(`quorate: ${name} was removed from the cluster; ${remedy}`);
-    return EXIT.fine;
+  return serveWith(read, terminal, {
+    logger,
+    onServing: () => {
+      if (founded !== undefined) saveCluster(dataDir, founded);
+      recordFlag(dataDir, isForced);
+    },
+    onReady: () => {
+      // Launchers made for etcd wait for these words.
+      logger.info("enabled capabilities for version 3.5");
+      logger.info("published local member to cluster through raft");
+      logger.info("ready to serve client requests");
+      notifySystemd();
+    },
   });
+}
+
+function loggerOf({ logOutputs }: Translation, { name, logLevel }: CompleteSettings): Logger {
+  try {
+    return createLogger(name, logLevel, logOutputs);
+  } catch (error) {
+    throw usage(`--log-outputs: ${reasonOf(error)}`);
+  }
 }
 
 /** For units with Type=notify. */

@@ -66,7 +66,9 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
   const [seed = ""] = endpoints;
   // The ports of the others may need the credentials of a member.
-  const more = seed.startsWith("unix:") ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS }) : await fetchAll(left, tls);
+  const more = seed.startsWith("unix:")
+    ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS })
+    : await fetchAll(left, tls);
   const nodes: SurveyedNode[] = [];
   for (const [name, http] of members) {
     const result = more.find(({ endpoint }) => endpoint === http)?.result;

@@ -29,7 +29,11 @@ export async function findPlace(
   const { join: contacts, portOf } = given;
   const requests: Omit<JoinOptions, "self"> = {
     contacts,
-    request: { timeoutMs: ASK_MS, tls: memberRequestTls(given), tokenFile: given.operatorTokenFile },
+    request: {
+      timeoutMs: ASK_MS,
+      tls: memberRequestTls(given),
+      tokenFile: given.operatorTokenFile,
+    },
     ...waiting,
   };
   const hasNoData = given.rejoin && !fs.existsSync(given.dataDir);

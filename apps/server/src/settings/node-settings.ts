@@ -54,8 +54,14 @@ export interface CompleteSettings extends NodeSettings, Certificates {
 type ResolvedNode = Resolved<NodeSettings>;
 
 const CERTIFICATE_FILES: readonly FileSetting[] = [
-  "certFile", "keyFile", "trustedCaFile", "clientCrlFile",
-  "peerCertFile", "peerKeyFile", "peerTrustedCaFile", "peerCrlFile",
+  "certFile",
+  "keyFile",
+  "trustedCaFile",
+  "clientCrlFile",
+  "peerCertFile",
+  "peerKeyFile",
+  "peerTrustedCaFile",
+  "peerCrlFile",
 ];
 
 /**
@@ -64,7 +70,7 @@ const CERTIFICATE_FILES: readonly FileSetting[] = [
  */
 export function nodeSettings(
   sources: Sources,
-  ofOriginal: Pick<Certificates, "listeners" | "hostTls"> = {},
+  ofOriginal: Partial<Pick<CompleteSettings, "listeners" | "hostTls" | "host">> = {},
 ): CompleteSettings {
   checkNames(sources.flags, "flags");
   const resolved = resolveSettings(nodeTable, sources);
@@ -79,9 +85,9 @@ export function nodeSettings(
     throw new ServerError({ code: "settings", reason });
   }
   const portOf = readPorts(resolved, sources);
-  const alone = { name: values.name, host: values.host, port: portOf(PEER) };
+  const alone = { name: values.name, host: ofOriginal.host ?? values.host, port: portOf(PEER) };
   const cluster = values.cluster.length === 0 ? [alone] : values.cluster;
-  checkMembership(resolved, cluster, alone.port);
+  checkMembership(resolved, cluster, ofOriginal.listeners === undefined ? alone.port : undefined);
   checkTimes(resolved);
   const [lonely] = servicesForOneNode(values.services, sources);
   if (lonely !== undefined && cluster.length > 1) {
@@ -217,7 +223,7 @@ export function servicesForOneNode(names: readonly string[], sources: Sources): 
 function checkMembership(
   { values: { name }, sourceOf }: ResolvedNode,
   cluster: readonly Member[],
-  port: number,
+  port: number | undefined,
 ): void {
   const own = cluster.find((member) => member.name === name);
   if (own === undefined) {
@@ -225,7 +231,7 @@ function checkMembership(
     const allowed = `one of the members of ${sourceOf("cluster")}: ${list}`;
     throw new ServerError({ code: "setting", source: sourceOf("name"), value: name, allowed });
   }
-  if (own.port === port || own.port === 0) return;
+  if (port === undefined || own.port === port || own.port === 0) return;
   const reason =
     `${sourceOf("cluster")} has port ${own.port} for ${name}, but its peer port is ${port}: ` +
     `give --peer-port ${own.port}, or omit --port-base`;

@@ -286,7 +286,9 @@ test("all services can be selected at once, and each has its own settings", () =
     catalogue.map(({ name }) => name),
   );
   assert.deepEqual(settings.ofService.get("etcd"), {
-    etcdAddresses: [],
+    authTokenTtl: 300,
+    bcryptCost: 10,
+    maxConcurrentStreams: 2 ** 31 - 1,
     etcdAdvertiseUrls: [],
     etcdMetricsUrls: [],
     etcdClientsAreOperators: false,

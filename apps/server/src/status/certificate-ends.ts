@@ -72,10 +72,7 @@ export class CertificateEnds {
       if (!isNearEnd || performance.now() - (this.warnedMs.get(use) ?? -DAY_MS) < DAY_MS) continue;
       this.warnedMs.set(use, performance.now());
       const end = `${leftMs > 0 ? "expires" : "has expired"} on ${this.first.get(use)!.validTo}`;
-      this.node.logger.warn(
-        { use, subject },
-        `a certificate for ${use} ${end}: replace its file`,
-      );
+      this.node.logger.warn({ use, subject }, `a certificate for ${use} ${end}: replace its file`);
     }
   }
 }

@@ -18,7 +18,15 @@ interface Attempt {
 }
 
 /** Errors that occur before the request is sent. */
-const UNSENT = new Set(["ECONNREFUSED", "ENOTFOUND", "EHOSTUNREACH", "ENETUNREACH", "EAI_AGAIN", "ENOENT", "EACCES"]);
+const UNSENT = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "EAI_AGAIN",
+  "ENOENT",
+  "EACCES",
+]);
 
 export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer {
   const code = codeOf(error);

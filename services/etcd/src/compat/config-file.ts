@@ -14,6 +14,9 @@ const SECTIONS: Readonly<Record<string, string>> = {
   "socket-options": "socket-",
 };
 
+/** Settings in which a number stands for nanoseconds. */
+const DURATION = /^grpc-keepalive-|watch-progress-notify-interval$/;
+
 /** Settings in sections that have other names as flags. */
 const FLAGS: Readonly<Record<string, string>> = {
   "allowed-cn": "client-cert-allowed-cn",
@@ -60,6 +63,6 @@ function textOf(name: string, value: unknown): string {
   if (value === null) return "";
   if (typeof value === "string") return value;
   if (Array.isArray(value)) return value.join(",");
-  const isDuration = typeof value === "number" && name.endsWith("watch-progress-notify-interval");
+  const isDuration = typeof value === "number" && DURATION.test(name);
   return isDuration ? `${value}ns` : JSON.stringify(value);
 }

@@ -1,10 +1,7 @@
+export { foundingToken } from "../gateway/founders.ts";
+export { FLAGS, help } from "./flags.ts";
 export { type EtcdOptions, readEtcdOptions } from "./options.ts";
-export {
-  help,
-  listOf,
-  presetsIn,
-  statusAddressOf,
-  translate,
-  type Translation,
-} from "./translate.ts";
+export { tlsRules } from "./tls-rules.ts";
+export { presetsIn, translate, type Translation, withEtcdFlags } from "./translate.ts";
+export { listOf } from "./urls.ts";
 export { usage } from "./usage.ts";

@@ -1,144 +1,92 @@
 /** Translates the settings of etcd into those of a node with the etcd service. */
 
-import { type Address, formatAddress, parseUrl, type ServerUrl } from "@quorate/net";
-import { type Member } from "@quorate/service";
-import { parseDuration } from "@quorate/service/settings";
+import { formatUrl, listenersAt, type ServerUrl } from "@quorate/net";
 
+import type { MemberFlags } from "../settings.ts";
 import { memberDirectory } from "./member-directory.ts";
 import type { EtcdOptions } from "./options.ts";
+import { isReachable, listOf, type MemberUrls, nodeName, urlIn, urlsOf } from "./urls.ts";
 import { usage } from "./usage.ts";
 
+type Flags = Readonly<Record<string, string | boolean>>;
+
 export interface Translation {
+  /** The name in the log, unless the data has another one. */
   readonly name: string;
+  /** The value of `--data-dir`. */
+  readonly root: string;
   /** The directory with the files of the member. */
   readonly dataDir: string;
-  /** Settings of `quorate serve`, by name, without those that select the cluster. */
-  readonly flags: Readonly<Record<string, string | boolean>>;
-  /** Given settings without an effect, which is not what etcd would do. */
-  readonly ignored: readonly string[];
-  /** The members in `--initial-cluster`. */
-  readonly cluster: readonly Member[];
-  /** Whether clients connect with TLS. */
-  readonly isSecure: boolean;
+  readonly urls: MemberUrls;
+  /** Settings of `quorate serve`, by name, without those for the cluster and for certificates. */
+  readonly flags: Flags;
+  readonly member: MemberFlags;
+  /** File descriptors and paths. */
+  readonly logOutputs: readonly (number | string)[];
 }
 
-/**
- * The port for status and operations is this much above the peer port, so that members find it. etcd has no such port,
- * and members on one machine often use neighbouring ones.
- */
-const HTTP_ABOVE_PEER = 7;
-
-/** Settings with the same meaning, by their names here. */
+/** Settings with the same meaning and values, by their names here. */
 const SAME: Readonly<Record<string, string>> = {
-  certFile: "cert-file",
-  keyFile: "key-file",
-  trustedCaFile: "trusted-ca-file",
-  clientCrlFile: "client-crl-file",
-  peerCertFile: "peer-cert-file",
-  peerKeyFile: "peer-key-file",
-  peerTrustedCaFile: "peer-trusted-ca-file",
-  peerCrlFile: "peer-crl-file",
   electionMs: "election-timeout",
   heartbeatMs: "heartbeat-interval",
   maxTxnOps: "max-txn-ops",
   maxRequestBytes: "max-request-bytes",
-  etcdMetricsUrls: "listen-metrics-urls",
+  authToken: "auth-token",
+  authTokenTtl: "auth-token-ttl",
+  bcryptCost: "bcrypt-cost",
 };
 
-/** Settings of etcd's log and database files, or of its defaults: their effect is nothing that clients notice. */
-const WITHOUT_MEANING = new Set(
-  `snapshot-count max-snapshots max-wals wal-dir backend-batch-interval
-  backend-batch-limit backend-bbolt-freelist-type bcrypt-cost logger log-outputs log-format metrics
-  pre-vote strict-reconfig-check initial-election-tick-advance enable-grpc-gateway log-output
-  v2-deprecation peer-client-cert-auth compaction-batch-limit compaction-sleep-interval feature-gates
-  discovery-fallback warning-apply-duration warning-unary-request-duration snapshot-catchup-entries
-  bootstrap-defrag-threshold-megabytes self-signed-cert-validity proxy-dial-timeout proxy-failure-wait
-  proxy-read-timeout proxy-refresh-interval proxy-write-timeout`.split(/\s+/),
-);
-
-const TRANSLATED = new Set([
-  ...Object.values(SAME),
-  ...`name data-dir advertise-client-urls listen-client-urls listen-peer-urls
-  initial-advertise-peer-urls initial-cluster initial-cluster-state initial-cluster-token
-  client-cert-auth quota-backend-bytes log-level debug auth-token auto-compaction-mode
-  auto-compaction-retention watch-progress-notify-interval force-new-cluster`.split(/\s+/),
-]);
-
-/** Settings that ask for something else than a member with these data, with the reason and what to do. */
-const IMPOSSIBLE: Readonly<Record<string, string>> = {
-  discovery: "list the members in --initial-cluster",
-  "discovery-srv": "list the members in --initial-cluster",
-  "discovery-endpoints": "list the members in --initial-cluster",
-  proxy: "give clients the addresses of the members",
-  "auto-tls": "give --cert-file and --key-file",
-  "peer-auto-tls": "give --peer-cert-file, --peer-key-file and --peer-trusted-ca-file",
-  "client-cert-allowed-cn": "give users roles, with the common names of their certificates",
-  "client-cert-allowed-hostname": "give users roles, with the common names of their certificates",
-  "peer-cert-allowed-cn": "the certificate of each node has to name the node",
-  "peer-cert-allowed-hostname": "the certificate of each node has to name the node",
+const DESCRIPTORS: Readonly<Record<string, number>> = {
+  default: 2,
+  stderr: 2,
+  stdout: 1,
+  // The journal of a unit has its standard error.
+  "systemd/journal": 2,
 };
 
-/** The text of `quorate etcd --help`. */
-export function help(): string {
-  const list = (names: Iterable<string>): string => {
-    const flags = [...names].toSorted().map((name) => `--${name}`);
-    return flags.join(" ").replaceAll(/(.{1,78})(?: |$)/g, "  $1\n");
-  };
-  return `Usage: quorate etcd [flags...]
-
-run one member with etcd's own flags, ETCD_* variables or configuration file
-
-Flags with the meaning that they have in etcd:
-${list(["config-file", ...TRANSLATED])}
-Unlike in etcd, --force-new-cluster has no effect if the previous start had it, too.
-
-Flags that are refused with a message that names the alternative:
-${list(Object.keys(IMPOSSIBLE))}
-Other flags of etcd are accepted. The member starts with a warning if one of them would change its behaviour.
-The other settings of quorate serve are read from QUORATE_* variables, or from the file in QUORATE_CONFIG.
-
-Examples:
-  quorate etcd --name infra0 --data-dir infra0.etcd
-  quorate etcd --config-file /etc/etcd/etcd.yml
-`;
-}
+/** The largest values of the settings that have no limit in etcd. */
+const MOST_QUOTA_BYTES = 2 ** 36;
+const MOST_STREAMS = 2 ** 31 - 1;
 
 /** @throws ServerError for settings that Quorate cannot follow. */
 export function translate(
   options: EtcdOptions,
   hasNodeData: (directory: string) => boolean,
 ): Translation {
-  const given = (name: string, usual: string): string => options.get(name) ?? usual;
-  for (const [name, instead] of Object.entries(IMPOSSIBLE)) {
-    if (isOn(given(name, ""))) throw usage(`--${name} is not supported: ${instead}`);
-  }
-  const name = given("name", "default");
-  const clients = urlsIn(
-    "listen-client-urls",
-    given("listen-client-urls", "http://localhost:2379"),
+  const alias = options.get("name") ?? "default";
+  const name = nodeName(alias);
+  const urls = urlsOf(options, alias);
+  const root = options.get("data-dir") ?? `${alias}.etcd`;
+  const dataDir = memberDirectory(
+    root,
+    `--name ${name} --cluster ${listOf(urls.cluster)}`,
+    hasNodeData,
   );
-  const [peer] = urlsIn("listen-peer-urls", given("listen-peer-urls", "http://localhost:2380"));
-  const advertised = given("initial-advertise-peer-urls", "http://localhost:2380").split(",")[0]!;
-  const cluster = clusterIn(given("initial-cluster", `${name}=${advertised}`));
-  const restoreFlags = `--name ${name} --cluster ${listOf(cluster)}`;
-  const dataDir = memberDirectory(given("data-dir", `${name}.etcd`), restoreFlags, hasNodeData);
   const flags: Record<string, string | boolean> = {
-    name,
     dataDir,
-    host: peer!.host,
-    peerPort: String(peer!.port),
-    httpPort: String(peer!.port === 0 ? 0 : peer!.port + HTTP_ABOVE_PEER),
-    etcdAddresses: clients.map(formatAddress).join(","),
-    ...settingsOf(options, clients, peer!),
+    ...limitsOf(options),
+    ...historyOf(options),
   };
-  const ignored = [...options.keys()].filter((option) => {
-    return !TRANSLATED.has(option) && !WITHOUT_MEANING.has(option) && isOn(options.get(option)!);
-  });
-  return { name, dataDir, flags, ignored, cluster, isSecure: clients[0]!.isSecure };
+  for (const [setting, flag] of Object.entries(SAME)) {
+    const value = options.get(flag);
+    if (value !== undefined) flags[setting] = value;
+  }
+  const listed = options.list("advertise-client-urls");
+  const advertised =
+    listed.length > 0 ? listed.map((url) => urlIn("advertise-client-urls", url)) : urls.clients;
+  // Otherwise the list of members has the member's host for peers.
+  if (advertised.every(isReachable)) flags["etcdAdvertiseUrls"] = urlList(advertised);
+  if (urls.metrics.length > 0) flags["etcdMetricsUrls"] = urlList(urls.metrics);
+  const level = options.isOn("debug") ? "debug" : options.get("log-level");
+  if (level !== undefined) flags["logLevel"] = level === "panic" ? "fatal" : level;
+  const outputs = [...options.list("log-outputs"), ...options.list("log-output")];
+  const logOutputs =
+    outputs.length === 0 ? [2] : [...new Set(outputs.map((each) => DESCRIPTORS[each] ?? each))];
+  return { name, root, dataDir, urls, flags, member: memberOf(options, alias, urls), logOutputs };
 }
 
 /** Settings with which a node behaves like etcd. Variables and the configuration file of Quorate override them. */
-export function presetsIn(environment: NodeJS.ProcessEnv): Translation["flags"] {
+export function presetsIn(environment: NodeJS.ProcessEnv): Flags {
   return {
     services: "etcd",
     // As in etcd, URLs decide about encryption.
@@ -148,102 +96,64 @@ export function presetsIn(environment: NodeJS.ProcessEnv): Translation["flags"] 
   };
 }
 
-/** The members as a value of `--cluster`. */
-export function listOf(cluster: Translation["cluster"]): string {
-  return cluster.map((member) => `${member.name}=${formatAddress(member)}`).join(",");
+/** Replaces the flags of `quorate serve` in a message with those of etcd. */
+export function withEtcdFlags(message: string): string {
+  return message
+    .replaceAll("--election-ms", "--election-timeout")
+    .replaceAll("--heartbeat-ms", "--heartbeat-interval")
+    .replaceAll("--quota-bytes", "--quota-backend-bytes");
 }
 
-/** `host:port` for status and operations of the member with this peer address. */
-export function statusAddressOf({ host, port }: Address): string {
-  return formatAddress({ host, port: port + HTTP_ABOVE_PEER });
+function urlList(urls: readonly ServerUrl[]): string {
+  return urls.map(formatUrl).join(",");
 }
 
-function isOn(value: string): boolean {
-  return !["", "false", "off"].includes(value);
+function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): MemberFlags {
+  const minPingMs = options.ms("grpc-keepalive-min-time");
+  const intervalMs = options.ms("grpc-keepalive-interval");
+  const timeoutMs = options.ms("grpc-keepalive-timeout");
+  const hosts = options.list("host-whitelist");
+  return {
+    alias,
+    listeners: listenersAt(urls.clients),
+    httpListeners: listenersAt(urls.http),
+    hasJsonGateway: options.get("enable-grpc-gateway") !== "false",
+    origins: options.list("cors"),
+    hosts: hosts.includes("*") ? [] : hosts,
+    keepalive: {
+      ...(minPingMs !== undefined && { minPingMs }),
+      ...(intervalMs !== undefined && { keepaliveMs: intervalMs }),
+      ...(timeoutMs === 0 ? { keepaliveMs: 0 } : timeoutMs && { keepaliveTimeoutMs: timeoutMs }),
+    },
+  };
 }
 
-function settingsOf(
-  options: EtcdOptions,
-  clients: readonly ServerUrl[],
-  peer: ServerUrl,
-): Readonly<Record<string, string | boolean>> {
-  const settings: Record<string, string | boolean> = {};
-  const isSecure = clients.some((url) => url.isSecure);
-  for (const [name, option] of Object.entries(SAME)) {
-    const value = options.get(option);
-    // As in etcd, certificates have no effect with http URLs.
-    const isUsed = !name.endsWith("File") || (name.startsWith("peer") ? peer.isSecure : isSecure);
-    if (value !== undefined && isUsed) settings[name] = value;
+/** In etcd, 0 selects the default of each, and a negative quota is none. */
+function limitsOf(options: EtcdOptions): Flags {
+  const quota = options.number("quota-backend-bytes") ?? 0;
+  const quotaBytes = String(quota < 0 ? MOST_QUOTA_BYTES : quota);
+  const streams = options.number("max-concurrent-streams") ?? 0;
+  return {
+    ...(quota !== 0 && { quotaBytes, quotaMemoryBytes: quotaBytes }),
+    ...(streams !== 0 && { maxConcurrentStreams: String(Math.min(streams, MOST_STREAMS)) }),
+  };
+}
+
+function historyOf(options: EtcdOptions): Flags {
+  const flags: Record<string, string> = {};
+  const mode = options.get("auto-compaction-mode") ?? "periodic";
+  if (mode !== "periodic" && mode !== "revision") {
+    throw usage("--auto-compaction-mode must be periodic or revision");
   }
-  // etcd requires certificates of clients as soon as it has an authority for them, even with --client-cert-auth=false.
-  const hasAuthority = (options.get("trusted-ca-file") ?? "") !== "";
-  if (isSecure && (hasAuthority || options.get("client-cert-auth") === "true")) {
-    settings["clientCertAuth"] = true;
-  }
-  const advertised = options.get("advertise-client-urls") ?? "";
-  // Otherwise the list of members has the member's host for peers.
-  if (advertised.split(",").every(isReachable)) settings["etcdAdvertiseUrls"] = advertised;
-  const quota = Number(options.get("quota-backend-bytes") ?? 0);
-  if (quota > 0) settings["quotaBytes"] = String(quota);
   const retention = options.get("auto-compaction-retention");
   if (retention !== undefined) {
-    const isPeriodic = options.get("auto-compaction-mode") !== "revision";
-    settings["autoCompactionRetention"] = isPeriodic ? periodOf(retention) : retention;
+    // A number alone stands for hours.
+    const period = /^\d+$/.test(retention) ? `${retention}h` : retention;
+    const seconds = Math.ceil(options.ms("auto-compaction-retention", period)! / 1000);
+    flags["autoCompactionRetention"] = mode === "periodic" ? `${seconds}s` : retention;
   }
-  const progress = options.get("watch-progress-notify-interval");
-  if (progress !== undefined) {
-    const ms = msIn("watch-progress-notify-interval", progress);
-    // In etcd, 0 selects the default, and less than 100 ms counts as 100 ms.
-    if (ms > 0) settings["watchProgressMs"] = String(Math.max(100, Math.round(ms)));
-  }
-  const level = options.get("debug") === "true" ? "debug" : options.get("log-level");
-  if (level !== undefined) settings["logLevel"] = level === "panic" ? "fatal" : level;
-  const token = options.get("auth-token");
-  if (token !== undefined) settings["authToken"] = token;
-  return settings;
-}
-
-/** A retention in whole seconds. A number alone stands for hours. */
-function periodOf(retention: string): string {
-  const isHours = /^\d*$/.test(retention);
-  const ms = msIn("auto-compaction-retention", isHours ? `${Number(retention)}h` : retention);
-  return `${Math.ceil(ms / 1000)}s`;
-}
-
-function msIn(option: string, text: string): number {
-  const ms = parseDuration(text);
-  if (ms === undefined) throw usage(`--${option}: "${text}" must be a duration such as 1m30s`);
-  return ms;
-}
-
-/** Whether a client can connect to a URL. Scripts often advertise the address to listen on, such as 0.0.0.0. */
-function isReachable(text: string): boolean {
-  const url = parseUrl(text.trim());
-  return url !== undefined && url.port > 0 && !["0.0.0.0", "::"].includes(url.host);
-}
-
-/** Reads `http://HOST:PORT,…`, all with the same scheme. */
-function urlsIn(option: string, list: string): readonly ServerUrl[] {
-  const urls = list.split(",").map((text): ServerUrl => {
-    const url = parseUrl(text.trim());
-    if (url === undefined) throw usage(`--${option}: "${text}" must be http://HOST:PORT`);
-    const { host, port, isSecure } = url;
-    return { host: host === "localhost" ? "127.0.0.1" : host, port, isSecure };
-  });
-  if (urls.some(({ isSecure }) => isSecure !== urls[0]!.isSecure)) {
-    throw usage(`--${option}: http and https at the same time are not supported`);
-  }
-  return urls;
-}
-
-/** Reads `n1=http://HOST:PORT,…`. A member has one URL. */
-function clusterIn(list: string): readonly Member[] {
-  const members = new Map<string, Address>();
-  for (const part of list.split(",")) {
-    const equals = part.indexOf("=");
-    const name = part.slice(0, Math.max(0, equals)).trim();
-    const [url] = urlsIn("initial-cluster", part.slice(equals + 1));
-    if (!members.has(name)) members.set(name, url!);
-  }
-  return Array.from(members, ([name, { host, port }]) => ({ name, host, port }));
+  const progressMs = options.ms("watch-progress-notify-interval") ?? 0;
+  // In etcd, 0 selects the default, and less than 100 ms counts as 100 ms.
+  if (progressMs > 0) flags["watchProgressMs"] = String(Math.max(100, Math.round(progressMs)));
+  return flags;
 }

@@ -9,6 +9,7 @@
 import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 import { type ChangeMembers, type MemberProblem, unstartedMember } from "@quorate/host";
 import { type MembershipChange } from "@quorate/consensus";
+import { formatAddress, parseUrl } from "@quorate/net";
 
 import {
   memberAddRequest,
@@ -197,7 +198,8 @@ function refuse(call: ServerCall, [status, message]: Refusal): void {
   call.finish(status, message);
 }
 
-/** `http://HOST:PORT` → `HOST:PORT`. */
-function placeOf(url: string | undefined): string | undefined {
-  return /^https?:\/\/([^/?#\s]+:\d{1,5})\/?$/.exec(url ?? "")?.[1];
+/** `http://HOST:PORT` → `HOST:PORT`, `unix://PATH` → `unix:PATH`. */
+function placeOf(text: string = ""): string | undefined {
+  const url = /[?#]/.test(text) ? undefined : parseUrl(text);
+  return url && formatAddress(url);
 }

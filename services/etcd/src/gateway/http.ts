@@ -89,7 +89,16 @@ export class HttpService {
 
   /** @throws ListenError */
   listenForMetrics(address: Address, tls: PortTls | undefined): Promise<Address> {
-    const onConnection = (incoming: Incoming): void => this.metricsConnections.accept(incoming);
+    return this.listen(address, tls, this.metricsConnections);
+  }
+
+  /** @throws ListenError */
+  listen(
+    address: Address,
+    tls: PortTls | undefined,
+    connections: HttpConnections = this.connections,
+  ): Promise<Address> {
+    const onConnection = (incoming: Incoming): void => connections.accept(incoming);
     const port = new Port({ onConnection, tls, warnings: this.options.node.warnings });
     this.metricsPorts.push(port);
     return port.listen(address);

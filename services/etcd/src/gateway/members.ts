@@ -3,8 +3,8 @@
  * and the cluster token, the cluster's from those of its founders. All other data comes from the
  * configuration in the log.
  *
- * Ids must be unique and never change. A founder's id is a hash of its initial URLs, which all
- * nodes have in their configuration. The id of a member added through etcd's API is a hash of its
+ * Ids must be unique and never change. A founder's id is a hash of texts that are the
+ * same on all nodes: see founders.ts. The id of a member added through etcd's API is a hash of its
  * URLs and the time, so it is stored in the log after the address. Any other id is a hash of the
  * member's name, since names are never reused.
  */
@@ -16,6 +16,8 @@ import { type NodeId } from "@quorate/kernel";
 
 /** URLs of a member. */
 export interface MemberUrls {
+  /** The name with which it has last started, if that is known. */
+  readonly alias?: string | undefined;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
 }
@@ -106,10 +108,12 @@ export class MemberList {
     const vacant = isUnstartedMember(node);
     return {
       node,
-      name: vacant ? "" : givenName(node),
       id: note ?? this.derivedId(node),
       isLearner: part === "learner",
-      // Read each time, since a member may announce other ports.
+      // Read each time, since a member may announce other ports, or another name.
+      get name() {
+        return vacant ? "" : (urls().alias ?? givenName(node));
+      },
       get peerUrls() {
         return urls().peerUrls;
       },

@@ -14,11 +14,11 @@ import {
 } from "@quorate/grpc";
 import { changeGroup, type ChangeMembers, type Group, type Node } from "@quorate/host";
 import { type NodeId } from "@quorate/kernel";
-import { type Address, type PortTls } from "@quorate/net";
+import { type Address, type Listener, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
-import type { EtcdSettings } from "../settings.ts";
+import type { MemberSettings } from "../settings.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 import { Callers } from "./auth/callers.ts";
@@ -40,7 +40,7 @@ export interface EtcdServerOptions {
   readonly node: Node;
   readonly group: Group<EtcdResult>;
   readonly store: EtcdStore;
-  readonly settings: EtcdSettings;
+  readonly settings: MemberSettings;
   /** Initial URLs of the founders, from which their ids are computed. */
   readonly members: ReadonlyMap<NodeId, MemberUrls>;
   /**
@@ -87,7 +87,7 @@ export class EtcdServer {
   private readonly metrics: GatewayMetrics;
   private readonly http: HttpService;
   private readonly tokens: Tokens;
-  private readonly passwords: Passwords = new Passwords();
+  private readonly passwords: Passwords;
   private readonly compaction: AutoCompaction | undefined;
 
   constructor(options: EtcdServerOptions) {
@@ -97,7 +97,10 @@ export class EtcdServer {
     const onError = (error: unknown): void => node.logger.error({ err: error }, "a call failed");
     const counts = new CallCounts(options.observer);
     const { warnings, turn } = node;
+    const { maxConcurrentStreams, bcryptCost, member } = options.settings;
+    this.passwords = new Passwords(bcryptCost);
     this.server = new GrpcServer({
+      limits: { maxConcurrentStreams, ...member?.keepalive },
       maxMessageBytes: maxRequestBytes + MESSAGE_OVERHEAD,
       turn,
       warnings,
@@ -163,8 +166,13 @@ export class EtcdServer {
   }
 
   /** @throws ListenError */
-  listen(address: Address, tls?: PortTls): Promise<Address> {
+  listen(address: Listener, tls?: PortTls): Promise<Address> {
     return this.server.listen(address, tls);
+  }
+
+  /** Opens a port for HTTP, without gRPC. @throws ListenError */
+  listenForHttp(address: Listener, tls?: PortTls): Promise<Address> {
+    return this.http.listen(address, tls);
   }
 
   /** Opens a port for metrics and health checks, without access to keys. @throws ListenError */

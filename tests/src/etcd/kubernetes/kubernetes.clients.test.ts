@@ -42,10 +42,10 @@ void describe("Kubernetes", () => {
     }
   });
 
-  test("kubeadm's certificates give no rights of an operator at the http port", async () => {
-    const remove = ["members", "remove", "cp3", `--endpoints=${first.host}:2387`];
+  test("kubeadm's certificates give no rights of an operator at the peer port", async () => {
+    const remove = ["members", "remove", "cp3", `--endpoints=${first.host}:2380`];
     const { stderr } = await quorate(...remove, ...first.clientFlags);
-    assert.match(stderr, /only with a certificate for DNS:operator/);
+    assert.match(stderr, /it does not serve \/members\/remove/);
   });
 
   test("deploy/kubernetes.yaml is valid, and controllers create its pods and claims", async () => {

@@ -6,17 +6,15 @@ import { compareSync, hashSync } from "bcryptjs";
 
 export interface PasswordTask {
   readonly password: string;
-  /** Checks the password with this hash; without it, a new hash is computed. */
-  readonly hash?: string;
+  /** The hash with which the password is checked, or the cost of a new one. */
+  readonly hash: string | number;
 }
 
-/** Cost factor of bcrypt, as in etcd. */
-const COST = 10;
 const port = parentPort!;
 
 // Only `Passwords` sends messages.
 port.on("message", ({ password, hash }: PasswordTask) => {
-  const result = hash === undefined ? hashSync(password, COST) : compareSync(password, hash);
+  const result = typeof hash === "number" ? hashSync(password, hash) : compareSync(password, hash);
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   port.postMessage(result);
 });

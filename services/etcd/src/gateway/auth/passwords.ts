@@ -26,10 +26,16 @@ export class Passwords {
   private queue: Promise<unknown> = Promise.resolve();
   private waitingBytes = 0;
   private isClosed = false;
+  private readonly cost: number;
+
+  /** @param cost - Of bcrypt, for new hashes. */
+  constructor(cost: number) {
+    this.cost = cost;
+  }
 
   /** The bcrypt hash of a password; undefined if too many calls wait, or this one has ended. */
   hash(call: Call, password: string): Promise<string | undefined> {
-    return this.inTurn(call, password, async () => String(await this.ask({ password })));
+    return this.inTurn(call, password, async () => String(await this.ask({ password, hash: this.cost })));
   }
 
   /** @param hash - "" for none, which no password matches. Undefined as for {@link hash}. */

@@ -1,0 +1,157 @@
+/** The certificates of a member, from etcd's flags. As in etcd, URLs decide whether they are used. */
+
+import { X509Certificate } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+
+import { type EtcdOptions, tlsRules, type Translation, usage } from "@quorate/etcd/compat";
+import type { HostTls } from "@quorate/host";
+import { type RenewableOptions, type ServerUrl, socketPath } from "@quorate/net";
+import { readAuthorities, readIdentity, readRevocationLists } from "@quorate/server/settings";
+
+export interface MemberCertificates {
+  /** The settings of `quorate serve` for clients. */
+  readonly flags: Translation["flags"];
+  readonly clientRules: RenewableOptions;
+  readonly peerFiles: readonly string[];
+  /** Reads these files. @throws ServerError */
+  readonly readPeers: () => {
+    readonly dialling: HostTls | undefined;
+    readonly accepting: RenewableOptions | undefined;
+  };
+}
+
+type Side = "client" | "peer";
+
+const PREFIXES = { client: "", peer: "peer-" } as const;
+const FILES = {
+  client: ["cert-file", "key-file", "trusted-ca-file", "client-crl-file"],
+  peer: ["cert", "key", "trusted-ca", "crl", "client-cert", "client-key"].map(
+    (name) => `peer-${name}-file`,
+  ),
+} as const;
+const YEAR_MS = 365 * 86_400_000;
+
+/** Generates certificates if the flags ask for that. @throws ServerError */
+export async function certificatesOf(
+  options: EtcdOptions,
+  { root, urls }: Translation,
+): Promise<MemberCertificates> {
+  const { clients, http, metrics, peers, advertised } = urls;
+  await choose(options, "client", [...clients, ...http, ...metrics], root);
+  const isGenerated = await choose(options, "peer", [...peers, advertised], root);
+  if (peers.some(isSecure)) needIdentity(options, "peer");
+  if ([...clients, ...http, ...metrics].some(isSecure)) needIdentity(options, "client");
+  const [certFile, keyFile, trustedCaFile, clientCrlFile] = FILES.client.map(
+    (flag) => options.get(flag) ?? "",
+  );
+  // etcd requires certificates of clients as soon as it has an authority for them, even with --client-cert-auth=false.
+  const clientCertAuth = trustedCaFile !== "" || options.isOn("client-cert-auth");
+  const given = Object.entries({ certFile, keyFile, trustedCaFile, clientCrlFile, clientCertAuth });
+  return {
+    flags: Object.fromEntries(
+      given.filter((entry): entry is [string, string | boolean] => Boolean(entry[1])),
+    ),
+    clientRules: tlsRules(options, "client").accepting,
+    peerFiles: FILES.peer.flatMap((flag) => options.get(flag) ?? []),
+    readPeers: () => readPeers(options, urls, isGenerated),
+  };
+}
+
+function isSecure(url: ServerUrl): boolean {
+  return url.isSecure;
+}
+
+/** Leaves the flags of one side that take effect, with generated files among them. Returns whether they are generated. */
+async function choose(
+  options: EtcdOptions,
+  side: Side,
+  urls: readonly ServerUrl[],
+  root: string,
+): Promise<boolean> {
+  const prefix = PREFIXES[side];
+  const [auto, certFlag, keyFlag] = [
+    `${prefix}auto-tls`,
+    `${prefix}cert-file`,
+    `${prefix}key-file`,
+  ];
+  const allowed = [`${side}-cert-allowed-cn`, `${side}-cert-allowed-hostname`];
+  const flags = [...FILES[side], `${prefix}client-cert-auth`, ...allowed];
+  if (!urls.some(isSecure)) options.drop([auto, ...flags], `no ${side} URL has https or unixs`);
+  if (options.get(certFlag) !== undefined) options.drop([auto], `--${certFlag} is given`);
+  if (!options.isOn(auto)) return false;
+  options.drop(flags, `--${auto} checks no certificates`);
+  const directory = path.join(root, "fixtures", side);
+  const [certFile, keyFile] = [path.join(directory, "cert.pem"), path.join(directory, "key.pem")];
+  options.values.set(certFlag, certFile).set(keyFlag, keyFile);
+  if (isValid(certFile) && fs.existsSync(keyFile)) return true;
+  const years = options.number("self-signed-cert-validity") ?? 1;
+  if (years < 1 || years > 1000) throw usage("--self-signed-cert-validity must be 1 to 1000 years");
+  const hosts = urls.map((url) => (socketPath(url) === undefined ? url.host : "localhost"));
+  const { selfSigned } = await import("@quorate/net/self-signed");
+  const { cert, key } = selfSigned(
+    "etcd",
+    [...new Set(hosts)],
+    new Date(Date.now() + years * YEAR_MS),
+  );
+  fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+  // The certificate is last, so that an interrupted start leaves no key of another one.
+  fs.rmSync(certFile, { force: true });
+  fs.writeFileSync(keyFile, key, { mode: 0o600, flush: true });
+  fs.writeFileSync(certFile, cert, { flush: true });
+  return true;
+}
+
+function isValid(certFile: string): boolean {
+  try {
+    return Date.parse(new X509Certificate(fs.readFileSync(certFile)).validTo) > Date.now();
+  } catch {
+    return false;
+  }
+}
+
+function needIdentity(options: EtcdOptions, side: Side): void {
+  const prefix = PREFIXES[side];
+  if (options.get(`${prefix}cert-file`) !== undefined) return;
+  throw usage(
+    `a ${side} URL with TLS needs --${prefix}cert-file and --${prefix}key-file, or --${prefix}auto-tls`,
+  );
+}
+
+function readPeers(
+  options: EtcdOptions,
+  { peers, advertised }: Translation["urls"],
+  isGenerated: boolean,
+): ReturnType<MemberCertificates["readPeers"]> {
+  const file = (name: string) => {
+    const given = options.get(`peer-${name}-file`);
+    return given === undefined ? undefined : { path: given, source: `--peer-${name}-file` };
+  };
+  const identity = (prefix: string) => {
+    const [cert, key] = [file(`${prefix}cert`), file(`${prefix}key`)];
+    if (cert !== undefined && key !== undefined) return readIdentity(cert, key);
+    if ((cert ?? key) === undefined) return undefined;
+    throw usage(`--peer-${prefix}cert-file and --peer-${prefix}key-file must be given together`);
+  };
+  const [own, authorities, lists] = [identity(""), file("trusted-ca"), file("crl")];
+  // Without a file, the usual authorities count.
+  const trust = authorities && { ca: readAuthorities(authorities) };
+  const isMutual = authorities !== undefined || options.isOn("peer-client-cert-auth");
+  const { accepting, dialling } = tlsRules(options, "peer");
+  const revoked = lists && readRevocationLists(lists);
+  return {
+    dialling: advertised.isSecure
+      ? { ...dialling, ...trust, ...(identity("client-") ?? own), rejectUnauthorized: !isGenerated }
+      : undefined,
+    accepting: peers.some(isSecure)
+      ? {
+          ...accepting,
+          ...trust,
+          ...own,
+          revoked,
+          requestCert: isMutual,
+          rejectUnauthorized: isMutual,
+        }
+      : undefined,
+  };
+}

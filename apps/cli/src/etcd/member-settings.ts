@@ -1,0 +1,39 @@
+/** The settings of the node of a member, from etcd's. */
+
+import { presetsIn, type Translation } from "@quorate/etcd/compat";
+import { listenersAt, socketPath } from "@quorate/net";
+import { type CompleteSettings, nodeSettings } from "@quorate/server";
+import { portTable, resolveSettings } from "@quorate/server/settings";
+
+import type { MemberCertificates } from "./certificates.ts";
+
+/**
+ * @param membership - The settings of `quorate serve` with the name and the cluster.
+ * @throws ServerError
+ */
+export function memberSettings(
+  { flags, urls, member }: Translation,
+  certificates: MemberCertificates,
+  membership: Translation["flags"],
+): CompleteSettings {
+  const { advertised, peers } = urls;
+  const sources = {
+    flags: { ...flags, ...certificates.flags, ...membership, peerPort: String(advertised.port) },
+    environment: process.env,
+    presets: presetsIn(process.env),
+  };
+  const { dialling: hostTls, accepting: peerTls } = certificates.readPeers();
+  // etcd has no such port, so only a setting of Quorate opens it.
+  const port = resolveSettings(portTable, sources).values["httpPort"];
+  const host = peers.find((url) => socketPath(url) === undefined)?.host ?? "127.0.0.1";
+  const http = port === undefined ? [] : [{ host, port }];
+  const listeners = { peer: listenersAt(peers), peerTls, http, sharesPeerPort: true };
+  const settings = nodeSettings(sources, { listeners, hostTls, host: advertised.host });
+  const { clientTls, ofService, certificateFiles } = settings;
+  return {
+    ...settings,
+    clientTls: clientTls && { ...clientTls, rules: certificates.clientRules },
+    certificateFiles: [...certificateFiles, ...certificates.peerFiles],
+    ofService: new Map(ofService).set("etcd", { ...ofService.get("etcd"), member }),
+  };
+}

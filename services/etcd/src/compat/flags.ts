@@ -1,0 +1,127 @@
+/**
+ * Every flag of etcd 3.4 to 3.7, without the prefix `experimental-`. A flag is followed, or refused with an alternative, or
+ * it tunes a part of etcd that Quorate does not have: then the member says so at its start.
+ */
+
+export type Treatment =
+  | { readonly type: "followed" }
+  /** Unless its value is empty, `false` or `off`. */
+  | { readonly type: "refused"; readonly remedy: string }
+  /** `actual`: the value that describes what the member does, if there is one. */
+  | { readonly type: "internal"; readonly reason: string; readonly actual: string | undefined };
+
+/** Flags without an argument. As in Go, a value follows after `=` only. */
+export const SWITCHES: ReadonlySet<string> = new Set(
+  words(`auto-tls client-cert-auth compact-hash-check-enabled debug discovery-insecure-skip-tls-verify
+  discovery-insecure-transport enable-distributed-tracing enable-grpc-gateway enable-lease-checkpoint
+  enable-lease-checkpoint-persist enable-log-rotation enable-pprof enable-v2 force-new-cluster initial-corrupt-check
+  initial-election-tick-advance memory-mlock peer-auto-tls peer-client-cert-auth peer-skip-client-san-verification
+  pre-vote socket-reuse-address socket-reuse-port stop-grpc-service-on-defrag strict-reconfig-check
+  txn-mode-write-with-shared-buffer unsafe-no-fsync`),
+);
+
+const FOLLOWED = `advertise-client-urls auth-token auth-token-ttl auto-compaction-mode auto-compaction-retention auto-tls
+  bcrypt-cost cert-file cipher-suites client-cert-allowed-cn client-cert-allowed-hostname client-cert-auth client-crl-file
+  config-file cors data-dir debug election-timeout enable-grpc-gateway force-new-cluster grpc-keepalive-interval
+  grpc-keepalive-min-time grpc-keepalive-timeout heartbeat-interval host-whitelist initial-advertise-peer-urls
+  initial-cluster initial-cluster-state initial-cluster-token key-file listen-client-http-urls listen-client-urls
+  listen-metrics-urls listen-peer-urls log-level log-output log-outputs max-concurrent-streams max-request-bytes
+  max-txn-ops name peer-auto-tls peer-cert-allowed-cn peer-cert-allowed-hostname peer-cert-file peer-client-cert-auth
+  peer-client-cert-file peer-client-key-file peer-crl-file peer-key-file peer-skip-client-san-verification
+  peer-trusted-ca-file quota-backend-bytes self-signed-cert-validity tls-max-version tls-min-version trusted-ca-file
+  watch-progress-notify-interval`;
+
+/** Flags by the alternative. */
+const REFUSED: Readonly<Record<string, string>> = {
+  "list the members in --initial-cluster": "discovery discovery-srv discovery-endpoints",
+  "give clients the addresses of the members": "proxy",
+  "only the v3 API is served; remove the flag if no client uses v2": "enable-v2 enable-v2v3",
+  "no spans are exported; /metrics has the durations of calls": "enable-distributed-tracing",
+  "rotate the file of --log-outputs with logrotate and copytruncate": "enable-log-rotation",
+  "stop the former process before the next one starts": "socket-reuse-port",
+};
+
+/** Flags by the reason why they have no effect. `flag=value` names what the member does. */
+const INTERNAL: Readonly<Record<string, string>> = {
+  "checkpoints follow the size of the log (QUORATE_CHECKPOINT_BYTES), and replace the files before them":
+    "snapshot-count snapshot-catchup-entries max-snapshots max-wals",
+  "the log is in member/wal, where another disk can be mounted": "wal-dir",
+  "every write is synced": "unsafe-no-fsync=false",
+  "there is no bbolt database": `backend-batch-interval backend-batch-limit backend-bbolt-freelist-type memory-mlock=false
+    bootstrap-defrag-threshold-megabytes txn-mode-write-with-shared-buffer stop-grpc-service-on-defrag=false`,
+  "compactions run in short steps between requests":
+    "compaction-batch-limit compaction-sleep-interval",
+  "members always compare digests of their states": `initial-corrupt-check=true corrupt-check-time
+    compact-hash-check-enabled=true compact-hash-check-time`,
+  "a new leader always continues the remaining time of a lease":
+    "enable-lease-checkpoint=true enable-lease-checkpoint-persist=true",
+  "elections always have a pre-vote": "pre-vote=true",
+  "timeouts between members follow from --election-timeout, or are fixed":
+    "initial-election-tick-advance raft-read-timeout raft-write-timeout",
+  "a removal that would leave no running majority is always refused": "strict-reconfig-check=true",
+  "the number of learners has no limit": "max-learners",
+  "listeners always reuse addresses": "socket-reuse-address=true",
+  "the JSON gateway needs no connection to its own member": "client-cert-file client-key-file",
+  "/metrics always has the histograms of calls": "metrics=extensive",
+  "/metrics has the durations of calls, and the log has none":
+    "warning-apply-duration warning-unary-request-duration",
+  "there is no Go runtime to profile": "enable-pprof=false",
+  "the log has lines of JSON, with one level": "logger=zap log-format=json log-package-levels",
+  "there are no feature gates, v2 store or downgrades":
+    "feature-gates v2-deprecation downgrade-check-time",
+  "discovery is off": `discovery-cacert discovery-cert discovery-dial-timeout discovery-fallback
+    discovery-insecure-skip-tls-verify discovery-insecure-transport discovery-keepalive-time discovery-keepalive-timeout
+    discovery-key discovery-password discovery-proxy discovery-request-timeout discovery-srv-name discovery-token
+    discovery-user`,
+  "proxy mode is off": `proxy-dial-timeout proxy-failure-wait proxy-read-timeout proxy-refresh-interval
+    proxy-write-timeout`,
+  "tracing is off": `distributed-tracing-address distributed-tracing-instance-id distributed-tracing-sampling-rate
+    distributed-tracing-service-name`,
+  "log rotation is off": "log-rotation-config-json",
+};
+
+export const FLAGS: ReadonlyMap<string, Treatment> = new Map<string, Treatment>([
+  ...words(FOLLOWED).map((name) => [name, { type: "followed" }] as const),
+  ...Object.entries(REFUSED).flatMap(([remedy, names]) => {
+    return words(names).map((name) => [name, { type: "refused", remedy }] as const);
+  }),
+  ...Object.entries(INTERNAL).flatMap(([reason, names]) => {
+    return words(names).map((word) => {
+      const [name = "", actual] = word.split("=");
+      return [name, { type: "internal", reason, actual }] as const;
+    });
+  }),
+]);
+
+/** The text of `quorate etcd --help`. */
+export function help(): string {
+  const list = (type: Treatment["type"]): string => {
+    const flags = [...FLAGS].filter(([, each]) => each.type === type).map(([name]) => `--${name}`);
+    return flags
+      .toSorted()
+      .join(" ")
+      .replaceAll(/(.{1,78})(?: |$)/g, "  $1\n");
+  };
+  return `Usage: quorate etcd [flags...]
+
+run one member with etcd's own flags, ETCD_* variables or configuration file
+
+Flags with the meaning that they have in etcd:
+${list("followed")}
+Unlike in etcd, --force-new-cluster has no effect if the previous start had it, too.
+
+Flags that are refused with a message that names the alternative:
+${list("refused")}
+Flags for parts of etcd that Quorate does not have. The member names them at its start, with the reason:
+${list("internal")}
+The other settings of quorate serve are read from QUORATE_* variables, or from the file in QUORATE_CONFIG.
+
+Examples:
+  quorate etcd --name infra0 --data-dir infra0.etcd
+  quorate etcd --config-file /etc/etcd/etcd.yml
+`;
+}
+
+function words(text: string): readonly string[] {
+  return text.split(/\s+/);
+}
