@@ -22,6 +22,7 @@ import { type JsonGateway, takesStream } from "./json-gateway.ts";
 import { REQUEST_MS } from "./json-requests.ts";
 import { exchangeOver } from "./json-websocket.ts";
 import { CLUSTER_VERSION, ETCD_VERSION } from "./maintenance.ts";
+import { allowsHost, shareWithPage, type WebAccess } from "./web-access.ts";
 
 export interface HttpServiceOptions {
   readonly node: Node;
@@ -30,6 +31,7 @@ export interface HttpServiceOptions {
   readonly registry: Registry;
   readonly capacity: Capacity;
   readonly gateway: JsonGateway;
+  readonly access: WebAccess;
 }
 
 type Answer = (status: number, type: string, body: string, headers?: OutgoingHttpHeaders) => void;
@@ -38,7 +40,8 @@ type Answer = (status: number, type: string, body: string, headers?: OutgoingHtt
 export const PAGES: readonly string[] = ["health", "livez", "readyz", "metrics", "version"];
 
 const TEXT = "text/plain; charset=utf-8";
-/** Scripts of any web page may read these pages. Metrics and keys are not among them, unlike in etcd. */
+const FOREIGN_HOST = "the host of the request is not in --host-whitelist";
+/** Without `--cors`, scripts of any web page may read these pages. Metrics and keys are not among them, unlike in etcd. */
 const PUBLIC_PAGES: ReadonlySet<string> = new Set(["health", "livez", "readyz", "version"]);
 const CORS_HEADERS: OutgoingHttpHeaders = {
   "access-control-allow-origin": "*",
@@ -89,16 +92,7 @@ export class HttpService {
 
   /** @throws ListenError */
   listenForMetrics(address: Address, tls: PortTls | undefined): Promise<Address> {
-    return this.listen(address, tls, this.metricsConnections);
-  }
-
-  /** @throws ListenError */
-  listen(
-    address: Address,
-    tls: PortTls | undefined,
-    connections: HttpConnections = this.connections,
-  ): Promise<Address> {
-    const onConnection = (incoming: Incoming): void => connections.accept(incoming);
+    const onConnection = (incoming: Incoming): void => this.metricsConnections.accept(incoming);
     const port = new Port({ onConnection, tls, warnings: this.options.node.warnings });
     this.metricsPorts.push(port);
     return port.listen(address);
@@ -111,15 +105,23 @@ export class HttpService {
   }
 
   async onRequest(request: HttpRequest, response: HttpResponse): Promise<void> {
-    const { gateway } = this.options;
-    const method = request.method === "POST" ? gateway.methodAt(request.url) : undefined;
+    const { gateway, access } = this.options;
+    if (!allowsHost(access, request)) {
+      request.resume();
+      return void response.writeHead(421, { "content-type": TEXT }).end(`${FOREIGN_HOST}\n`);
+    }
+    shareWithPage(access, request, response);
+    const isCall = access.hasJsonGateway && request.method === "POST";
+    const method = isCall ? gateway.methodAt(request.url) : undefined;
     if (method === undefined) return this.servePage(request, response);
     return gateway.handle(method, request, response);
   }
 
   private async onUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
-    const { gateway, node } = this.options;
-    if (gateway.methodAt(request.url) === undefined) {
+    const { gateway, node, access } = this.options;
+    if (!allowsHost(access, request))
+      return refuseUpgrade(socket, "421 Misdirected Request", FOREIGN_HOST);
+    if (!access.hasJsonGateway || gateway.methodAt(request.url) === undefined) {
       return refuseUpgrade(socket, "404 Not Found", "404 page not found");
     }
     const onConnection = (client: ClientSocket, upgrade: IncomingMessage): void => {
@@ -142,7 +144,8 @@ export class HttpService {
     request.resume();
     const [pathname = "", query] = (request.url ?? "").split("?", 2);
     const [, place = "", check = ""] = pathname.split("/", 3);
-    const cors = PUBLIC_PAGES.has(place) ? CORS_HEADERS : {};
+    const isPublic = PUBLIC_PAGES.has(place) && this.options.access.origins.length === 0;
+    const cors = isPublic ? CORS_HEADERS : {};
     const answer: Answer = (status, type, body, headers = {}) => {
       response.writeHead(status, { "content-type": type, ...cors, ...headers }).end(body);
     };

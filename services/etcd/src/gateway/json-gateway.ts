@@ -22,6 +22,7 @@ import { JsonCall } from "./json-call.ts";
 import { ETCD_NAMES, JSON_METHODS, type JsonMethod } from "./json-methods.ts";
 import { requestsIn } from "./json-requests.ts";
 import { STREAMS } from "./method-types.ts";
+import { allowsOrigin } from "./web-access.ts";
 
 const PREFIX = /^\/v3(?:beta)?\//;
 /** Requests of a stream that are handled in one step. */
@@ -43,8 +44,15 @@ export class JsonGateway {
   private readonly server: GrpcServer;
   private readonly mostValues: number;
   private readonly observer: CallObserver;
+  private readonly origins: readonly string[];
 
-  constructor(server: GrpcServer, { requestBytes, maxTxnOps }: JsonLimits, observer: CallObserver) {
+  constructor(
+    server: GrpcServer,
+    { requestBytes, maxTxnOps }: JsonLimits,
+    observer: CallObserver,
+    origins: readonly string[],
+  ) {
+    this.origins = origins;
     this.server = server;
     this.requestBytes = requestBytes;
     this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * maxTxnOps);
@@ -67,7 +75,8 @@ export class JsonGateway {
       this.server.queuedResponses,
     );
     // A web page could otherwise write to a node on its visitor's machine.
-    if (request.headers.origin !== undefined) {
+    const { origin } = request.headers;
+    if (origin !== undefined && !allowsOrigin(this.origins, origin)) {
       return call.finish(Status.permissionDenied, "web pages cannot use this port");
     }
     try {

@@ -7,6 +7,7 @@ import { type Clock, drain, type StateSize, systemClock } from "@quorate/service
 import {
   type CallObserver,
   GrpcServer,
+  type GrpcServerOptions,
   Health,
   HEALTH_METHODS,
   HealthService,
@@ -35,6 +36,7 @@ import { type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics.ts";
 import type { Denials } from "./operations.ts";
 import { registerAdministration } from "./administration.ts";
+import { USUAL_ACCESS } from "./web-access.ts";
 
 export interface EtcdServerOptions {
   readonly node: Node;
@@ -82,6 +84,8 @@ const MESSAGE_OVERHEAD = 512 << 10;
 
 export class EtcdServer {
   private readonly server: GrpcServer;
+  /** Another one, without methods, if HTTP has ports of its own. */
+  private readonly httpServer: GrpcServer;
   private readonly core: GatewayCore;
   private readonly health: HealthService;
   private readonly metrics: GatewayMetrics;
@@ -99,21 +103,26 @@ export class EtcdServer {
     const { warnings, turn } = node;
     const { maxConcurrentStreams, bcryptCost, member } = options.settings;
     this.passwords = new Passwords(bcryptCost);
-    this.server = new GrpcServer({
+    const common: GrpcServerOptions = {
       limits: { maxConcurrentStreams, ...member?.keepalive },
       maxMessageBytes: maxRequestBytes + MESSAGE_OVERHEAD,
       turn,
       warnings,
-      onHttp1: (incoming, first) => this.http.accept(incoming, first),
-      onHttpRequest: (request, response) => this.http.onRequest(request, response),
       // As in etcd, only the process's limit of open files applies.
       port: { connections: Number.POSITIVE_INFINITY },
       onError,
       observer: counts,
+    };
+    this.httpServer = new GrpcServer({
+      ...common,
+      onHttp1: (incoming, first) => this.http.accept(incoming, first),
+      onHttpRequest: (request, response) => this.http.onRequest(request, response),
     });
+    this.server = member?.httpListeners.length ? new GrpcServer(common) : this.httpServer;
+    const access = member ?? USUAL_ACCESS;
     // Values are a third longer in base64.
     const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps };
-    const gateway = new JsonGateway(this.server, jsonLimits, counts);
+    const gateway = new JsonGateway(this.server, jsonLimits, counts, access.origins);
     const token = options.clusterToken ?? "quorate";
     const memberList = memberListOf(options, token);
     const headers = new Headers(memberList, () => group.log.term);
@@ -123,7 +132,7 @@ export class EtcdServer {
     const parts = { router: this.server, group, store, headers, callers, onError, ...clocks };
     this.core = new GatewayCore(parts, limits);
     const { capacity } = this.core;
-    this.http = new HttpService({ node, group, store, registry, capacity, gateway });
+    this.http = new HttpService({ node, group, store, registry, capacity, gateway, access });
     this.compaction =
       options.retention && new AutoCompaction(store, group, options.retention, clock);
     registerAdministration(this.core, {
@@ -172,7 +181,7 @@ export class EtcdServer {
 
   /** Opens a port for HTTP, without gRPC. @throws ListenError */
   listenForHttp(address: Listener, tls?: PortTls): Promise<Address> {
-    return this.http.listen(address, tls);
+    return this.httpServer.listen(address, tls);
   }
 
   /** Opens a port for metrics and health checks, without access to keys. @throws ListenError */
@@ -184,7 +193,7 @@ export class EtcdServer {
   async close(graceMs: number): Promise<void> {
     this.health.set("", Health.notServing);
     this.compaction?.close();
-    const closed = this.server.close(graceMs);
+    const closed = Promise.all([this.server.close(graceMs), this.httpServer.close(graceMs)]);
     this.core.gate.drain();
     // Commands may outlast their calls, such as the release of a place in a lock's queue.
     await Promise.all([closed, drain(() => this.core.pending > 0, graceMs)]);

@@ -4,7 +4,7 @@ import { Worker } from "node:worker_threads";
 
 import { Passwords } from "./passwords.ts";
 
-const passwords = new Passwords();
+const passwords = new Passwords(10);
 const WAITING = { done: false };
 
 after(() => passwords.close());

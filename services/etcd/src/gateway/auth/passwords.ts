@@ -35,7 +35,9 @@ export class Passwords {
 
   /** The bcrypt hash of a password; undefined if too many calls wait, or this one has ended. */
   hash(call: Call, password: string): Promise<string | undefined> {
-    return this.inTurn(call, password, async () => String(await this.ask({ password, hash: this.cost })));
+    return this.inTurn(call, password, async () =>
+      String(await this.ask({ password, hash: this.cost })),
+    );
   }
 
   /** @param hash - "" for none, which no password matches. Undefined as for {@link hash}. */

@@ -1,0 +1,41 @@
+/** Which web pages may use the client port, and under which host names: etcd's `--cors` and `--host-whitelist`. */
+
+import type { OutgoingHttpHeaders } from "node:http";
+import { TLSSocket } from "node:tls";
+
+import type { HttpRequest, HttpResponse } from "@quorate/grpc";
+import { parseAddress } from "@quorate/net";
+
+import type { MemberFlags } from "../settings.ts";
+
+export type WebAccess = Pick<MemberFlags, "origins" | "hosts" | "hasJsonGateway">;
+
+/** Unlike in etcd, no page may use the gateway by default: it could write to a node on its visitor's machine. */
+export const USUAL_ACCESS: WebAccess = { origins: [], hosts: [], hasJsonGateway: true };
+
+export function allowsOrigin(origins: WebAccess["origins"], origin: string): boolean {
+  return origins.includes("*") || origins.includes(origin);
+}
+
+/** With TLS the browser has compared the name with the certificate, so DNS rebinding is impossible. */
+export function allowsHost({ hosts }: WebAccess, { headers, socket }: HttpRequest): boolean {
+  if (hosts.length === 0 || socket instanceof TLSSocket) return true;
+  return hosts.includes(parseAddress(headers.host ?? "", 0)?.host ?? "");
+}
+
+/** Adds the headers with which the page of the request may read the response, if its origin is allowed. */
+export function shareWithPage(
+  { origins }: WebAccess,
+  request: HttpRequest,
+  response: HttpResponse,
+): void {
+  const { origin } = request.headers;
+  if (origin === undefined || !allowsOrigin(origins, origin)) return;
+  const added: OutgoingHttpHeaders = {
+    "access-control-allow-origin": origins.includes("*") ? "*" : origin,
+    "access-control-allow-methods": "POST, GET, OPTIONS, PUT, DELETE",
+    "access-control-allow-headers": "accept, content-type, authorization",
+  };
+  const writeHead = response.writeHead.bind(response);
+  response.writeHead = (status, headers) => writeHead(status, { ...headers, ...added });
+}
