@@ -146,7 +146,10 @@ test("the data is below `member`, unless --data-dir itself has some", async (t) 
   const directoryWith = async (...names: readonly string[]): Promise<string> => {
     const dataDir = temporaryDirectory(t);
     for (const name of names) fs.mkdirSync(path.join(dataDir, name), { recursive: true });
-    return path.relative(dataDir, (await translated("--data-dir", dataDir)).dataDir);
+    return path.relative(
+      dataDir,
+      translate(await read(["--data-dir", dataDir]), hasNodeData).dataDir,
+    );
   };
   assert.equal(await directoryWith(), "member");
   assert.equal(await directoryWith("member/FORMAT", "file-of-a-script"), "member");
