@@ -36,6 +36,7 @@ export { MultiMap } from "./multi-map.ts";
 export { OneAtATime } from "./one-at-a-time.ts";
 export { PendingMap } from "./pending-map.ts";
 export type {
+  Checkpoint,
   Context,
   NodeId,
   Position,

@@ -49,6 +49,15 @@ export type VocabularyOf<V extends Partial<Vocabulary>> = {
     : never;
 };
 
+/** The records of a checkpoint. */
+export interface Checkpoint<Record> extends Iterable<Record> {
+  /**
+   * May be called outside of a step, once no recovery can return the records that these replace. It frees what only those
+   * need, and has no other effect (K7).
+   */
+  completed?(): void;
+}
+
 /**
  * The functions that a handler may use during one step. A reference to the context must not be kept
  * after the handler has returned.
@@ -77,7 +86,7 @@ export interface Context<V extends Vocabulary> {
    * from either, since the driver may complete the replacement at any time, or never (K7). The
    * records may be produced lazily over many steps, but must not depend on later changes.
    */
-  checkpoint(records: Iterable<V["Record"]>): void;
+  checkpoint(records: Checkpoint<V["Record"]>): void;
 
   /** Sets `timer` to fire after `delayMs` plus up to `jitterMs`, chosen by the driver. */
   setTimer(timer: V["Timer"], delayMs: number, jitterMs?: number): void;

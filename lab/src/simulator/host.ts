@@ -1,6 +1,7 @@
 /** A node: its process, with the context and state that the simulator keeps for it. */
 
 import {
+  type Checkpoint,
   type Context,
   HeldEffects,
   type NodeId,
@@ -58,6 +59,7 @@ type Effect<V extends Vocabulary> =
   | { readonly type: "output"; readonly position: Position; readonly value: V["Output"] }
   | {
       readonly type: "checkpoint";
+      readonly records: Checkpoint<V["Record"]>;
       readonly position: Position;
       readonly value: readonly V["Record"][];
     };
@@ -115,10 +117,10 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
     return position;
   }
 
-  checkpoint(records: Iterable<V["Record"]>): void {
+  checkpoint(records: Checkpoint<V["Record"]>): void {
     const value = [...records].map((record) => this.simulation.frozen(record));
     if (this.simulation.choices.losesCheckpoint(this.index)) return;
-    this.hold({ type: "checkpoint", position: this.disk.persisted, value });
+    this.hold({ type: "checkpoint", position: this.disk.persisted, value, records });
   }
 
   setTimer(timer: V["Timer"], delayMs: number, jitterMs: number = 0): void {
@@ -225,6 +227,7 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
         return this.simulation.observer?.output?.(this.self, effect.value);
       case "checkpoint":
         this.disk.replace(effect.value, effect.position);
+        effect.records.completed?.();
         return this.simulation.observer?.checkpointed?.(this.self, effect.value);
     }
   }

@@ -15,7 +15,8 @@ import { initialConfiguration } from "./membership/changes.ts";
 import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { SnapshotSource, StateMachine } from "./replica/state-machine.ts";
-import { isValuePiece } from "./values/value-pieces.ts";
+import { isValuePiece, ValueSink } from "./values/value-pieces.ts";
+import type { Values } from "./values/values.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
 
 /** The state of a group after an entry of its log. */
@@ -76,13 +77,17 @@ export interface NewGroup extends Pick<Foundation, "index" | "term"> {
 
 type FoundingRecord = ReplicaRecord<VirtualLogVocabulary>;
 
-/** The records with which each member of the group begins, given the pieces of the state. */
+/** The records with which each member of the group begins, given the pieces of the state. Its values go to `values`. */
 export async function* foundingRecords(
   { index, term, engine, voters }: NewGroup,
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  values: Values,
 ): AsyncGenerator<FoundingRecord, void> {
-  let first = true;
-  for await (const data of pieces) {
+  const sink = new ValueSink(values);
+  let [first, isOfValues] = [true, true];
+  for await (const piece of pieces) {
+    isOfValues &&= isValuePiece(piece);
+    const data = isOfValues ? sink.write(piece, false) : piece;
     yield { type: "piece", first, origin: undefined, data };
     first = false;
   }

@@ -71,5 +71,6 @@ export {
   type ValueRef,
   type ValueSizes,
 } from "./values/value-disk.ts";
+export { SimulatedValueDisk } from "./values/simulated-disk.ts";
 export { type Hold, LARGE_VALUE_BYTES, Values } from "./values/values.ts";
 export { copyState, receiveWithValues, snapshotWithValues } from "./values/whole-state.ts";

@@ -5,6 +5,7 @@
  */
 
 import {
+  type Checkpoint,
   type Codec,
   type Context,
   HeldEffects,
@@ -35,7 +36,7 @@ export interface SharedLog {
   /** Writes the batch, unless another write is in flight. */
   flush(): void;
   /** Replaces all earlier records of a group. */
-  checkpoint(group: number, records: Iterable<Uint8Array>): void;
+  checkpoint(group: number, records: Checkpoint<Uint8Array>): void;
 }
 
 /** The methods of a transport that a driver needs. */
@@ -226,7 +227,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     return ++this.persisted;
   }
 
-  checkpoint(records: Iterable<V["Record"]>): void {
+  checkpoint(records: Checkpoint<V["Record"]>): void {
     this.options.log.checkpoint(
       this.options.group,
       new EncodedRecords(this.options.records, records, (error) => this.fail(error)),
@@ -365,12 +366,14 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
 /** Records that are encoded on demand. Each result is valid until the next one. */
 class EncodedRecords<T> implements IterableIterator<Uint8Array> {
+  readonly completed: () => void;
   private readonly codec: Codec<T>;
   private readonly records: Iterator<T>;
   private readonly writer = new Writer();
   private readonly onFatal: (error: unknown) => void;
 
-  constructor(codec: Codec<T>, records: Iterable<T>, onFatal: (error: unknown) => void) {
+  constructor(codec: Codec<T>, records: Checkpoint<T>, onFatal: (error: unknown) => void) {
+    this.completed = () => records.completed?.();
     this.onFatal = onFatal;
     this.codec = codec;
     this.records = records[Symbol.iterator]();

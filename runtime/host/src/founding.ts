@@ -3,6 +3,8 @@
  * another one, and reads the state of a member of a cluster that has lost its quorum.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
+
 import {
   ComparingReplica,
   type Configuration,
@@ -12,6 +14,7 @@ import {
   Replica,
   REPLICA_DEFAULTS,
   type StateMachine,
+  Values,
   type VirtualLog,
   virtualLog,
   type VirtualLogVocabulary,
@@ -24,6 +27,7 @@ import { decodeRecord, groupRecordCodec } from "./records.ts";
 import { type GroupState, groupState } from "./group-state.ts";
 import { RecordedDisks } from "./known-disks.ts";
 import { clusterIdOf } from "./cluster-id.ts";
+import { ValueDirectory } from "./values/value-directory.ts";
 
 export interface NewMember {
   readonly name: NodeId;
@@ -54,29 +58,51 @@ export async function writeMember(
   try {
     const wal = await directory.openWal(disk, () => {});
     for await (const { id, pieces, ...group } of groups) {
-      for await (const record of foundingRecords({ ...group, voters: founders }, pieces)) {
+      const values = new Values();
+      values.attach(disk.valuesOf(dataDir, id));
+      for await (const record of foundingRecords({ ...group, voters: founders }, pieces, values)) {
         wal.append(id, encode(groupRecordCodec, record));
         wal.flush();
         while (wal.pendingBytes > PENDING_BYTES) await disk.written();
+        while (values.file?.isFull === true) await disk.pause();
       }
+      while (!values.sync()) await disk.pause();
     }
   } finally {
+    await disk.closeValues();
     await directory.close();
   }
   disk.check();
 }
 
-/** Waits for writes to a log. */
+/** Waits for writes to a log and to the values beside it. */
 class WaitingDisk {
   private failure: Error | undefined;
+  private readonly values: ValueDirectory[] = [];
   private wake = (): void => {};
 
   readonly onDurable = (): void => this.wake();
 
-  readonly onFailure = (error: Error): void => {
-    this.failure = error;
+  readonly onFailure = (error: unknown): void => {
+    this.failure = error instanceof Error ? error : new Error(String(error));
     this.wake();
   };
+
+  valuesOf(dataDir: string, group: number): ValueDirectory {
+    const values = new ValueDirectory({ dataDir, group, onFailure: this.onFailure });
+    this.values.push(values);
+    return values;
+  }
+
+  async closeValues(): Promise<void> {
+    await Promise.all(this.values.map((values) => values.close()));
+  }
+
+  /** Lets values be written. @throws StorageError if a write has failed. */
+  async pause(): Promise<void> {
+    await sleep(1);
+    this.check();
+  }
 
   /** Resolves after the next write. @throws StorageError if it has failed. */
   async written(): Promise<void> {
@@ -145,17 +171,18 @@ export async function readSurvivor(
   const directory = await DataDirectory.openExisting({ path: dataDir });
   const groups = new Map<number, StoredGroup | undefined>();
   const disk = new WaitingDisk();
+  const close = (): Promise<void> => disk.closeValues().then(() => directory.close());
   try {
     await directory.openWal(disk, (id, record) => {
       if (!groups.has(id)) {
         const kind = kindOf(id);
-        groups.set(id, kind && new StoredGroup(id, kind));
+        groups.set(id, kind && new StoredGroup(id, kind, disk.valuesOf(dataDir, id)));
       }
       groups.get(id)?.recover(record);
     });
     disk.check();
   } catch (error) {
-    await directory.close();
+    await close();
     throw error;
   }
   const { nodeId: name, clusterId } = directory.identity;
@@ -168,7 +195,7 @@ export async function readSurvivor(
     groups: states,
     others: [...groups.keys()].filter((id) => groups.get(id) === undefined),
     members: [...known].filter((member) => member !== name).toSorted(),
-    close: () => directory.close(),
+    close,
   };
 }
 
@@ -179,10 +206,11 @@ class StoredGroup {
   private readonly log: VirtualLog = virtualLog("raft", { voters: [] }, {});
   private readonly replica: Replica<VirtualLogVocabulary, unknown>;
 
-  constructor(id: number, kind: GroupKind) {
+  constructor(id: number, kind: GroupKind, values: ValueDirectory) {
     this.id = id;
     this.kind = kind;
     this.replica = new ComparingReplica(this.log, kind.machine, REPLICA_DEFAULTS);
+    this.replica.execution.attach(values);
   }
 
   recover(record: Uint8Array): void {

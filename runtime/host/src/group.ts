@@ -28,6 +28,7 @@ import {
   type StateMachine,
   type Term,
   traitsOf,
+  type ValueSizes,
   writeMove,
 } from "@quorate/consensus";
 import type { NodeId, RequestId } from "@quorate/kernel";
@@ -37,6 +38,7 @@ import { HostError } from "./errors.ts";
 import { groupState, type OpenGroupState } from "./group-state.ts";
 import { LatencySamples } from "./latency.ts";
 import { LogClock, type TimeSource } from "./log-clock.ts";
+import { defragment } from "./values/defragment.ts";
 
 export type ReadLevel = "linearizable" | "lease" | "local";
 
@@ -58,6 +60,10 @@ export interface GroupStatus {
   readonly supportedVersion: number;
   /** See {@link Group.fault}. */
   readonly fault: string;
+  /** Of its large values; undefined if its state machine has none. */
+  readonly values?: ValueSizes | undefined;
+  /** Bytes so far of a snapshot that is arriving; undefined if none is. */
+  readonly receivedBytes?: number | undefined;
 }
 
 export interface Member {
@@ -321,6 +327,14 @@ export class Group<Result> {
   }
 
   /**
+   * Returns the space of released values on this node to the file system, while the group serves. It needs space for a copy.
+   * @throws HostError as {@link checkpoint}; StorageError if the copy fails, which changes nothing.
+   */
+  defragment(): Promise<void> {
+    return defragment(this.machine, (timeoutMs) => this.checkpoint(timeoutMs));
+  }
+
+  /**
    * Discards the state on this node, which has a {@link fault} until the snapshot of another member has replaced it, also
    * after a restart. Resolves when that is recorded.
    *
@@ -345,7 +359,7 @@ export class Group<Result> {
   }
 
   status(): GroupStatus {
-    const { log, applied, execution } = this.replica;
+    const { log, applied, execution, machine, receiver } = this.replica;
     const { role, term, leader, commitIndex, lastIndex, configuration } = log;
     const { voters, learners } = configuration;
     const { name } = this;
@@ -365,6 +379,8 @@ export class Group<Result> {
       version: execution.settings.version,
       supportedVersion: execution.supported,
       fault: this.fault,
+      values: machine.values?.sizes(),
+      receivedBytes: receiver.receivedBytes || undefined,
     };
   }
 

@@ -17,7 +17,7 @@ import {
   virtualLogPlaceholder,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
-import type { NodeId } from "@quorate/kernel";
+import type { Checkpoint, NodeId } from "@quorate/kernel";
 import { PeerWarnings, type Turn } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 
@@ -29,6 +29,7 @@ import type { TimeSource } from "./log-clock.ts";
 import type { NodeMetrics } from "./metrics.ts";
 import { sentence } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
+import { ValueDirectory } from "./values/value-directory.ts";
 
 export interface GroupOptions<Result> {
   /** Between 1 and 1,000. The same on every node, and never changed. */
@@ -62,6 +63,8 @@ export interface NodeEvent {
 export interface Surroundings {
   readonly self: NodeId;
   readonly founders: readonly NodeId[];
+  /** Without one, large values stay in memory. */
+  readonly dataDir?: string;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
@@ -97,6 +100,9 @@ export function hostGroup<Result>(
   const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
   const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
   const logger = node.logger.child({ group: name });
+  const { dataDir, onFatal: onFailure } = node;
+  const files = dataDir ? new ValueDirectory({ dataDir, group: id, logger, onFailure }) : undefined;
+  if (files !== undefined) replica.execution.attach(files);
   const onError = (error: unknown): void => {
     logger.error({ err: error }, "a call or a listener failed");
   };
@@ -113,6 +119,7 @@ export function hostGroup<Result>(
     group: id,
     name,
     process: replica,
+    files,
     messages: replicaMessageCodec(virtualLogMessageCodec(engines)),
     records: groupRecordCodec,
     placeholderOf: replicaPlaceholder<VirtualLogVocabulary>(virtualLogPlaceholder),
@@ -139,4 +146,17 @@ export function hostGroup<Result>(
   });
   const group = new Group(id, name, hosted.driver, replica, log, onError, node.clock);
   return { group, hosted };
+}
+
+/** Replaces the data of a closed group by nothing. If the node restarts before it is complete, the data is recovered again. */
+export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
+  const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
+  const completed = (): void => {
+    try {
+      new ValueDirectory({ dataDir, group, onFailure }).removeOthers();
+    } catch (error) {
+      onFailure(error);
+    }
+  };
+  return Object.assign([], { completed });
 }

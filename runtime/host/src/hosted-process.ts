@@ -8,16 +8,20 @@ import { decodeRecord } from "./records.ts";
 export interface HostedOptions<V extends Vocabulary> extends DriverOptions<V> {
   /** For messages. */
   readonly name: string;
+  /** Files of the process besides the log. */
+  readonly files?: { close(): Promise<void> } | undefined;
 }
 
 export class HostedProcess<V extends Vocabulary> {
   readonly driver: Driver<V>;
   private readonly name: string;
+  private readonly files: HostedOptions<V>["files"];
   private readonly messages: Codec<V["Message"]>;
   private readonly records: Codec<V["Record"]>;
 
   constructor(options: HostedOptions<V>) {
     this.name = options.name;
+    this.files = options.files;
     this.messages = options.messages;
     this.records = options.records;
     this.driver = new Driver(options);
@@ -34,6 +38,11 @@ export class HostedProcess<V extends Vocabulary> {
 
   stop(): void {
     this.driver.stop();
+  }
+
+  /** Call it after {@link stop}. Resolves when another process may open its files. */
+  async close(): Promise<void> {
+    await this.files?.close();
   }
 
   onDurable(place: number): void {
@@ -55,7 +64,7 @@ export class HostedProcess<V extends Vocabulary> {
 /** What a node does with any of its processes. */
 export type Hosted = Pick<
   HostedProcess<Vocabulary>,
-  "recover" | "start" | "stop" | "onDurable" | "unreachable" | "accept"
+  "recover" | "start" | "stop" | "close" | "onDurable" | "unreachable" | "accept"
 > & {
   /** Resolves when the process has read the records that were passed to it. Absent if it does so at once. */
   readonly recovered?: () => Promise<void>;

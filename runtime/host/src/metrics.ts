@@ -67,6 +67,26 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
     "Whether this node serves no client, since its state differs or is replaced.",
     ({ fault }) => (fault === "" ? 0 : 1),
   ],
+  [
+    "quorate_group_snapshot_received_bytes",
+    "Bytes so far of a snapshot that is arriving; 0 if none is.",
+    ({ receivedBytes }) => receivedBytes ?? 0,
+  ],
+  [
+    "quorate_values_memory_bytes",
+    "Large values in the write buffer and the cache.",
+    ({ values }) => values?.memoryBytes ?? 0,
+  ],
+  [
+    "quorate_values_disk_bytes",
+    "Size of the file with the large values.",
+    ({ values }) => values?.diskBytes ?? 0,
+  ],
+  [
+    "quorate_values_used_bytes",
+    "Size of that file without its free pages.",
+    ({ values }) => values?.usedBytes ?? 0,
+  ],
 ];
 
 const SYNC_BOUNDS = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5];

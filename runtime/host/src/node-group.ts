@@ -23,6 +23,7 @@ export const METHODS = [
   "reconfigure",
   "move",
   "checkpoint",
+  "defragment",
   "refresh",
 ] as const;
 /** Outputs that are passed to listeners, with the facts after them. */

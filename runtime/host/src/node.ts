@@ -16,7 +16,7 @@ import { HostError } from "./errors.ts";
 import type { Group } from "./group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./group-health.ts";
 import { HealthWatch } from "./health.ts";
-import { type GroupOptions, hostGroup } from "./hosted-group.ts";
+import { type GroupOptions, hostGroup, lastCheckpoint } from "./hosted-group.ts";
 import { type Hosted, type HostedOptions, HostedProcess } from "./hosted-process.ts";
 import { RecordedDisks } from "./known-disks.ts";
 import { departureOf, foundingEngines, isJoining, otherVoters } from "./membership.ts";
@@ -206,6 +206,7 @@ export class Node {
     const { group, hosted } = hostGroup(options, {
       self: this.name,
       founders: this.founders,
+      dataDir: this.options.dataDir,
       log: this.log,
       transport: this.sender,
       turn: this.turn,
@@ -290,9 +291,7 @@ export class Node {
     }
     this.processes.remove(id);
     this.transport?.unregister(id);
-    // An empty checkpoint replaces the records. If the node restarts before it is complete, they
-    // are recovered again.
-    this.log.checkpoint(id, []);
+    this.log.checkpoint(id, lastCheckpoint(this.options.dataDir, id, this.logger));
   }
 
   /**
@@ -466,7 +465,7 @@ export class Node {
     this.probes.stop();
     clearInterval(this.savingDisks);
     const closed = await Promise.allSettled([this.transport?.close(), this.wal?.close()]);
-    await this.saveDisks();
+    await Promise.all([this.processes.close(), this.saveDisks()]);
     // Last, since it releases the lock.
     closed.push(...(await Promise.allSettled([this.directory?.close()])));
     for (const result of closed) {

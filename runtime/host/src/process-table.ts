@@ -17,6 +17,8 @@ export class ProcessTable {
   /** Ids that cannot be used: those of closed groups, and of groups in the log that were not added before the start. */
   private readonly taken = new Set<number>();
   private readonly suspended = new Set<number>();
+  /** Resolves when all processes that were removed or suspended have closed their files. */
+  private closing: Promise<unknown> = Promise.resolve();
   private readonly unused = new UnusedGroups();
 
   isFree(id: number): boolean {
@@ -32,7 +34,8 @@ export class ProcessTable {
 
   /** Removes a process for good. */
   remove(id: number): void {
-    this.hosted.get(id)?.stop();
+    const hosted = this.hosted.get(id);
+    if (hosted !== undefined) this.end(hosted);
     this.hosted.delete(id);
     this.groups.delete(id);
     this.taken.add(id);
@@ -63,7 +66,18 @@ export class ProcessTable {
     this.suspended.add(id);
     // The state may be invalid.
     wal?.abandonCheckpoints(id);
+    this.end(hosted);
+  }
+
+  /** Stops all processes. Resolves when their files are closed. */
+  async close(): Promise<void> {
+    for (const hosted of this.hosted.values()) this.end(hosted);
+    await this.closing;
+  }
+
+  private end(hosted: Hosted): void {
     hosted.stop();
+    this.closing = Promise.all([this.closing, hosted.close()]).then(() => {});
   }
 
   /** Recovers and starts the processes that have replaced suspended ones with these ids. */
@@ -72,6 +86,7 @@ export class ProcessTable {
       [...this.hosted].filter(([id]) => ids.includes(id) && this.suspended.has(id)),
     );
     if (waiting.size === 0) return;
+    await this.closing;
     await wal.replay(new Set(waiting.keys()), (id, record) => waiting.get(id)!.recover(record));
     for (const [id, hosted] of waiting) {
       await hosted.recovered?.();

@@ -1,6 +1,7 @@
 /** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas. */
 
-import { BoundedMap, type Broken, invariant, type NodeId, type Random } from "@quorate/kernel";
+import { SimulatedValueDisk } from "@quorate/consensus";
+import { BoundedMap, type Broken, invariant, type NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Workload } from "@quorate/lab";
 
 import { Connections } from "./connections.ts";
@@ -27,10 +28,17 @@ export const COMMON_MARKS: readonly Mark[] = [
 /** A digest may read the whole state, so only every n-th index is compared. */
 const DIGEST_EVERY = 16;
 
+/** The beginning of the fault of a replica that has lost a value. */
+const INCOMPLETE = "the state is incomplete";
+
 type Setup = Pick<ServiceRun<AnyMachine, unknown, unknown>, "nodes" | "settings" | "bug">;
 
 export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   readonly service: ServiceWorkload<AnyMachine, unknown, unknown>;
+  readonly disks: ReadonlyMap<NodeId, SimulatedValueDisk>;
+  /** The node on which values are damaged. */
+  private victim: NodeId | undefined;
+  private readonly damagePermille: number;
   private readonly view: RunView<NodeVocabulary, ServiceNode>;
   private readonly nodes: readonly NodeId[];
   private readonly connections: Connections;
@@ -47,6 +55,10 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   ) {
     this.view = view;
     this.nodes = setup.nodes;
+    this.disks = new Map(
+      setup.nodes.map((node, index) => [node, new SimulatedValueDisk(new Random(index))]),
+    );
+    this.damagePermille = setup.settings["damagePermille"]!;
     this.connections = new Connections(view);
     this.service = service.open({
       ...setup,
@@ -68,7 +80,13 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
 
   ask(op: number, random: Random, node: NodeId): undefined {
     this.connections.onOperation(random.fork(0));
+    if (this.connections.hasFaults && this.nodes.length >= 3) this.mayDamage(this.victim ?? node);
     this.service.operate(op, random, node);
+  }
+
+  private mayDamage(node: NodeId): void {
+    const disk = this.disks.get(node)!;
+    if (disk.random.chance(this.damagePermille, 1000) && disk.damage()) this.victim = node;
   }
 
   answered(): never {
@@ -84,11 +102,15 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stopped(node: NodeId): void {
+    this.disks.get(node)!.cutPower();
     this.connections.onCrash(node);
     this.compared.delete(node);
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
+    // Such a state is not served, and may contain a part of a command.
+    const damage = host.machine.values?.damage ?? "";
+    if (node === this.victim && (damage !== "" || fault.startsWith(INCOMPLETE))) return undefined;
     this.service.stepped?.(host);
     // The replica would hide the difference by fetching a snapshot.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
@@ -118,6 +140,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.connections.hasFaults = false;
     const ofService = this.service.missing?.(core);
     if (!this.leaders().some((node) => core.includes(node))) return "there is no leader";
+    const faulty = core.find((node) => this.view.process(node)?.replica.fault);
+    if (faulty !== undefined) return `${faulty} has not replaced its damaged state`;
     const late = core.find(
       (node) => (this.view.process(node)?.replica.applied ?? -1) < this.applied,
     );

@@ -8,6 +8,7 @@
 import {
   ComparingReplica,
   type ReplicaConfig,
+  type ValueDisk,
   type VirtualLog,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
@@ -28,6 +29,7 @@ export interface NodeParts {
   readonly name: string;
   readonly log: VirtualLog;
   readonly machine: AnyMachine;
+  readonly values: ValueDisk;
   readonly config: ReplicaConfig;
   readonly random: Random;
   readonly gateway: (host: GatewayHost<AnyMachine>) => Accept;
@@ -46,6 +48,7 @@ export class ServiceNode implements Process<NodeVocabulary> {
   constructor(parts: NodeParts) {
     this.parts = parts;
     this.replica = new ComparingReplica(parts.log, parts.machine, parts.config);
+    this.replica.execution.attach(parts.values);
   }
 
   recover(record: NodeVocabulary["Record"]): void {

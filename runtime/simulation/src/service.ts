@@ -26,7 +26,7 @@ export interface SimulatedService<Machine extends AnyMachine, Up, Down> {
   /** One line, without a full stop. */
   readonly summary: string;
   readonly engine: EngineName;
-  /** Besides `nodes`, `checkpointBytes` and `batchBytes`, which every service has. */
+  /** Besides `nodes`, `checkpointBytes`, `batchBytes` and `damagePermille`, which every service has. */
   readonly parameters?: Parameters;
   /** The names that {@link ServiceRun.violated} accepts. */
   readonly guarantees: readonly Guarantee[];

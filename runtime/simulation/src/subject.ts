@@ -40,6 +40,12 @@ const PARAMETERS: Parameters = {
     max: 1 << 30,
     swarm: [40, 1 << 18, 1 << 18],
   },
+  damagePermille: {
+    summary: "operations in a thousand at which a large value on the disk of one node is damaged",
+    fallback: 0,
+    min: 0,
+    max: 1000,
+  },
 };
 
 /** So little log is kept that most nodes need a snapshot after a fault. */
@@ -104,6 +110,7 @@ function openCluster(
         name: service.name,
         log: virtualLog(service.engine, { voters: nodes }, {}, nodes[0]),
         machine: workload.service.machine(node),
+        values: workload.disks.get(node)!.mount(),
         config,
         random: new Random(++starts),
         gateway: (host) => workload.service.gateway(host),

@@ -57,10 +57,16 @@ export interface CheckpointSettings {
 /** A record of a checkpoint, or a promise that resolves when the next one can be read. */
 export type CheckpointItem = Uint8Array | Promise<void>;
 
+/** `completed` is called when the checkpoint is valid, so that no recovery returns the records that it replaces. */
+export type CheckpointRecords = (Iterable<CheckpointItem> | Iterator<CheckpointItem>) & {
+  completed?(): void;
+};
+
 interface Job {
   readonly group: number;
   readonly sequence: number;
   readonly records: Iterator<CheckpointItem>;
+  readonly onComplete: () => void;
   isAbandoned: boolean;
   /** Resolves when `records` can go on. */
   more: Promise<void> | undefined;
@@ -73,6 +79,8 @@ export class Checkpointer {
   private readonly waiting: Map<number, Job> = new Map<number, Job>();
   private running: Promise<void> | undefined;
   private current: Job | undefined;
+  /** Step 3 of the latest checkpoint, and steps 4 and 5. */
+  private naming: Promise<void> | undefined;
   private collecting: Promise<void> | undefined;
   /** Number of calls of {@link keepFiles} that have not ended. */
   private readers = 0;
@@ -85,11 +93,7 @@ export class Checkpointer {
   }
 
   /** Begins a checkpoint, or queues it behind earlier ones. */
-  begin(
-    group: number,
-    sequence: number,
-    records: Iterable<CheckpointItem> | Iterator<CheckpointItem>,
-  ): void {
+  begin(group: number, sequence: number, records: CheckpointRecords): void {
     const iterator = Symbol.iterator in records ? records[Symbol.iterator]() : records;
     this.waiting.get(group)?.records.return?.();
     this.waiting.delete(group);
@@ -97,6 +101,7 @@ export class Checkpointer {
       group,
       sequence,
       records: iterator,
+      onComplete: () => records.completed?.(),
       isAbandoned: false,
       more: undefined,
     });
@@ -110,10 +115,11 @@ export class Checkpointer {
     if (this.current?.group === group) this.current.isAbandoned = true;
   }
 
-  /** Deletes no file while `read` runs. */
+  /** Deletes no file while `read` runs, which finds each checkpoint that can no longer be abandoned. */
   async keepFiles(read: () => Promise<void>): Promise<void> {
     this.readers++;
     try {
+      await this.naming;
       await this.collecting;
       await read();
     } finally {
@@ -178,8 +184,9 @@ export class Checkpointer {
       await files.unlink(aside);
       return false;
     }
-    await files.rename(aside, join(directory, checkpointName(job.group, job.sequence)));
-    await files.syncDirectory(directory);
+    const renamed = files.rename(aside, join(directory, checkpointName(job.group, job.sequence)));
+    await (this.naming = renamed.then(() => files.syncDirectory(directory)));
+    job.onComplete();
     retention.group(job.group).checkpoint = job.sequence;
     statistics.checkpoints++;
     statistics.checkpointMs += performance.now() - begun;

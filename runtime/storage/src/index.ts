@@ -1,8 +1,8 @@
 export { type Visitor } from "./checkpoint-file.ts";
-export { type CheckpointItem } from "./checkpointer.ts";
+export { type CheckpointItem, type CheckpointRecords } from "./checkpointer.ts";
 export { DataDirectory, type DataDirectoryOptions, type Identity } from "./data-directory.ts";
 export { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./disk.ts";
-export { type Owner, StorageError, type StorageFault } from "./errors.ts";
+export { diskError, type Owner, StorageError, type StorageFault } from "./errors.ts";
 export { MAX_RECORD_BYTES } from "./frame.ts";
 export { loadLmdb } from "./load-lmdb.ts";
 export { type ProcessIdentity, type Processes } from "./lock.ts";

@@ -2,6 +2,9 @@
  * The current segment and the next one. A segment is created under a temporary name, filled with
  * zeros and synced *before* it is renamed, so that later writes change no metadata, and its header
  * is never torn. It is renamed only when all records before its first sequence number are durable.
+ *
+ * The zeros double the bytes that are written. So while batches are large, and the metadata is a small part of
+ * each sync, a segment is a sparse file instead, which reads as zeros, too.
  */
 
 import { join } from "node:path";
@@ -14,6 +17,9 @@ import { encodeHeader, HEADER_BYTES, PREPARED_NAME, segmentName } from "./layout
 const ZEROS_BYTES = 1024 * 1024;
 /** Larger files are synced in parts: one large flush would delay the syncs of the log. */
 export const FLUSH_BYTES: number = 4 * 1024 * 1024;
+
+/** From this average size of batches on, segments are sparse. */
+const LARGE_BATCH_BYTES = 32 * 1024;
 
 /** Settings for new segments. */
 export interface SegmentSettings {
@@ -38,13 +44,14 @@ export interface OpenSegment {
 export async function prepareSegment(
   settings: Pick<SegmentSettings, "files" | "directory" | "seed">,
   capacity: number,
+  isSparse: boolean = false,
 ): Promise<OpenSegment> {
   const { files, seed } = settings;
   const path = join(settings.directory, PREPARED_NAME);
   const file = await files.open(path, "create");
   try {
-    const zeros = new Uint8Array(Math.min(capacity, ZEROS_BYTES));
-    for (let at = 0; at < capacity; at += zeros.length) {
+    const zeros = new Uint8Array(isSparse ? 1 : Math.min(capacity, ZEROS_BYTES));
+    for (let at = isSparse ? capacity - 1 : 0; at < capacity; at += zeros.length) {
       await file.write(zeros, Math.min(zeros.length, capacity - at), at);
       if (capacity > FLUSH_BYTES) await file.sync();
     }
@@ -77,6 +84,9 @@ export class SegmentWriter {
   private first: number;
   /** Offset of the next batch. */
   offset: number;
+  /** Batches in the current segment, and their bytes, in this run. */
+  private batches = 0;
+  private batchBytes = 0;
   private prepared: Promise<OpenSegment> | undefined;
   /** The write of the previous segment's seal. */
   private sealing: Promise<void> = Promise.resolve();
@@ -104,6 +114,8 @@ export class SegmentWriter {
   /** Records that bytes were written. When half of the segment is full, the next one is prepared. */
   advance(bytes: number): void {
     this.offset += bytes;
+    this.batches++;
+    this.batchBytes += bytes;
     if (this.prepared === undefined && this.offset * 2 > this.current.capacity) void this.prepare();
   }
 
@@ -118,6 +130,8 @@ export class SegmentWriter {
     this.current = next;
     this.first = first;
     this.offset = HEADER_BYTES;
+    this.batches = 0;
+    this.batchBytes = 0;
   }
 
   /** Closes the files, and removes a prepared segment. No write may be in flight. */
@@ -134,7 +148,8 @@ export class SegmentWriter {
   /** Each segment is twice as large as the one before, so that a log with few records stays small. */
   private prepare(): Promise<OpenSegment> {
     const capacity = Math.min(this.settings.segmentBytes, this.current.capacity * 2);
-    this.prepared = prepareSegment(this.settings, capacity);
+    const isSparse = this.batchBytes > this.batches * LARGE_BATCH_BYTES;
+    this.prepared = prepareSegment(this.settings, capacity, isSparse);
     this.prepared.catch((error: unknown) => this.settings.onFailure(error));
     return this.prepared;
   }

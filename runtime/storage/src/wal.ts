@@ -19,7 +19,7 @@ import { invariant } from "@quorate/kernel";
 
 import { Batch } from "./batch.ts";
 import { type Visitor } from "./checkpoint-file.ts";
-import { Checkpointer, type CheckpointItem } from "./checkpointer.ts";
+import { Checkpointer, type CheckpointRecords } from "./checkpointer.ts";
 import { Files } from "./disk.ts";
 import { diskError, StorageError } from "./errors.ts";
 import { CONTROL_GROUP, frameBytes, MAX_RECORD_BYTES, MAX_PLACEHOLDER_BYTES } from "./frame.ts";
@@ -233,7 +233,7 @@ export class Wal {
    *
    * @throws StorageError the earlier failure; `closed`.
    */
-  checkpoint(group: number, records: Iterable<CheckpointItem> | Iterator<CheckpointItem>): void {
+  checkpoint(group: number, records: CheckpointRecords): void {
     this.refuseIfOver();
     invariant(
       group >>> 0 === group && group !== CONTROL_GROUP,

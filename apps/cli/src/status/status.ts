@@ -90,6 +90,16 @@ function alarmsOf({ nodes }: Survey, group: string): ReadonlyMap<string, readonl
   return raised;
 }
 
+/** One line for each snapshot that a node is receiving. */
+function snapshotsOf({ nodes }: Survey): readonly string[] {
+  return nodes.flatMap(({ name, report }) =>
+    (report?.groups ?? []).flatMap(({ name: group, receivedBytes }) => {
+      if (receivedBytes === undefined) return [];
+      return `${name} has received ${Math.floor(receivedBytes / 2 ** 20)} MiB of the state of ${group}`;
+    }),
+  );
+}
+
 /** One line for each service that has failed on a node. */
 function failuresOf({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, report }) => {
@@ -158,7 +168,7 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
     reason === undefined ? [] : [`${name} at ${endpoint}: ${reason}`],
   );
   const verdicts = seen.groups.map((group) => verdict(group, alarmsOf(seen, group.name), paint));
-  verdicts.push(...sizeLines(seen));
+  verdicts.push(...sizeLines(seen), ...snapshotsOf(seen));
   const chain = chainOf(seen);
   if (chain !== undefined) verdicts.push(chainVerdict(chain, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];

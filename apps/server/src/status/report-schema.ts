@@ -37,6 +37,8 @@ const groupSchema = v.object({
   supportedVersion: v.optional(count, 1),
   /** Why the node serves no client of it: its state differs from that of other members. */
   fault: v.optional(text, ""),
+  /** Bytes so far of a snapshot that is arriving. */
+  receivedBytes: v.optional(count),
   /** Stats of the service. */
   stats: v.record(v.string(), count),
   /** Size of its state on this node, and the limits. */
@@ -123,6 +125,7 @@ export interface GroupReport {
   readonly version: number;
   readonly supportedVersion: number;
   readonly fault: string;
+  readonly receivedBytes?: number | undefined;
   readonly stats: Readonly<Record<string, number>>;
   readonly size?: StateSize | undefined;
   readonly alarms?: readonly string[] | undefined;

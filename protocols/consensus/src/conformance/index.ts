@@ -20,3 +20,4 @@ export {
   type SimulatedCluster,
   type SimulationOptions,
 } from "./engine.ts";
+export { Shelf } from "../values/shelf.ts";

@@ -25,7 +25,7 @@ const KEPT_ENTRIES = 10_000;
 /** Log in memory that a single member drops at once. */
 const ALONE_BYTES = 1 << 20;
 
-type Sized = Pick<StateMachine<unknown>, "sizeBytes">;
+type Sized = Pick<StateMachine<unknown>, "sizeBytes" | "values">;
 
 export class Checkpoints {
   /** Bytes of entries applied since the last checkpoint. */
@@ -39,6 +39,8 @@ export class Checkpoints {
   private lastState: StateSource | undefined;
   /** The state machine's own estimate of its size at that time. */
   private lastSizeBytes = 0;
+  /** Bytes that the state had appended to its values when the last checkpoint began. */
+  private appendedBytes = 0;
   private requests: RequestId[] = [];
 
   /** The number of requests that wait for the next checkpoint. */
@@ -93,6 +95,9 @@ export class Checkpoints {
   isDue(minBytes: number, machine: Sized = {}): boolean {
     if (this.requests.length > 0) return true;
     const lastBytes = this.lastState?.length ?? 0;
+    // Small commands may replace large values, which only a checkpoint frees.
+    const appendedBytes = (machine.values?.appendedBytes ?? 0) - this.appendedBytes;
+    if (appendedBytes >= MAX_LOG_FACTOR * Math.max(minBytes, lastBytes)) return true;
     if (!this.hasLogged(minBytes, lastBytes)) return false;
     // If the state has grown with the log, a checkpoint would be as large as what it replaces.
     const grownBytes = (machine.sizeBytes ?? 0) - this.lastSizeBytes;
@@ -105,7 +110,8 @@ export class Checkpoints {
   }
 
   /** Returns the requests that the current checkpoint answers, and clears the queue. */
-  begin(): readonly RequestId[] {
+  begin(machine: Sized = {}): readonly RequestId[] {
+    this.appendedBytes = machine.values?.appendedBytes ?? 0;
     const { requests } = this;
     this.requests = [];
     this.loggedBytes = 0;
@@ -157,6 +163,10 @@ export class CheckpointRecords<L extends LogVocabulary> implements IterableItera
     const record = this.log[this.written++];
     if (record === undefined) return { done: true, value: undefined };
     return { done: false, value: { type: "log", record } };
+  }
+
+  completed(): void {
+    this.state.completed();
   }
 
   /** The driver abandons the checkpoint. */

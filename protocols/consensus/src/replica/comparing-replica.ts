@@ -181,7 +181,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private showFault(ctx: Ctx<L, R>): void {
     const { stop } = this.execution;
     let fault = stop?.reason ?? "";
-    if (stop?.type === "discarded") fault += "; it is fetched from another member";
+    if (stop?.type === "discarded") {
+      const isAlone = members(this.log.configuration).length === 1;
+      fault += isAlone ? "; restore a backup" : "; it is fetched from another member";
+    }
     if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
       fault = `${this.dispute.reason}, and no majority decides: start the other members, or choose with quorate consensus refresh`;
     }
@@ -215,7 +218,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   /** The log keeps its entries, so a snapshot that it does not need replaces only the state. */
   protected override onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
-    const { execution, log } = this;
+    const { execution } = this;
     if (execution.stop?.type !== "discarded") return super.onPiece(ctx, from, message);
     const received = this.receiver.onPiece(ctx, from, message, this.applied - 1, execution);
     if (received === undefined) return;
@@ -224,9 +227,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     // Until the next checkpoint the disk still has the discarded state, and a restart fetches another snapshot.
     if (meta.index <= execution.lastCommitted) this.onInstalled(ctx, meta);
     else this.report(ctx, { type: "install", meta });
-    this.pending = undefined;
-    const { epoch, stream } = message;
-    ctx.send(from, { type: "transferEnded", epoch, stream, index: log.commitIndex });
+    this.endTransfer(ctx, from, message);
     if (execution.next !== undefined) ctx.setTimer("apply", 0);
   }
 

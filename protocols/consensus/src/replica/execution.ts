@@ -7,7 +7,9 @@
 import { type Codec, invariant, type NodeId } from "@quorate/kernel";
 
 import type { Entry, Index } from "../log/entry.ts";
-import { ValueSource } from "../values/value-pieces.ts";
+import { type ValueDisk, ValueLost } from "../values/value-disk.ts";
+import { type Omitted, ValueSource } from "../values/value-pieces.ts";
+import type { Values } from "../values/values.ts";
 import { type Batch, type Item, OPEN_SESSION, readBatch, WITHDRAWN } from "./batch.ts";
 import { type ClusterSettings, laterVersionText, readSettingsEntry } from "./cluster-settings.ts";
 import type { Digests } from "./digests.ts";
@@ -60,6 +62,11 @@ export class Execution<R> {
   /** Committed entries, of which the first `done` are applied. */
   private committed: Entry[] = [];
   private done = 0;
+  /** Bytes of the data of the others. */
+  queuedBytes = 0;
+  private disk: ValueDisk | undefined;
+  /** The values of earlier states, which a restart needs until a checkpoint of a later state is complete. */
+  private replaced: Values[] = [];
   /** Defined between steps only while a command is applied in slices. */
   private running: Running<R> | undefined;
 
@@ -69,6 +76,35 @@ export class Execution<R> {
     this.outcome = Object.freeze(outcomeCodec(machine.results));
     this.sessions = sessions;
     this.state = new ReplicatedState(sessions, machine.version ?? 1);
+  }
+
+  /** Keeps large values on this disk. Call it before the recovery. */
+  attach(disk: ValueDisk): void {
+    if (this.machine.values === undefined) return;
+    this.disk = disk;
+    this.machine.values.attach(disk);
+  }
+
+  /** The recovered records are durable, so all values can be deleted that their last state does not contain. */
+  onStart(): void {
+    for (const values of this.replaced.splice(0)) values.drop();
+    this.machine.values?.collect();
+    this.disk?.removeOthers();
+    this.checkValues();
+  }
+
+  /** Returns whether no value was lost. Otherwise it discards the state, with any part of a command (replica-S22). */
+  checkValues(): boolean {
+    const reason = this.machine.values?.damage ?? "";
+    if (reason === "") return true;
+    this.running = undefined;
+    this.stop ??= { type: "discarded", reason: `the state is incomplete, since ${reason}` };
+    return false;
+  }
+
+  /** Whether the disk has to take values before further entries are applied. */
+  get isBlocked(): boolean {
+    return this.machine.values?.file?.isFull === true;
   }
 
   /** The last entry of the log, once it is applied. Later entries have no effect. */
@@ -116,6 +152,7 @@ export class Execution<R> {
     const expected = this.lastCommitted + 1;
     invariant(index === expected, "replica-S1: the machine sees every entry, once and in order");
     for (const entry of entries) this.committed.push(entry);
+    this.queuedBytes += bytesOf(entries);
   }
 
   /** Whether the state contains only a part of the entry at {@link applied}. It must not be read then (replica-S19). */
@@ -145,6 +182,7 @@ export class Execution<R> {
       this.done = 0;
     }
     this.applied++;
+    this.queuedBytes -= entry.data.length;
     const { state, applied: index } = this;
     const { timeMs } = state;
     if (entry.kind === "seal") state.seal ??= { index, data: entry.data };
@@ -203,8 +241,9 @@ export class Execution<R> {
     this.running = undefined;
     for (let offset = outcomes.length; offset < batch.items.length; offset++) {
       const item = batch.items[offset]!;
-      running.slices?.step();
-      const begun = running.slices ?? this.begin(item, offset);
+      const begun = this.step(running, item, offset);
+      // The state machine may have caught the error, and made it a result.
+      if (!this.checkValues() || begun === undefined) return undefined;
       running.slices = begun instanceof Slices && !begun.isDone ? begun : undefined;
       if (running.slices !== undefined) {
         this.running = running;
@@ -217,6 +256,21 @@ export class Execution<R> {
     this.state.nodes.record(batch.client, batch.sequence, batch.acknowledged, outcomes);
     this.digests?.applied(this.applied, running.timeMs, this.state.timeMs, this.machine);
     return { batch, admission: "next" };
+  }
+
+  /** Runs a command or its next slice. Returns undefined if that has lost a value. */
+  private step(
+    { slices }: Running<R>,
+    item: Item,
+    offset: number,
+  ): Outcome<R> | Slices<R> | undefined {
+    try {
+      slices?.step();
+      return slices ?? this.begin(item, offset);
+    } catch (error) {
+      if (error instanceof ValueLost && this.machine.values?.damage !== "") return undefined;
+      throw error;
+    }
   }
 
   private begin(item: Item, offset: number): Outcome<R> | Slices<R> {
@@ -261,13 +315,19 @@ export class Execution<R> {
   // Snapshots.
 
   /** Opens a snapshot of the current state. */
-  snapshot(values: ValueSource | undefined = this.allValues()): StateSource {
-    return new StateSource(values, this.state.write(this.outcome), this.machine.snapshot());
+  snapshot(omitted: Omitted = 0): StateSource {
+    return this.open(this.state.write(this.outcome), omitted);
   }
 
-  private allValues(): ValueSource | undefined {
+  private open(head: Uint8Array, omitted: Omitted): StateSource {
+    invariant(!this.isUnfinished, "replica-S19: a snapshot contains whole entries");
+    // First, since it may append and release values.
+    const rows = this.machine.snapshot();
     const { values } = this.machine;
-    return values && new ValueSource(values, 0);
+    const source = new StateSource(values && new ValueSource(values, omitted), head, rows);
+    this.replaced = this.replaced.filter(({ isDropped }) => !isDropped);
+    if (values && omitted === "stored") source.forCheckpoint(values, [...this.replaced]);
+    return source;
   }
 
   /** The latest time of any batch. */
@@ -277,30 +337,32 @@ export class Execution<R> {
 
   /** Opens the current state for another cluster, in which no node has proposed a batch yet. */
   snapshotForOthers(): StateSource {
-    invariant(!this.isUnfinished, "replica-S19: a snapshot contains whole entries");
-    const { state, outcome, machine } = this;
-    const head = state.write(outcome, new Sessions(Infinity));
-    return new StateSource(this.allValues(), head, machine.snapshot());
+    const { state, outcome } = this;
+    return this.open(state.write(outcome, new Sessions(Infinity)), 0);
   }
 
   /** Begins to build a state from a snapshot. */
   receive(): StateSink<R> {
-    return new StateSink(
-      new ReplicatedState(this.sessions, this.supported),
-      this.machine.receive(),
-      this.outcome,
-    );
+    const machine = this.machine.receive();
+    machine.values?.attach(this.disk);
+    return new StateSink(new ReplicatedState(this.sessions, this.supported), machine, this.outcome);
   }
 
   /** Replaces the current state by a complete one, after the entry at `index`. Later entries stay queued. */
   install(index: Index, { state, machine }: StateSink<R>): void {
+    if (this.machine.values?.file !== undefined) this.replaced.push(this.machine.values);
     this.machine.install(machine);
     invariant(this.machine.values === machine.values, "a state is installed with its values");
     this.state = state;
     this.committed = this.committed.slice(this.done + index - this.applied);
+    this.queuedBytes = bytesOf(this.committed);
     this.done = 0;
     this.applied = index;
     if (this.stop?.type === "discarded") this.stop = undefined;
     if (this.digests !== undefined) this.digests.latest = [];
   }
+}
+
+function bytesOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, { data }) => sum + data.length, 0);
 }

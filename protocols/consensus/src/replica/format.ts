@@ -154,6 +154,8 @@ function noteText(n: ReplicaNote): string {
       return `sent a snapshot to ${n.to}, which is at ${n.index}`;
     case "snapshotFailed":
       return `no snapshot for ${n.to}: ${n.reason}`;
+    case "snapshotArriving":
+      return `${n.bytes} bytes of a snapshot from ${n.from}`;
     case "restored":
       return `restored at ${n.index}`;
     case "snapshotRejected":

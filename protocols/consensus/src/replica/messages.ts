@@ -75,6 +75,8 @@ export type ReplicaNote =
   | { readonly type: "snapshotSending"; readonly to: string; readonly index: Index }
   | { readonly type: "snapshotSent"; readonly to: string; readonly index: Index }
   | { readonly type: "snapshotFailed"; readonly to: string; readonly reason: string }
+  /** A large snapshot has arrived up to this size. */
+  | { readonly type: "snapshotArriving"; readonly from: string; readonly bytes: number }
   | { readonly type: "restored"; readonly index: Index }
   /** The received snapshot is not a valid state of this service. */
   | { readonly type: "snapshotRejected"; readonly from: string; readonly reason: string }
@@ -234,7 +236,7 @@ export type ReplicaRecord<L extends LogVocabulary> =
 
 export interface ReplicaVocabulary<L extends LogVocabulary, Result> {
   Message: ReplicaMessage<L>;
-  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report";
+  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values";
   Record: ReplicaRecord<L>;
   Request: ReplicaRequest;
   Response: ReplicaResponse<Result>;

@@ -28,7 +28,7 @@ import {
   type Rejected,
 } from "../log/ordered-log.ts";
 import { type Batch, type Item, itemOf, readBatch } from "./batch.ts";
-import { CheckpointRecords, Checkpoints } from "./checkpoints.ts";
+import { Compaction, VALUES_POLL_MS } from "./compaction.ts";
 import { checkedConfig, type ReplicaConfig } from "./config.ts";
 import { Execution } from "./execution.ts";
 import { ProposedBatches } from "./proposed-batches.ts";
@@ -44,11 +44,12 @@ import type {
   TransferId,
 } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
+import { beginningOf } from "./outgoing.ts";
 import { Reads } from "./reads.ts";
-import type { StateSink, StateSource } from "./replicated-state.ts";
+import type { StateSink } from "./replicated-state.ts";
 import { settleExecuted, settleRestored } from "./settlement.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
-import { type OpenedSnapshot, SnapshotSender } from "./snapshot-sender.ts";
+import { SnapshotSender } from "./snapshot-sender.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { urgentForm } from "./urgent.ts";
 
@@ -69,9 +70,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private readonly proposed: ProposedBatches = new ProposedBatches();
   private readonly reads: Reads = new Reads();
   private readonly leaderRequests: LeaderRequests = new LeaderRequests();
-  private readonly checkpoints: Checkpoints = new Checkpoints();
+  private readonly compaction: Compaction;
   private readonly sender: SnapshotSender = new SnapshotSender();
-  protected readonly receiver: SnapshotReceiver<StateSink<R>>;
+  readonly receiver: SnapshotReceiver<StateSink<R>>;
   /** Position of the `boot` record. No batch is sent before it is durable, or two starts could share an epoch. */
   private bootPosition: Position = 0;
   private isBooted = false;
@@ -86,6 +87,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     this.log = log;
     this.config = checkedConfig(config);
     this.execution = new Execution(machine, this.config.sessions);
+    this.compaction = new Compaction(this.config);
     this.receiver = new SnapshotReceiver(this.config.transferBytes);
   }
 
@@ -112,6 +114,13 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.log.leader;
   }
 
+  /** Whether this follower takes no entries, since too many wait for its disk or for a state (replica-S23). */
+  private get isCongested(): boolean {
+    const { execution, config, log } = this;
+    if (execution.queuedBytes <= 2 * config.queuedBytes || log.role === "leader") return false;
+    return execution.stop !== undefined || execution.isBlocked;
+  }
+
   // Handlers.
 
   recover(record: ReplicaRecord<L>): void {
@@ -121,10 +130,11 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         break;
       case "piece":
         if (record.first) {
+          this.pending?.state.values?.drop();
           this.pending = { origin: record.origin, state: this.execution.receive() };
         }
         invariant(this.pending !== undefined, "the first piece of a snapshot is marked");
-        this.pending.state.write(record.data);
+        this.pending.state.write(record.data, true);
         break;
       case "log":
         this.log.recover?.(record.record);
@@ -145,7 +155,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     // Pieces without a `snapshot` record belong to a transfer that the restart interrupted.
     const { origin, state } = this.pending ?? {};
     this.pending = undefined;
-    if (origin !== undefined && state !== undefined) this.receiver.begin(ctx, origin, state);
+    if (origin !== undefined && state?.isResumable) this.receiver.begin(ctx, origin, state);
+    else state?.values?.drop();
+    this.execution.onStart();
     this.log.onStart(this.logContext(ctx));
     ctx.setTimer("retry", this.config.retryMs, this.config.retryMs);
   }
@@ -153,6 +165,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   onMessage(ctx: Ctx<L, R>, from: NodeId, message: ReplicaMessage<L>): void {
     switch (message.type) {
       case "log":
+        if (this.isCongested && this.log.urgent?.(message.message) === undefined) return;
         return this.log.onMessage(this.logContext(ctx), from, message.message);
       case "forward": {
         const batch = readBatch(message.batch);
@@ -196,7 +209,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
-    if (timer === "apply") return this.apply(ctx);
+    if (timer === "values") return; // `onIdle` follows.
+    if (timer === "apply") return this.applyUnlessBlocked(ctx);
     if (timer === "pieces") return this.receiver.onTimeout(ctx);
     if (timer !== "retry")
       return this.log.onTimer?.(this.logContext(ctx), timer.slice("log:".length));
@@ -233,9 +247,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         this.report(ctx, request);
         return ctx.replyEagerly(id, { type: "noted" });
       case "checkpoint": {
-        if (this.checkpoints.request(id)) return;
-        const { waiting } = this.checkpoints;
-        return ctx.replyEagerly(id, { type: "checkpointRefused", waiting });
+        const { checkpoints } = this.compaction;
+        if (checkpoints.request(id)) return;
+        return ctx.replyEagerly(id, { type: "checkpointRefused", waiting: checkpoints.waiting });
       }
       default:
         unreachable(request);
@@ -258,19 +272,13 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       this.startReads(ctx);
     }
     this.log.onIdle?.(this.logContext(ctx));
-    const { applied: index } = this;
-    for (const id of this.execution.isUnfinished ? [] : this.reads.takeReadable(index)) {
+    const { applied: index, execution, sender } = this;
+    const isReadable = execution.checkValues() && !execution.isUnfinished;
+    for (const id of isReadable ? this.reads.takeReadable(index) : []) {
       ctx.replyEagerly(id, { type: "readable", index });
     }
-    // A checkpoint would replace the stored pieces of an incomplete snapshot (replica-S5).
-    const isPossible = this.execution.isIdle && !this.receiver.isReceiving;
-    const { checkpoints, config, machine } = this;
-    if (isPossible && checkpoints.isDue(config.checkpointBytes, machine)) this.checkpointNow(ctx);
-    if (index < (this.log.start ?? 0)) return;
-    // Checkpoints are rare, so the log in memory is also shortened between them.
-    const kept = checkpoints.shortenTo(this.log.configuration, config);
-    if (kept === undefined) return;
-    this.log.compact(this.log.snapshotMeta(index), kept, this.sender.oldestIndex);
+    for (const request of sender.follow(ctx, this)) this.report(ctx, request);
+    this.compaction.onIdle(ctx, this, sender.oldestIndex, this.receiver.isReceiving);
   }
 
   urgent(message: ReplicaMessage<L>): ReplicaMessage<L> | undefined {
@@ -357,7 +365,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     switch (value.type) {
       case "committed":
         this.execution.commit(value.index, value.entries);
-        return this.apply(ctx);
+        return this.applyUnlessBlocked(ctx);
       case "role":
         this.outbox.rewind();
         this.proposed.clear();
@@ -405,6 +413,11 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   // Execution.
 
+  private applyUnlessBlocked(ctx: Ctx<L, R>): void {
+    if (this.execution.isBlocked) ctx.setTimer("apply", VALUES_POLL_MS);
+    else this.apply(ctx);
+  }
+
   /** Applies committed entries, in steps of limited size so that heartbeats are not delayed. */
   private apply(ctx: Ctx<L, R>): void {
     const { execution } = this;
@@ -412,7 +425,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     let budget = this.config.applyBytes;
     for (let entry = execution.next; entry && budget > 0; entry = execution.next) {
       budget -= entry.data.length + 1;
-      if (!execution.isUnfinished) this.checkpoints.logged(entry.data.length);
+      if (!execution.isUnfinished) this.compaction.checkpoints.logged(entry.data.length);
       const wasOpen = this.seal === undefined;
       const executed = execution.applyNext((batch, offset, outcome) => {
         const id = this.outbox.requestOf(ctx.self, batch, offset);
@@ -423,7 +436,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       if (wasOpen) this.endIfSealed(ctx);
       if (execution.isUnfinished) return ctx.setTimer("apply", 0);
     }
-    if (this.applied === before && !wasUnfinished) return;
+    if (!execution.checkValues() || (this.applied === before && !wasUnfinished)) return;
     if (execution.next !== undefined) ctx.setTimer("apply", 0);
     ctx.outputEagerly({ type: "applied", index: this.applied });
   }
@@ -438,29 +451,11 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   // Snapshots.
 
-  /** Offers the current state and the log after it as a replacement for all persisted records (replica-S5). */
-  private checkpointNow(ctx: Ctx<L, R>): void {
-    const requests = this.checkpoints.begin();
-    // A node that joins has no members yet, and receives its first state from others.
-    if (this.applied > 0 || this.log.configuration.voters.length > 0) {
-      const { meta, source } = this.openSnapshot(ctx);
-      this.log.compact(meta, this.config.keepBytes, this.sender.oldestIndex);
-      this.checkpoints.offered(source, this.machine);
-      ctx.note({ type: "checkpoint", index: meta.index });
-      ctx.checkpoint(new CheckpointRecords<L>(this.epoch, source, this.log.image(meta)));
-    }
-    for (const id of requests) ctx.reply(id, { type: "checkpointed", index: this.applied });
-  }
-
-  private openSnapshot(ctx: Ctx<L, R>): OpenedSnapshot<StateSource> {
+  protected sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
     // A virtual log cannot describe a state before its current generation (virtual-log-G7).
     while (this.applied < (this.log.start ?? 0) && this.execution.next) this.apply(ctx);
     while (this.execution.isUnfinished) this.apply(ctx);
-    return { meta: this.log.snapshotMeta(this.applied), source: this.execution.snapshot() };
-  }
-
-  protected sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
-    this.sender.begin(ctx, this.epoch, to, requestedBy, this.openSnapshot(ctx));
+    this.sender.begin(ctx, this.epoch, to, requestedBy, beginningOf(this));
   }
 
   protected onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
@@ -470,8 +465,13 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     const { meta, state } = received;
     this.pending = { origin: undefined, state };
     this.report(ctx, { type: "install", meta });
+    this.endTransfer(ctx, from, message);
+  }
+
+  protected endTransfer(ctx: Ctx<L, R>, from: NodeId, { epoch, stream }: PieceMessage): void {
+    // The log may not have needed the state.
+    this.pending?.state.values?.drop();
     this.pending = undefined;
-    const { epoch, stream } = message;
     ctx.send(from, { type: "transferEnded", epoch, stream, index: this.log.commitIndex });
   }
 
@@ -479,7 +479,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     while (this.execution.isUnfinished) this.apply(ctx);
     this.install(meta);
     // Its pieces are on disk twice until the next checkpoint.
-    this.checkpoints.hasten();
+    this.compaction.abandon();
+    this.compaction.checkpoints.hasten();
     settleRestored(ctx, this.outbox, this.execution);
     this.endIfSealed(ctx);
     ctx.note({ type: "restored", index: this.applied });

@@ -18,6 +18,7 @@ import {
 } from "@quorate/kernel";
 
 import { isValuePiece, ValueSink, type ValueSource } from "../values/value-pieces.ts";
+import type { Values } from "../values/values.ts";
 import {
   type ClusterSettings,
   clusterSettingsCodec,
@@ -81,6 +82,8 @@ export class ReplicatedState<Result> {
 export class StateSource implements SnapshotSource {
   /** Bytes read so far. */
   length = 0;
+  /** Of a checkpoint: the values of its state with the generation that it has begun, and those of earlier states. */
+  private kept: { values: Values; generation: number; replaced: readonly Values[] } | undefined;
   private values: ValueSource | undefined;
   private head: Uint8Array | undefined;
   private machine: SnapshotSource | undefined;
@@ -91,6 +94,25 @@ export class StateSource implements SnapshotSource {
     this.machine = machine;
   }
 
+  /** Makes this the state of a checkpoint. */
+  forCheckpoint(values: Values, replaced: readonly Values[]): void {
+    this.kept = { values, generation: this.values!.generation, replaced };
+  }
+
+  /** Whether the values that the pieces refer to are durable. If not, they will be soon. */
+  sync(): boolean {
+    return this.values?.sync() ?? true;
+  }
+
+  /** The checkpoint with this state is complete, so no restart needs what was released or replaced before it. */
+  completed(): void {
+    const { kept } = this;
+    this.kept = undefined;
+    kept?.values.onCheckpoint(kept.generation);
+    for (const values of kept?.replaced ?? []) values.drop();
+  }
+
+  /** @throws ValueLost */
   next(): Uint8Array | undefined {
     const piece = this.values?.next() ?? this.head ?? this.machine?.next();
     if (piece === this.head) [this.values, this.head] = [undefined, undefined];
@@ -116,7 +138,7 @@ export class StateSink<Result> {
   readonly state: ReplicatedState<Result>;
   readonly machine: SnapshotSink;
   private readonly outcome: Codec<Outcome<Result>>;
-  private readonly values: ValueSink | undefined;
+  private readonly valueSink: ValueSink | undefined;
   private hasHead = false;
 
   constructor(
@@ -127,7 +149,16 @@ export class StateSink<Result> {
     this.state = state;
     this.machine = machine;
     this.outcome = outcome;
-    this.values = machine.values && new ValueSink(machine.values);
+    this.valueSink = machine.values && new ValueSink(machine.values);
+  }
+
+  get values(): Values | undefined {
+    return this.machine.values;
+  }
+
+  /** Whether the pieces so far were those of the sender. The node's own log has others in place of values. */
+  get isResumable(): boolean {
+    return this.valueSink?.isOfFile !== true;
   }
 
   /**
@@ -140,9 +171,9 @@ export class StateSink<Result> {
     this.length += piece.length;
     this.checksum = crc32c(piece, 0, piece.length, this.checksum);
     if (this.hasHead) this.machine.write(piece);
-    else if (this.values && isValuePiece(piece)) return this.values.write(piece, isOwn);
+    else if (this.valueSink && isValuePiece(piece)) return this.valueSink.write(piece, isOwn);
     else {
-      this.values?.finish();
+      this.valueSink?.finish();
       this.state.read(piece, this.outcome);
       this.hasHead = true;
     }

@@ -1,7 +1,7 @@
 /**
  * The receiver of a snapshot transfer (rules replica-S6 and replica-S9): requests the pieces within a window of bytes,
  * stores them in order, and requests missing ones again. Pieces are on disk before more are requested,
- * so a restarted receiver continues where it stopped.
+ * so a restarted receiver continues where it stopped. Values go to their file instead of the log (replica-S21).
  *
  * A timeout does not show whether pieces are lost or wait on a slow link, where copies of them would cause the next
  * timeout. So the receiver requests a mark at intervals, and only the pieces that a mark has overtaken count as lost.
@@ -10,6 +10,7 @@
 import { MalformedInput, type NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
+import type { Values } from "../values/values.ts";
 import {
   isMark,
   type PartContext,
@@ -25,14 +26,17 @@ const STALLED_TURNS = 4;
 const MAX_QUIET_TURNS = 20;
 /** Interval between requests for a mark. They also show the sender that the transfer continues. */
 const MARK_MS = 100;
+/** Progress is noted after each this many bytes. */
+const NOTE_BYTES = 128 << 20;
 
 /** Builds a state from the pieces of a snapshot. */
 export interface StateBuilder {
   /** Bytes written so far, and their CRC-32C. */
   readonly length: number;
   readonly checksum: number;
-  /** @throws MalformedInput for bytes that no snapshot contains. */
-  write(piece: Uint8Array): void;
+  readonly values?: Values | undefined;
+  /** Returns what is persisted for the piece. @throws MalformedInput for bytes that no snapshot contains. */
+  write(piece: Uint8Array): Uint8Array;
   /** @throws MalformedInput if pieces are missing. */
   finish(): void;
 }
@@ -69,8 +73,14 @@ export class SnapshotReceiver<State extends StateBuilder> {
     return this.incoming !== undefined;
   }
 
+  /** Bytes of the snapshot that have arrived; 0 if there is none. */
+  get receivedBytes(): number {
+    return this.incoming?.state.length ?? 0;
+  }
+
   /** Begins a transfer, or continues one after a restart with the recovered `state`. */
   begin(ctx: PartContext, id: TransferId, state: State): void {
+    this.incoming?.state.values?.drop();
     this.incoming = {
       id,
       state,
@@ -130,14 +140,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
     const { state, early } = incoming;
     const { offset } = piece;
     incoming.quietTurns = 0;
-    if (isMark(piece)) {
-      this.onMark(ctx, incoming, piece.requestSentAt);
-      this.requestNext(ctx, incoming);
-      return undefined;
-    }
     const isInWindow = offset >= state.length && offset < state.length + this.windowBytes;
-    if (!isInWindow || early.has(offset)) return undefined;
-    early.set(offset, piece);
+    if (isMark(piece)) this.onMark(ctx, incoming, piece.requestSentAt);
+    else if (isInWindow && !early.has(offset)) early.set(offset, piece);
+    else return undefined;
     try {
       const end = this.store(ctx, incoming);
       if (end === undefined) {
@@ -145,8 +151,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
         return undefined;
       }
       if (end.checksum !== state.checksum) throw new MalformedInput("its checksum is wrong");
+      // The next mark leads here again.
+      if (state.values?.sync() === false) return undefined;
       state.finish();
-      this.drop(ctx);
+      this.end(ctx);
       return { meta: end.meta, state };
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
@@ -179,14 +187,18 @@ export class SnapshotReceiver<State extends StateBuilder> {
       const piece = early.get(length);
       if (piece === undefined || piece.end !== undefined) return piece?.end;
       early.delete(length);
-      state.write(piece.data);
+      const data = state.write(piece.data);
       const first = length === 0;
-      ctx.persist({ type: "piece", first, origin: first ? id : undefined, data: piece.data });
+      ctx.persist({ type: "piece", first, origin: first ? id : undefined, data });
+      if (state.length % NOTE_BYTES < piece.data.length) {
+        ctx.note({ type: "snapshotArriving", from: id.node, bytes: state.length });
+      }
     }
   }
 
-  /** Requests further pieces when half of the window is stored. */
+  /** Requests further pieces when half of the window is stored, unless the disk lags. */
   private requestNext(ctx: PartContext, incoming: Incoming<State>): void {
+    if (incoming.state.values?.file?.isFull === true) return;
     const from = Math.max(incoming.requested, incoming.state.length);
     const to = incoming.state.length + this.windowBytes;
     if (2 * (to - from) >= this.windowBytes) {
@@ -220,6 +232,11 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   private drop(ctx: PartContext): void {
+    this.incoming?.state.values?.drop();
+    this.end(ctx);
+  }
+
+  private end(ctx: PartContext): void {
     this.incoming = undefined;
     ctx.cancelTimer("pieces");
   }

@@ -4,88 +4,24 @@
  * stored.
  */
 
-import { crc32c, type NodeId } from "@quorate/kernel";
+import type { NodeId } from "@quorate/kernel";
 
-import type { Index, SnapshotMeta } from "../log/entry.ts";
-import type { LogOutput, LogRequest } from "../log/ordered-log.ts";
+import type { Index } from "../log/entry.ts";
+import type { LogOutput, LogRequest, LogVocabulary } from "../log/ordered-log.ts";
 import { MARK, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
+import {
+  type OpenedSnapshot,
+  openSnapshot,
+  type Original,
+  Outgoing,
+  type RunningValues,
+} from "./outgoing.ts";
 import { SnapshotDelegation } from "./snapshot-delegation.ts";
-import type { SnapshotSource } from "./state-machine.ts";
 
 type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage, { type: T }>;
 
 /** A transfer fails after this many turns of the retry timer without a message from the receiver. */
 const MAX_QUIET_TURNS = 20;
-/** Maximum number of bytes sent beyond those that the receiver has stored. */
-const MAX_BYTES = 16 << 20;
-
-/** An open snapshot at its sender. */
-export interface OpenedSnapshot<Source extends SnapshotSource = SnapshotSource> {
-  readonly meta: SnapshotMeta;
-  readonly source: Source;
-}
-
-class Outgoing {
-  readonly epoch: number;
-  readonly stream: number;
-  readonly meta: SnapshotMeta;
-  /** The leader, if this node sends on its behalf. */
-  requestedBy: NodeId | undefined;
-  /** Turns of the retry timer since the receiver's last message. */
-  quietTurns = 0;
-  private readonly source: SnapshotSource;
-  /** Pieces that were read but not stored by the receiver. The last piece is kept until the transfer ends. */
-  private readonly pieces: Piece[] = [];
-  /** Size of everything read so far. */
-  private length = 0;
-  private checksum = 0;
-  private isRead = false;
-
-  constructor(
-    epoch: number,
-    stream: number,
-    requestedBy: NodeId | undefined,
-    { meta, source }: OpenedSnapshot,
-  ) {
-    this.epoch = epoch;
-    this.stream = stream;
-    this.requestedBy = requestedBy;
-    this.meta = meta;
-    this.source = source;
-    this.read();
-  }
-
-  private read(): void {
-    const { length: offset, meta } = this;
-    const data = this.source.next();
-    this.isRead = data === undefined;
-    if (data === undefined) {
-      const end = { meta, checksum: this.checksum };
-      this.pieces.push({ offset, data: new Uint8Array(0), end });
-      return;
-    }
-    this.pieces.push({ offset, data, end: undefined });
-    this.length += data.length;
-    this.checksum = crc32c(data, 0, data.length, this.checksum);
-  }
-
-  /** The first piece that the receiver has not stored. */
-  get first(): Piece {
-    return this.pieces[0]!;
-  }
-
-  /** The pieces that start at `from` or later and before `to`. Drops those before `stored`. */
-  range({ stored, from, to }: Message<"pieceRequest">): readonly Piece[] {
-    while (this.first.offset < stored && this.pieces.length > 1) this.pieces.shift();
-    const end = Math.min(to, stored + MAX_BYTES);
-    while (!this.isRead && this.length < end) this.read();
-    return this.pieces.filter(({ offset }) => offset >= from && offset < end);
-  }
-
-  close(): void {
-    this.source.close();
-  }
-}
 
 export class SnapshotSender {
   readonly delegation: SnapshotDelegation = new SnapshotDelegation();
@@ -94,7 +30,9 @@ export class SnapshotSender {
 
   /** The log after this entry is still needed by the receivers of snapshots. */
   get oldestIndex(): Index {
-    const own = [...this.transfers.values()].map(({ meta }) => meta.index);
+    const own = [...this.transfers.values()].map(({ index, reader }) =>
+      reader ? Infinity : index,
+    );
     return Math.min(...own, this.delegation.oldestIndex);
   }
 
@@ -113,13 +51,33 @@ export class SnapshotSender {
     epoch: number,
     to: NodeId,
     requestedBy: NodeId | undefined,
-    snapshot: OpenedSnapshot,
+    snapshot: OpenedSnapshot | RunningValues,
   ): void {
     const transfer = new Outgoing(epoch, ++this.streams, requestedBy, snapshot);
     this.transfers.set(to, transfer);
-    ctx.note({ type: "snapshotSending", to, index: transfer.meta.index });
+    ctx.note({ type: "snapshotSending", to, index: transfer.index });
     this.report(ctx, to, transfer, "sending");
-    this.send(ctx, to, transfer, transfer.first);
+    if (transfer.first !== undefined) this.send(ctx, to, transfer, transfer.first);
+  }
+
+  /** Follows the running state, from which some transfers send values. Returns the requests that report results to the log. */
+  follow<L extends LogVocabulary, R>(ctx: PartContext, original: Original<L, R>): LogRequest[] {
+    const { applied, machine, stop, isUnfinished } = original.execution;
+    const failed: LogRequest[] = [];
+    for (const [to, transfer] of this.transfers) {
+      const { reader } = transfer;
+      if (reader !== undefined && (stop !== undefined || reader.values !== machine.values)) {
+        transfer.failure ||= "the state here was given up";
+      }
+      if (transfer.failure !== "") failed.push(this.fail(ctx, to, transfer, transfer.failure));
+      else if (reader !== undefined) {
+        transfer.index = applied;
+        if (!transfer.isCaughtUp || isUnfinished || applied < (original.log.start ?? 0)) continue;
+        const pieces = transfer.open(openSnapshot(original, reader.lastRef));
+        for (const piece of pieces) this.send(ctx, to, transfer, piece);
+      }
+    }
+    return failed;
   }
 
   /** The leader requests that this follower sends a snapshot. Returns whether to open one. */
@@ -165,7 +123,8 @@ export class SnapshotSender {
   ): void {
     transfer.quietTurns = 0;
     const { sentAt } = request;
-    for (const piece of transfer.range(request)) this.send(ctx, from, transfer, piece, sentAt);
+    for (const piece of transfer.range(request.stored, request.from, request.to))
+      this.send(ctx, from, transfer, piece, sentAt);
     if (request.from === request.to && sentAt > 0) this.send(ctx, from, transfer, MARK, sentAt);
   }
 
@@ -176,8 +135,7 @@ export class SnapshotSender {
     transfer: Outgoing,
     index: Index,
   ): LogRequest {
-    if (index < transfer.meta.index)
-      return this.fail(ctx, from, transfer, "its beginning is missing");
+    if (index < transfer.index) return this.fail(ctx, from, transfer, "its beginning is missing");
     this.end(from, transfer);
     ctx.note({ type: "snapshotSent", to: from, index });
     this.report(ctx, from, transfer, "done", index);
@@ -195,7 +153,12 @@ export class SnapshotSender {
       this.report(ctx, to, transfer, "sending");
       if (transfer.quietTurns <= 1) continue;
       // A mark at offset 0 lets the receiver begin the transfer. It answers any other with `transferEnded` if it has none.
-      this.send(ctx, to, transfer, transfer.first.offset === 0 ? { ...MARK, offset: 0 } : MARK);
+      this.send(
+        ctx,
+        to,
+        transfer,
+        (transfer.first?.offset ?? 0) === 0 ? { ...MARK, offset: 0 } : MARK,
+      );
     }
     return [...failed, ...this.delegation.repeat()];
   }
@@ -204,10 +167,11 @@ export class SnapshotSender {
   private report(
     ctx: PartContext,
     to: NodeId,
-    { requestedBy, meta }: Outgoing,
+    transfer: Outgoing,
     state: Message<"snapshotStatus">["state"],
-    index: Index = meta.index,
+    index: Index = transfer.index,
   ): void {
+    const { requestedBy } = transfer;
     if (requestedBy === undefined) return;
     ctx.sendEagerly(requestedBy, { type: "snapshotStatus", to, state, index });
   }
@@ -215,7 +179,7 @@ export class SnapshotSender {
   private send(
     ctx: PartContext,
     to: NodeId,
-    { epoch, stream, meta: { index } }: Outgoing,
+    { epoch, stream, index }: Outgoing,
     piece: Piece,
     requestSentAt: number = 0,
   ): void {

@@ -29,10 +29,11 @@ class Bytes {
   length = 0;
   checksum = 0;
 
-  write(piece: Uint8Array): void {
+  write(piece: Uint8Array): Uint8Array {
     if (piece.includes(255)) throw new MalformedInput("the byte 255");
     this.length += piece.length;
     this.checksum = crc32c(piece, 0, piece.length, this.checksum);
+    return piece;
   }
 
   finish(): void {}

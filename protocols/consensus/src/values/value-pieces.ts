@@ -16,6 +16,9 @@ import type { RefList } from "./ref-list.ts";
 import type { ValueRef } from "./value-disk.ts";
 import type { Hold, Values } from "./values.ts";
 
+/** The values that a snapshot leaves out: those up to a reference, or for a checkpoint all that are in a file. */
+export type Omitted = ValueRef | "stored";
+
 const BYTES = 1;
 const STORED = 3;
 const LIVE = 5;
@@ -85,14 +88,13 @@ export class ValueSource implements SnapshotSource {
   private readonly hold: Hold | undefined;
   private readonly reader: ValueReader | undefined;
   /** Of a checkpoint that refers to a file: its generation, and the `STORED` references that were not returned. */
-  private readonly generation: number = 0;
+  readonly generation: number = 0;
   private readonly garbage: ValueRef[] = [];
   private isNamed = true;
   /** The last `LIVE` reference that was returned; undefined before the first such piece. */
   private listed: ValueRef | undefined;
 
-  /** @param after - The values up to this one are left out. `"stored"`: for a checkpoint, all that are in a file. */
-  constructor(values: Values, after: ValueRef | "stored") {
+  constructor(values: Values, after: Omitted) {
     this.values = values;
     this.lastRef = values.lastRef;
     this.live = values.live.copy();
@@ -135,11 +137,6 @@ export class ValueSource implements SnapshotSource {
   close(): void {
     this.hold?.end();
   }
-
-  /** The checkpoint with these pieces is complete. */
-  completed(): void {
-    this.values.onCheckpoint(this.generation);
-  }
 }
 
 /** Writes the values in the pieces of a snapshot to an empty state. Methods throw MalformedInput for invalid pieces. */
@@ -152,7 +149,8 @@ export class ValueSink {
   private lastLive: ValueRef = 0;
   /** The first parts of a value. */
   private readonly parts: Writer = new Writer();
-  private isOfFile = false;
+  /** Whether the pieces have referred to a file, in place of containing the values. */
+  isOfFile = false;
 
   constructor(values: Values) {
     this.values = values;
@@ -197,7 +195,7 @@ export class ValueSink {
       demand(isComplete && this.parts.length === 0, "the snapshot lacks values");
     }
     values.lastRef = Math.max(values.lastRef, lastRef);
-    values.delete(garbage);
+    values.discard(garbage);
     this.stored = [];
   }
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { InvariantViolation, MalformedInput } from "@quorate/kernel";
 
 import type { SnapshotSource } from "../replica/state-machine.ts";
-import { Shelf } from "./shelf.fixture.ts";
+import { Shelf } from "./shelf.ts";
 import { Values } from "./values.ts";
 import { copyState, receiveWithValues, snapshotWithValues } from "./whole-state.ts";
 

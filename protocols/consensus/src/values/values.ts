@@ -50,14 +50,14 @@ export class Values {
   /** The values while there is no file. */
   private readonly memory: Map<ValueRef, Uint8Array> = new Map();
   private memoryBytes = 0;
-  private generation = 0;
+  generation = 0;
   /** Values that are not deleted yet, by the generation of their release. */
   private readonly released: Map<number, ValueRef[]> = new Map();
   /** The generations that began with a hold that has not ended, oldest first. */
   private readonly holds: Set<number> = new Set();
   /** The generation that began with the last complete checkpoint. */
-  private checkpointed = 0;
-  private isDropped = false;
+  checkpointed = 0;
+  isDropped = false;
 
   // For state machines.
 
@@ -145,14 +145,15 @@ export class Values {
     this.memoryBytes += bytes.length;
   }
 
-  /** Deletes at once what no checkpoint refers to. */
-  delete(refs: readonly ValueRef[]): void {
-    if (refs.length === 0) return;
-    if (this.file !== undefined) return this.file.delete(refs);
-    for (const ref of refs) {
-      this.memoryBytes -= this.memory.get(ref)?.length ?? 0;
-      this.memory.delete(ref);
-    }
+  /** Marks values that came with a checkpoint or a snapshot, and that its state does not contain. */
+  discard(refs: ValueRef[]): void {
+    if (refs.length > 0) this.released.set(-1, refs);
+    if (this.file === undefined) this.collect();
+  }
+
+  /** Whether all values are durable. If not, they will be soon. */
+  sync(): boolean {
+    return this.file?.sync(this.lastRef) ?? true;
   }
 
   /** Returns the generation that begins with a checkpoint, and the released values that the file may still contain. */
@@ -173,7 +174,8 @@ export class Values {
     this.collect();
   }
 
-  private collect(): void {
+  /** Deletes what is not needed any more. */
+  collect(): void {
     const [held = Infinity] = this.holds;
     if (this.isDropped) return held === Infinity ? this.file?.remove() : undefined;
     const needed = this.file === undefined ? held : Math.min(held, this.checkpointed);
@@ -181,6 +183,14 @@ export class Values {
       if (generation >= needed) return;
       this.released.delete(generation);
       this.delete(refs);
+    }
+  }
+
+  private delete(refs: readonly ValueRef[]): void {
+    if (this.file !== undefined) return this.file.delete(refs);
+    for (const ref of refs) {
+      this.memoryBytes -= this.memory.get(ref)?.length ?? 0;
+      this.memory.delete(ref);
     }
   }
 }

@@ -26,6 +26,7 @@ export interface ToThread {
   recover(id: number, record: Uint8Array): void;
   start(id: number): void;
   stop(id: number): void;
+  closeFiles(id: number): Promise<void>;
   /** The first `count` records of this run of the process are durable. */
   durable(id: number, count: number): void;
   unreachable(id: number, peer: NodeId): void;
@@ -36,6 +37,8 @@ export interface ToThread {
   openState(id: number): Omit<GroupState, "pieces"> & { readonly sequence: number };
   nextSlice(sequence: number): Slice;
   endSequence(sequence: number): void;
+  /** The checkpoint with this sequence is complete. */
+  checkpointed(id: number, sequence: number): void;
 }
 
 /** Methods of the node. */

@@ -9,7 +9,7 @@ import type { GroupOptions } from "../hosted-group.ts";
 import { Channel } from "./channel.ts";
 import { ThreadNode, type ThreadNodeOptions } from "./thread-node.ts";
 
-export type SleeperPlan = Pick<ThreadNodeOptions, "name" | "founders"> &
+export type SleeperPlan = Pick<ThreadNodeOptions, "name" | "founders" | "dataDir"> &
   Pick<GroupOptions<unknown>, "engine" | "log">;
 
 export interface SleeperMethods {

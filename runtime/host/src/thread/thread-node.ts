@@ -3,7 +3,14 @@
  * records and messages go to the log and the connections of the node, through `ThreadProcesses`.
  */
 
-import { MalformedInput, type NodeId, Reader, type Vocabulary, Writer } from "@quorate/kernel";
+import {
+  type Checkpoint,
+  MalformedInput,
+  type NodeId,
+  Reader,
+  type Vocabulary,
+  Writer,
+} from "@quorate/kernel";
 import { PeerWarnings, Turn } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 import { Registry } from "prom-client";
@@ -37,6 +44,7 @@ export interface ServiceNode extends Pick<
 export interface ThreadNodeOptions {
   readonly name: NodeId;
   readonly founders: readonly NodeId[];
+  readonly dataDir: string;
   readonly channel: Channel;
   readonly logger: Logger;
 }
@@ -53,12 +61,15 @@ export class ThreadNode implements ServiceNode {
   readonly clock: ServiceNode["clock"];
   readonly metrics: ServiceNode["metrics"];
   private readonly founders: readonly NodeId[];
+  private readonly dataDir: string;
   private readonly channel: Channel;
   private readonly far: Far<FromThread>;
   private readonly hosted = new Map<number, Hosted>();
   private readonly groups = new Map<number, Group<unknown>>();
   private readonly sequences = new Map<number, Iterator<Uint8Array>>();
   private lastSequence = 0;
+  /** Checkpoints that may still be completed, by their sequences. */
+  private readonly checkpoints = new Map<number, { id: number; records: Checkpoint<Uint8Array> }>();
   /** The node sends the first one before anything else. */
   private environment: Environment = { peers: new Map(), clockOffsetMs: 0, isClockUnchecked: true };
   private readonly writer = new Writer();
@@ -70,10 +81,11 @@ export class ThreadNode implements ServiceNode {
     },
   };
 
-  constructor({ name, founders, channel, logger }: ThreadNodeOptions) {
+  constructor({ name, founders, dataDir, channel, logger }: ThreadNodeOptions) {
     const far = channel.far<FromThread>();
     this.name = name;
     this.founders = founders.toSorted();
+    this.dataDir = dataDir;
     this.logger = logger;
     this.channel = channel;
     this.far = far;
@@ -114,6 +126,7 @@ export class ThreadNode implements ServiceNode {
     const { group, hosted } = hostGroup(options, {
       self,
       founders,
+      dataDir: this.dataDir,
       log: this.log(),
       transport,
       turn,
@@ -161,7 +174,11 @@ export class ThreadNode implements ServiceNode {
         return ++count;
       },
       flush: () => far.tell("flush"),
-      checkpoint: (id, records) => far.tell("checkpoint", id, this.open(records)),
+      checkpoint: (id, records) => {
+        const sequence = this.open(records);
+        this.checkpoints.set(sequence, { id, records });
+        far.tell("checkpoint", id, sequence);
+      },
     };
   }
 
@@ -172,6 +189,7 @@ export class ThreadNode implements ServiceNode {
       recover: (id, record) => hosted.get(id)!.recover(record),
       start: (id) => hosted.get(id)!.start(),
       stop: (id) => hosted.get(id)!.stop(),
+      closeFiles: (id) => hosted.get(id)!.close(),
       durable: (id, count) => hosted.get(id)!.onDurable(count),
       unreachable: (id, peer) => hosted.get(id)!.unreachable(peer),
       receive: (id, from, message) => {
@@ -202,6 +220,12 @@ export class ThreadNode implements ServiceNode {
       endSequence: (sequence) => {
         this.sequences.get(sequence)?.return?.();
         this.sequences.delete(sequence);
+      },
+      checkpointed: (id, sequence) => {
+        this.checkpoints.get(sequence)!.records.completed?.();
+        for (const [earlier, each] of this.checkpoints) {
+          if (each.id === id && earlier <= sequence) this.checkpoints.delete(earlier);
+        }
       },
     };
   }

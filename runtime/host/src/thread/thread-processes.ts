@@ -7,7 +7,7 @@
 
 import type { Codec, NodeId } from "@quorate/kernel";
 import type { PeerWarnings } from "@quorate/net";
-import type { CheckpointItem } from "@quorate/storage";
+import type { CheckpointItem, CheckpointRecords } from "@quorate/storage";
 
 import type { ClusterClock } from "../cluster-clock.ts";
 import type { SharedLog, SharedTransport } from "../driver.ts";
@@ -28,7 +28,7 @@ export interface ThreadSurroundings {
     readonly warnings: PeerWarnings;
   };
   readonly log: Omit<SharedLog, "checkpoint"> & {
-    checkpoint(id: number, records: Iterator<CheckpointItem>): void;
+    checkpoint(id: number, records: CheckpointRecords): void;
   };
   readonly transport: SharedTransport;
   /** @throws HostError if the id is in use. */
@@ -142,7 +142,8 @@ export class ThreadProcesses {
         if (links.size > 0) log.flush();
       },
       checkpoint: (id, sequence) => {
-        if (links.has(id)) log.checkpoint(id, this.records(sequence));
+        const completed = (): void => this.far.tell("checkpointed", id, sequence);
+        if (links.has(id)) log.checkpoint(id, { ...this.records(sequence), completed });
       },
       send: (id, to, message, isUrgent) => {
         if (isUrgent) links.get(id)?.heartbeats.set(to, message);
@@ -170,6 +171,8 @@ export class ThreadProcesses {
         far.tell("stop", id);
         if (links.delete(id) && links.size === 0) this.options.onStopped();
       },
+      // It fails if the thread ends first, which closes them, too.
+      close: () => far.call("closeFiles", id).catch(() => {}),
       onDurable: (place) => {
         const count = link.places.findLastIndex((each) => each <= place) + 1;
         link.durable += link.places.splice(0, count).length;

@@ -16,7 +16,13 @@ const ELECTION_MS = 1500;
 /** Starts a thread with a group on the node. */
 async function startThread(t: TestContext, node: Node, founders: string[], engine: EngineName) {
   const log = { electionMs: ELECTION_MS, heartbeatMs: 100 };
-  const workerData: SleeperPlan = { name: node.name, founders, engine, log };
+  const workerData: SleeperPlan = {
+    name: node.name,
+    founders,
+    dataDir: temporaryDirectory(t),
+    engine,
+    log,
+  };
   const worker = new Worker(new URL("sleeper.fixture.js", import.meta.url), { workerData });
   const channel = new Channel({ port: worker, errors: [], onError: assert.ifError });
   const processes = node.hostThread({ channel, onFailure: assert.ifError, onStopped: () => {} });

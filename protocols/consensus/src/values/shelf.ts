@@ -1,6 +1,6 @@
-/** The smallest state machine with large values: the first byte of a command is a key, and the whole is its value. */
+/** The smallest state machine with large values, for tests: the first byte of a command is a key, and the whole is its value. */
 
-import { crc32c, type Reader, uint, type Writer } from "@quorate/kernel";
+import { type Codec, crc32c, type Reader, uint, type Writer } from "@quorate/kernel";
 
 import { RowSnapshotSink, RowSnapshotSource } from "../replica/snapshot-format.ts";
 import type { SnapshotSink, SnapshotSource, StateMachine } from "../replica/state-machine.ts";
@@ -23,7 +23,7 @@ class ShelfState {
 
 /** Answers a command with the checksum of the value that it replaces, which it reads; 0 if there is none. */
 export class Shelf implements StateMachine<number> {
-  readonly results = uint;
+  readonly results: Codec<number> = uint;
   private state = new ShelfState();
 
   get values(): Values {

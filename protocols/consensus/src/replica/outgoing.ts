@@ -1,0 +1,150 @@
+/**
+ * One snapshot at its sender. Values may take minutes, for which no replica could keep its log. So they are sent from the
+ * running state, and the snapshot is opened only when they have caught up with it (replica-S21).
+ */
+
+import { crc32c, type NodeId } from "@quorate/kernel";
+
+import type { Index, SnapshotMeta } from "../log/entry.ts";
+import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
+import { ValueLost, type ValueRef } from "../values/value-disk.ts";
+import { ValueReader } from "../values/value-pieces.ts";
+import type { Execution } from "./execution.ts";
+import type { Piece } from "./messages.ts";
+import type { SnapshotSource } from "./state-machine.ts";
+
+/** Maximum number of bytes sent beyond those that the receiver has stored. */
+const MAX_BYTES = 16 << 20;
+
+/** An open snapshot at its sender. */
+export interface OpenedSnapshot {
+  readonly meta: SnapshotMeta;
+  readonly source: SnapshotSource;
+}
+
+/** The values of the running state, which has applied the log up to `index`. */
+export interface RunningValues {
+  readonly index: Index;
+  readonly reader: ValueReader;
+}
+
+/** The parts of a replica that a snapshot describes. */
+export interface Original<L extends LogVocabulary, R> {
+  readonly log: OrderedLog<L>;
+  readonly execution: Execution<R>;
+}
+
+/** What a transfer sends first. */
+export function beginningOf<L extends LogVocabulary, R>(
+  original: Original<L, R>,
+): OpenedSnapshot | RunningValues {
+  const { applied: index, machine } = original.execution;
+  if (machine.values === undefined || machine.values.lastRef === 0)
+    return openSnapshot(original, 0);
+  return { index, reader: new ValueReader(machine.values, machine.values.live) };
+}
+
+/** Opens the state without the values up to `omitted`. */
+export function openSnapshot<L extends LogVocabulary, R>(
+  { log, execution }: Original<L, R>,
+  omitted: ValueRef,
+): OpenedSnapshot {
+  return { meta: log.snapshotMeta(execution.applied), source: execution.snapshot(omitted) };
+}
+
+export class Outgoing {
+  readonly epoch: number;
+  readonly stream: number;
+  /** The leader, if this node sends on its behalf. */
+  requestedBy: NodeId | undefined;
+  /** Turns of the retry timer since the receiver's last message. */
+  quietTurns = 0;
+  /** The snapshot is of this entry, or of a later one while it is not open. */
+  index: Index = 0;
+  /** Until the snapshot is open. */
+  reader: ValueReader | undefined;
+  /** Whether `reader` has reached the last value. */
+  isCaughtUp = false;
+  /** Why no further piece can be read; "" if one can. */
+  failure = "";
+  private snapshot: OpenedSnapshot | undefined;
+  /** Pieces that were read but not stored by the receiver. The last piece is kept until the transfer ends. */
+  private readonly pieces: Piece[] = [];
+  /** Size of everything read so far, and of everything requested. */
+  private length = 0;
+  private requested = 1;
+  private checksum = 0;
+  private isRead = false;
+
+  constructor(
+    epoch: number,
+    stream: number,
+    requestedBy: NodeId | undefined,
+    from: OpenedSnapshot | RunningValues,
+  ) {
+    this.epoch = epoch;
+    this.stream = stream;
+    this.requestedBy = requestedBy;
+    if ("meta" in from) this.open(from);
+    else {
+      this.index = from.index;
+      this.reader = from.reader;
+      this.read();
+    }
+  }
+
+  /** The first piece that the receiver has not stored. */
+  get first(): Piece | undefined {
+    return this.pieces[0];
+  }
+
+  /** Continues with a snapshot that leaves out the values read so far. Returns its pieces that were requested already. */
+  open(snapshot: OpenedSnapshot): readonly Piece[] {
+    const before = this.pieces.length;
+    this.snapshot = snapshot;
+    this.index = snapshot.meta.index;
+    this.reader = undefined;
+    this.isCaughtUp = false;
+    this.read();
+    return this.pieces.slice(before);
+  }
+
+  /** The pieces that start at `from` or later and before `to`. Drops those before `stored`. */
+  range(stored: number, from: number, to: number): readonly Piece[] {
+    while (this.pieces.length > 1 && this.pieces[0]!.offset < stored) this.pieces.shift();
+    const end = Math.min(to, stored + MAX_BYTES);
+    this.requested = Math.max(this.requested, end);
+    this.read();
+    return this.pieces.filter(({ offset }) => offset >= from && offset < end);
+  }
+
+  close(): void {
+    this.snapshot?.source.close();
+  }
+
+  /** Reads the requested pieces, as far as it can. */
+  private read(): void {
+    try {
+      while (!this.isRead && !this.isCaughtUp && this.length < this.requested) this.readPiece();
+    } catch (error) {
+      if (!(error instanceof ValueLost)) throw error;
+      this.failure = error.message;
+      this.isRead = true;
+    }
+  }
+
+  private readPiece(): void {
+    const { length: offset, snapshot } = this;
+    const data = (snapshot?.source ?? this.reader!).next();
+    if (data !== undefined) {
+      this.pieces.push({ offset, data, end: undefined });
+      this.length += data.length;
+      this.checksum = crc32c(data, 0, data.length, this.checksum);
+    } else if (snapshot === undefined) this.isCaughtUp = true;
+    else {
+      const end = { meta: snapshot.meta, checksum: this.checksum };
+      this.pieces.push({ offset, data: new Uint8Array(0), end });
+      this.isRead = true;
+    }
+  }
+}

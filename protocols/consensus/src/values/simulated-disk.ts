@@ -1,0 +1,149 @@
+/**
+ * The values of a simulated replica, which outlive its runs. Writes and deletions become durable after a random number of calls.
+ * A power cut keeps any subset of the others.
+ */
+
+import type { Random } from "@quorate/kernel";
+
+import {
+  type ValueDisk,
+  type ValueFile,
+  ValueLost,
+  type ValueRef,
+  type ValueSizes,
+} from "./value-disk.ts";
+
+type Content = Map<ValueRef, Uint8Array | "damaged">;
+
+/** Writers wait with this many values that are not durable. */
+const FULL_VALUES = 8;
+
+export class SimulatedValueDisk {
+  /** What is durable, by the name of the file. */
+  readonly files: Map<string, Content> = new Map();
+  /** While it is stalled, nothing becomes durable. */
+  isStalled = false;
+  readonly random: Random;
+  private created = 0;
+  private running: ReadonlyMap<string, SimulatedFile> | undefined;
+
+  constructor(random: Random) {
+    this.random = random;
+  }
+
+  /** The disk for one run. It changes nothing before that replica has started. */
+  mount(): ValueDisk {
+    const opened = new Map<string, SimulatedFile>();
+    const open = (name: string): SimulatedFile => {
+      const file = new SimulatedFile(this, name, () => this.running === opened);
+      opened.set(name, file);
+      return file;
+    };
+    return {
+      open,
+      create: () => open(`f${++this.created}`),
+      removeOthers: () => {
+        this.running = opened;
+        for (const name of this.files.keys()) {
+          if (opened.get(name)?.isRemoved !== false) this.files.delete(name);
+        }
+      },
+    };
+  }
+
+  /** Ends the current run. */
+  cutPower(): void {
+    for (const file of this.running?.values() ?? []) file.flush(() => this.random.chance(1, 2));
+    this.running = undefined;
+  }
+
+  /** Damages or deletes a random durable value. Returns false if there is none. */
+  damage(): boolean {
+    const all = [...this.files.values()].flatMap((file) =>
+      [...file.keys()].map((ref) => ({ file, ref })),
+    );
+    if (all.length === 0) return false;
+    const { file, ref } = all[this.random.below(all.length)]!;
+    if (this.random.chance(1, 2)) file.delete(ref);
+    else file.set(ref, "damaged");
+    return true;
+  }
+}
+
+class SimulatedFile implements ValueFile {
+  readonly name: string;
+  readonly lastRef: ValueRef;
+  readonly undeleted: (readonly ValueRef[])[] = [];
+  isRemoved = false;
+  private readonly disk: SimulatedValueDisk;
+  private readonly isRunning: () => boolean;
+  private readonly buffer = new Map<ValueRef, Uint8Array>();
+
+  constructor(disk: SimulatedValueDisk, name: string, isRunning: () => boolean) {
+    this.disk = disk;
+    this.name = name;
+    this.isRunning = isRunning;
+    this.lastRef = Math.max(0, ...(disk.files.get(name)?.keys() ?? []));
+  }
+
+  get isFull(): boolean {
+    if (this.buffer.size >= FULL_VALUES) this.flushSometimes(2);
+    return this.buffer.size >= FULL_VALUES;
+  }
+
+  write(ref: ValueRef, bytes: Uint8Array): void {
+    this.buffer.set(ref, new Uint8Array(bytes));
+    this.flushSometimes(16);
+  }
+
+  read(ref: ValueRef): Uint8Array {
+    const value = this.buffer.get(ref) ?? this.disk.files.get(this.name)?.get(ref) ?? "missing";
+    if (typeof value === "string") throw new ValueLost(`value ${ref} in ${this.name} is ${value}`);
+    return value;
+  }
+
+  prefetch(): undefined {}
+
+  sync(ref: ValueRef): boolean {
+    this.flushSometimes(4);
+    const [first = Infinity] = this.buffer.keys();
+    return first > ref;
+  }
+
+  delete(refs: readonly ValueRef[]): void {
+    this.undeleted.push(refs);
+    this.flushSometimes(2);
+  }
+
+  defragment(): undefined {}
+
+  remove(): void {
+    this.isRemoved = true;
+    this.buffer.clear();
+    if (this.isRunning()) this.disk.files.delete(this.name);
+  }
+
+  sizes(): ValueSizes {
+    const usedBytes = bytesOf(this.disk.files.get(this.name)?.values() ?? []);
+    return { memoryBytes: bytesOf(this.buffer.values()), diskBytes: usedBytes, usedBytes };
+  }
+
+  /** Makes the changes durable for which `isKept` returns true, and forgets the others. */
+  flush(isKept: () => boolean): void {
+    if (this.isRemoved) return;
+    const content: Content = this.disk.files.get(this.name) ?? new Map();
+    this.disk.files.set(this.name, content);
+    for (const [ref, bytes] of this.buffer) if (isKept()) content.set(ref, bytes);
+    for (const ref of this.undeleted.splice(0).flat()) if (isKept()) content.delete(ref);
+    this.buffer.clear();
+  }
+
+  private flushSometimes(outOf: number): void {
+    const { isStalled, random } = this.disk;
+    if (this.isRunning() && !isStalled && random.chance(1, outOf)) this.flush(() => true);
+  }
+}
+
+function bytesOf(values: Iterable<Uint8Array | string>): number {
+  return [...values].reduce((sum, { length }) => sum + length, 0);
+}

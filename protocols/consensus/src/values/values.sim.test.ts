@@ -1,0 +1,235 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { crc32c, type NodeId, Random } from "@quorate/kernel";
+import { Simulation } from "@quorate/lab";
+
+import { type EngineName, engines, virtualLog } from "../engines.ts";
+import { ComparingReplica } from "../replica/comparing-replica.ts";
+import { REPLICA_DEFAULTS, type ReplicaConfig } from "../replica/config.ts";
+import type { ReplicaVocabulary } from "../replica/messages.ts";
+import type { VirtualLogVocabulary } from "../virtual-log/messages.ts";
+import { Shelf } from "./shelf.ts";
+import { SimulatedValueDisk } from "./simulated-disk.ts";
+
+const NODES: readonly NodeId[] = ["a", "b", "c"];
+const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 24);
+
+type Member = ComparingReplica<VirtualLogVocabulary, number>;
+
+class Cluster {
+  readonly sim: Simulation<ReplicaVocabulary<VirtualLogVocabulary, number>, Member>;
+  readonly disks: ReadonlyMap<NodeId, SimulatedValueDisk>;
+  /** `type@node` */
+  readonly notes: string[] = [];
+  /** The checksums of the values that were written, and of those that commands have replaced. */
+  private readonly written = new Set<number>([0]);
+  private readonly replaced = new Set<number>();
+
+  /** @param seed - 0 for a network and disks without faults. */
+  constructor(engine: EngineName, seed: number, settings: Partial<ReplicaConfig> = {}) {
+    const config = { ...REPLICA_DEFAULTS, checkpointBytes: 2000, keepBytes: 100, ...settings };
+    const diskOf = (index: number) => new SimulatedValueDisk(new Random(3 * seed + index));
+    this.disks = new Map(NODES.map((node, index) => [node, diskOf(index)]));
+    this.sim = new Simulation({
+      seed,
+      nodes: NODES,
+      create: (node) => {
+        const log = virtualLog(engine, { voters: NODES }, {});
+        const replica: Member = new ComparingReplica(log, new Shelf(), config);
+        replica.execution.attach(this.disks.get(node)!.mount());
+        return replica;
+      },
+      latencyMs: [1, 5],
+      lossPermille: [0, 20][seed % 2]!,
+      syncMs: [1, seed === 0 ? 2 : 20],
+      lostCheckpointPermille: seed === 0 ? 0 : 200,
+      onNote: (node, { type }) => void this.notes.push(`${type}@${node}`),
+    });
+    this.sim.runFor(3000);
+  }
+
+  at(node: NodeId): Member {
+    return this.sim.process(node) ?? assert.fail(`${node} is down`);
+  }
+
+  shelf(node: NodeId): Shelf {
+    return this.at(node).machine as Shelf;
+  }
+
+  get leader(): NodeId {
+    return NODES.find((node) => this.sim.process(node)?.log.role === "leader")!;
+  }
+
+  get follower(): NodeId {
+    return NODES.find((node) => node !== this.leader)!;
+  }
+
+  /** Writes a value that no other command has. Its result must be a value that was written, and is replaced only once. */
+  put(node: NodeId, key: number, length: number = 300): void {
+    const command = new Uint8Array(length).fill(key);
+    new DataView(command.buffer).setUint32(1, this.written.size);
+    this.written.add(crc32c(command));
+    this.sim.request(node, { type: "execute", command, timeMs: 0, once: undefined }, (response) => {
+      if (response.type !== "executed" || response.result === 0) return;
+      assert.ok(this.written.has(response.result) && !this.replaced.has(response.result));
+      this.replaced.add(response.result);
+    });
+  }
+
+  fill(keys: number, length?: number): void {
+    for (let key = 0; key < keys; key++) {
+      this.put(this.leader, key, length);
+      this.sim.runFor(20);
+    }
+  }
+
+  cutPower(node: NodeId): void {
+    this.sim.crash(node);
+    this.disks.get(node)!.cutPower();
+  }
+
+  checkpoint(node: NodeId): void {
+    this.sim.request(node, { type: "checkpoint" }, () => {});
+    this.sim.runFor(300);
+  }
+
+  /** Writes and cuts the power of any nodes, also of all at once. Calls `slip` now and then. */
+  disturb(slip: () => void): void {
+    const { sim } = this;
+    for (let round = 0; round < 400; round++) {
+      const node = NODES[sim.random.below(3)]!;
+      if (sim.process(node) === undefined) {
+        if (sim.random.chance(1, 8)) sim.start(node);
+      } else if (sim.random.chance(1, 40)) this.cutPower(node);
+      else for (let i = sim.random.below(4); i >= 0; i--) this.put(node, sim.random.below(12));
+      if (round % 150 === 149) for (const each of NODES) if (sim.process(each)) this.cutPower(each);
+      if (round % 20 === 0) slip();
+      sim.runFor(sim.random.below(60));
+    }
+    for (const node of NODES) if (sim.process(node) === undefined) sim.start(node);
+    sim.runFor(20_000);
+  }
+
+  assertEqual(): void {
+    const content = (node: NodeId) =>
+      Array.from({ length: 50 }, (_, key) => this.shelf(node).get(key));
+    for (const node of NODES) {
+      assert.equal(this.at(node).fault, "", node);
+      assert.deepEqual(content(node), content("a"), node);
+    }
+  }
+
+  /** Each disk has one file, with the values of the state and no others. */
+  assertTidy(): void {
+    for (const node of NODES) {
+      // Checkpoints may be lost, and each gives the disk a chance to delete.
+      for (let i = 0; i < 30; i++) this.checkpoint(node);
+      const sizes = Array.from(this.disks.get(node)!.files.values(), ({ size }) => size);
+      assert.deepEqual(sizes, [this.shelf(node).values.count], node);
+    }
+  }
+}
+
+for (let seed = 1; seed <= SEEDS; seed++) {
+  const engine = (Object.keys(engines) as EngineName[])[seed % 3]!;
+  test(`replica-S20: power cuts neither lose nor leak a value (${engine}, seed ${seed})`, () => {
+    const cluster = new Cluster(engine, seed);
+    cluster.disturb(() => {
+      for (const node of NODES) assert.equal(cluster.sim.process(node)?.fault ?? "", "");
+    });
+    cluster.assertEqual();
+    cluster.assertTidy();
+  });
+
+  test(`replica-S22: no damaged value is returned (${engine}, seed ${seed})`, () => {
+    const cluster = new Cluster(engine, seed);
+    cluster.disturb(() => cluster.disks.get("b")!.damage());
+    // Each command reads the value that it replaces.
+    cluster.fill(12);
+    cluster.sim.runFor(20_000);
+    cluster.assertEqual();
+    cluster.assertTidy();
+  });
+}
+
+test("replica-S20: a checkpoint waits for its values, contains none, and a restart reads none", () => {
+  const cluster = new Cluster("raft", 0, { checkpointBytes: 1 << 30 });
+  const node = cluster.follower;
+  const disk = cluster.disks.get(node)!;
+  disk.isStalled = true;
+  cluster.fill(4, 100_000);
+  cluster.checkpoint(node);
+  assert.ok(!cluster.notes.includes(`checkpoint@${node}`));
+  disk.isStalled = false;
+  cluster.sim.runFor(300);
+  assert.ok(cluster.notes.includes(`checkpoint@${node}`));
+  cluster.cutPower(node);
+  const [file] = disk.files.values();
+  const content = new Map(file);
+  for (const ref of content.keys()) file!.set(ref, "damaged");
+  cluster.sim.start(node);
+  cluster.sim.runFor(2000);
+  assert.deepEqual([cluster.at(node).fault, [...file!.keys()]], ["", [...content.keys()]]);
+  for (const [ref, value] of content) file!.set(ref, value);
+  cluster.assertEqual();
+});
+
+test("replica-S21: a sender keeps no log while it sends values, and the receiver gets those written meanwhile", () => {
+  const cluster = new Cluster("raft", 0, { transferBytes: 1 << 18 });
+  const { sim, leader, follower: node } = cluster;
+  cluster.cutPower(node);
+  cluster.fill(40, 100_000);
+  const disk = cluster.disks.get(node)!;
+  disk.isStalled = true;
+  sim.start(node);
+  sim.runFor(2000);
+  const { receivedBytes } = cluster.at(node).receiver;
+  assert.ok(receivedBytes > 0 && receivedBytes < 2_000_000, "the receiver waits for its disk");
+  const before = cluster.at(leader).applied;
+  cluster.fill(50, 10_000);
+  sim.runFor(1000);
+  cluster.fill(5, 10_000);
+  for (const other of NODES.filter((each) => each !== node)) {
+    assert.throws(() => cluster.at(other).log.snapshotMeta(before + 1), /in the log/);
+  }
+  disk.isStalled = false;
+  sim.runFor(3000);
+  assert.equal(cluster.notes.filter((note) => note.startsWith("snapshotSending")).length, 1);
+  cluster.assertEqual();
+  cluster.assertTidy();
+});
+
+test("replica-S22: a value that a reader or a sender finds damaged makes its replica fetch the state", () => {
+  const cluster = new Cluster("raft", 0);
+  const { sim, follower: node } = cluster;
+  cluster.fill(1);
+  cluster.checkpoint(node);
+  cluster.disks.get(node)!.damage();
+  assert.throws(() => cluster.shelf(node).get(0), /value 1 in f1 is (missing|damaged)/);
+  sim.runFor(5000);
+  assert.ok(cluster.notes.includes(`restored@${node}`));
+  cluster.assertEqual();
+
+  cluster.cutPower(node);
+  cluster.fill(20);
+  const sender = cluster.leader;
+  cluster.checkpoint(sender);
+  for (const file of cluster.disks.get(sender)!.files.values()) file.clear();
+  sim.start(node);
+  sim.runFor(20_000);
+  assert.ok(cluster.notes.includes(`snapshotFailed@${sender}`), cluster.notes.join());
+  cluster.assertEqual();
+});
+
+test("replica-S23: a follower stops to take entries while its values cannot be written", () => {
+  const cluster = new Cluster("raft", 0, { queuedBytes: 5000 });
+  const { follower: node } = cluster;
+  cluster.disks.get(node)!.isStalled = true;
+  cluster.fill(50, 1000);
+  assert.ok(cluster.shelf(node).values.sizes().memoryBytes < 12_000);
+  assert.ok(cluster.at(node).execution.queuedBytes < 15_000);
+  cluster.disks.get(node)!.isStalled = false;
+  cluster.sim.runFor(5000);
+  cluster.assertEqual();
+});

@@ -1,0 +1,29 @@
+/** Released values are needed until the next checkpoint is complete, so one precedes the copy that shrinks their file. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { StateMachine } from "@quorate/consensus";
+
+import { HostError } from "../errors.ts";
+
+const CHECKPOINT_MS = 10 * 60_000;
+const POLL_MS = 10;
+
+export async function defragment(
+  machine: StateMachine<unknown>,
+  checkpoint: (timeoutMs: number) => Promise<unknown>,
+): Promise<void> {
+  const { values } = machine;
+  if (values?.file === undefined) return;
+  const { generation } = values;
+  const deadlineMs = performance.now() + CHECKPOINT_MS;
+  await checkpoint(CHECKPOINT_MS);
+  // A state that replaces this one has a new file.
+  while (values.checkpointed <= generation && machine.values === values) {
+    if (performance.now() > deadlineMs) {
+      throw new HostError({ code: "timeout", afterMs: CHECKPOINT_MS });
+    }
+    await sleep(POLL_MS, undefined, { ref: false });
+  }
+  if (machine.values === values) await values.file.defragment();
+}

@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { type ValueFile, ValueLost, Values } from "@quorate/consensus";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
+import { until } from "@quorate/testkit/wait";
+
+import { ValueCache } from "./value-cache.ts";
+import { ValueDirectory, type ValueDirectoryOptions } from "./value-directory.ts";
+
+const value = (ref: number): Uint8Array => new Uint8Array(Buffer.alloc(10_000, `value ${ref};`));
+
+function directory(t: TestContext, dataDir: string, more: Partial<ValueDirectoryOptions> = {}) {
+  const opened = new ValueDirectory({ dataDir, group: 1, onFailure: assert.ifError, ...more });
+  atEnd(t, () => opened.close());
+  return opened;
+}
+
+async function write(file: ValueFile, from: number, to: number): Promise<void> {
+  for (let ref = from; ref <= to; ref++) file.write(ref, value(ref));
+  await until(() => file.sync(to) && file.undeleted.length === 0);
+}
+
+/** A closed file with the values 1 to 100. */
+async function stored(t: TestContext) {
+  const dataDir = temporaryDirectory(t);
+  const disk = directory(t, dataDir);
+  const file = disk.create()!;
+  await write(file, 1, 100);
+  await disk.close();
+  return { dataDir, name: file.name, mdb: path.join(dataDir, "values", `1-${file.name}-1.mdb`) };
+}
+
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
+
+const DAMAGES: Readonly<Record<string, (bytes: Buffer) => Buffer>> = {
+  "a wrong byte": (bytes) =>
+    bytes.fill(0, bytes.indexOf("value 50;"), bytes.indexOf("value 50;") + 1),
+  "a lost end": (bytes) => bytes.subarray(0, bytes.length / 2),
+  "a lost header": (bytes) => bytes.fill(0, 0, 8192),
+  "lost pages": (bytes) => bytes.fill(0, 8192),
+  "no bytes": (bytes) => bytes.subarray(0, 0),
+};
+
+for (const [damage, apply] of Object.entries(DAMAGES)) {
+  test(`a file with ${damage} returns each value as it was written, or not at all`, async (t) => {
+    const { dataDir, name, mdb } = await stored(t);
+    fs.writeFileSync(mdb, apply(fs.readFileSync(mdb)));
+    const file = directory(t, dataDir).open(name);
+    const lost = range(1, 100).filter((ref) => {
+      try {
+        assert.deepEqual(file.read(ref), value(ref));
+        return false;
+      } catch (error) {
+        if (error instanceof ValueLost) return true;
+        throw error;
+      }
+    });
+    if (damage === "a wrong byte") assert.deepEqual(lost, [50]);
+    else assert.ok(lost.includes(100));
+  });
+}
+
+test("the space of deleted values is used again, and defragment returns it while values are written", async (t) => {
+  const { dataDir, name } = await stored(t);
+  const disk = directory(t, dataDir);
+  const file = disk.open(name);
+  for (let ref = 101; ref < 1100; ref += 100) {
+    file.delete(range(ref - 100, ref - 1));
+    await write(file, ref, ref + 99);
+  }
+  assert.ok(file.sizes().diskBytes < 5_000_000, `${file.sizes().diskBytes} bytes for 1 MB`);
+  await write(file, 1101, 2000);
+  file.delete(range(1001, 1600));
+  const defragmented = file.defragment();
+  await write(file, 2001, 2010);
+  file.delete([1601]);
+  await defragmented;
+  await write(file, 2011, 2020);
+  await disk.close();
+  const [mdb, ...others] = fs.readdirSync(path.join(dataDir, "values")).toSorted();
+  assert.deepEqual(others, [`${mdb}-lock`]);
+  assert.ok(fs.statSync(path.join(dataDir, "values", mdb!)).size < 5_500_000);
+  const reopened = directory(t, dataDir).open(name);
+  assert.throws(() => reopened.read(1601), ValueLost);
+  for (const ref of range(1602, 2020)) assert.deepEqual(reopened.read(ref), value(ref));
+});
+
+test("without lmdb, values stay in memory with a warning, and those on disk are refused", async (t) => {
+  const { dataDir, name, mdb } = await stored(t);
+  const warnings: unknown[] = [];
+  const disk = directory(t, dataDir, {
+    load: () => assert.fail("no native build"),
+    logger: { warn: (text: unknown) => void warnings.push(text) },
+  });
+  assert.throws(() => disk.open(name), /lmdb cannot be loaded \(no native build\)/);
+  assert.ok(fs.existsSync(mdb));
+  const values = new Values();
+  values.attach(disk);
+  for (const ref of [1, 2]) assert.deepEqual(values.read(values.append(value(ref))), value(ref));
+  assert.equal(warnings.length, 1);
+  assert.match(String(warnings[0]), /^large values stay in memory/);
+});
+
+test("the cache is bounded over all files, and keeps what is read often", () => {
+  const cache = new ValueCache(100_000);
+  for (let ref = 1; ref <= 100; ref++) {
+    cache.add(ref % 2 === 0 ? "even" : "odd", ref, value(ref));
+    assert.deepEqual(cache.get("odd", 1), value(1));
+    assert.ok(cache.bytesOf("even") + cache.bytesOf("odd") <= 100_000);
+  }
+  assert.equal(cache.get("even", 2), undefined);
+});

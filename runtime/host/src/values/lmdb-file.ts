@@ -1,0 +1,286 @@
+/**
+ * The values of one state on the disk of a node. New values wait in a buffer, since the log has them, too. One loop does all
+ * writes, in bounded transactions. Each value is followed by a CRC-32 of its bytes that begins with its reference.
+ *
+ * `defragment` copies the values to a database with the next number. The one with the lower number is valid until it is deleted.
+ */
+
+import { crc32 } from "node:zlib";
+
+import { type ValueFile, ValueLost, type ValueRef, type ValueSizes } from "@quorate/consensus";
+import { budgetBytes } from "@quorate/net";
+import { StorageError } from "@quorate/storage";
+
+import { type Database, freeBytes } from "./database.ts";
+import { ValueCache } from "./value-cache.ts";
+
+/** A transaction begins with this many buffered bytes, and writers wait with that many. */
+const FLUSH_BYTES = budgetBytes(2 << 20);
+const FULL_BYTES = budgetBytes(16 << 20);
+/** Deletions in one transaction. */
+const DELETED_REFS = 2048;
+/** Values in one step of reading ahead or of copying. */
+const STEP_REFS = 256;
+const CHECKSUM_BYTES = 4;
+/** Space that a copy leaves for the log. */
+const RESERVED_BYTES = 128 << 20;
+
+const cache = new ValueCache(budgetBytes(16 << 20));
+
+export interface FileOptions {
+  readonly name: string;
+  /** The valid database and its number; undefined for a new file. */
+  readonly found: { readonly database: Database; readonly number: number } | undefined;
+  /** Opens a new database of this file. */
+  readonly create: (number: number) => Database;
+  /** A write has failed, and no further one will be made. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+interface Copy {
+  readonly done: Promise<void>;
+  readonly settle: (error?: unknown) => void;
+  database?: Database;
+  /** The last value that was copied. */
+  lastRef: ValueRef;
+}
+
+export class LmdbFile implements ValueFile {
+  readonly name: string;
+  readonly lastRef: ValueRef;
+  readonly undeleted: (readonly ValueRef[])[] = [];
+  private readonly options: FileOptions;
+  private database: Database | undefined;
+  private number: number;
+  /** Values that are not durable, with their checksums, in ascending order. */
+  private readonly buffer = new Map<ValueRef, Buffer>();
+  private bufferBytes = 0;
+  /** The values up to this one are written without waiting for more. */
+  private urgentRef: ValueRef = 0;
+  /** Number of references in the first of {@link undeleted} that are deleted. */
+  private deleted = 0;
+  private copy: Copy | undefined;
+  private writing: Promise<void> | undefined;
+  private hasFailed = false;
+  /** The last step of reading ahead. One runs at a time, since the log needs the same threads. */
+  private reading: Promise<void> = Promise.resolve();
+  private closing: Promise<void> | undefined;
+
+  constructor(options: FileOptions) {
+    this.options = options;
+    this.name = options.name;
+    this.database = options.found?.database;
+    this.number = options.found?.number ?? 1;
+    this.lastRef = this.database?.lastRef() ?? 0;
+  }
+
+  get isFull(): boolean {
+    return this.bufferBytes >= FULL_BYTES;
+  }
+
+  write(ref: ValueRef, bytes: Uint8Array): void {
+    const stored = Buffer.allocUnsafe(bytes.length + CHECKSUM_BYTES);
+    stored.set(bytes);
+    stored.writeUInt32LE(crc32(bytes, ref >>> 0), bytes.length);
+    this.buffer.set(ref, stored);
+    this.bufferBytes += stored.length;
+    if (this.bufferBytes >= FLUSH_BYTES) this.wake();
+  }
+
+  read(ref: ValueRef): Uint8Array {
+    const buffered = this.buffer.get(ref);
+    if (buffered !== undefined) return withoutChecksum(buffered);
+    const cached = cache.get(this.name, ref);
+    if (cached !== undefined) return cached;
+    const value = this.load(ref);
+    cache.add(this.name, ref, value);
+    return value;
+  }
+
+  prefetch(refs: readonly ValueRef[]): Promise<void> | undefined {
+    const cold = refs.filter((ref) => !this.buffer.has(ref) && !cache.has(this.name, ref));
+    return cold.length === 0 ? undefined : this.readAhead(cold);
+  }
+
+  sync(ref: ValueRef): boolean {
+    this.urgentRef = Math.max(this.urgentRef, ref);
+    this.wake();
+    return !this.buffers(ref);
+  }
+
+  delete(refs: readonly ValueRef[]): void {
+    this.undeleted.push(refs);
+    this.wake();
+  }
+
+  defragment(): Promise<void> | undefined {
+    if (this.database === undefined || !this.isOpen) return undefined;
+    if (this.copy !== undefined) return this.copy.done;
+    let settle!: Copy["settle"];
+    const done = new Promise<void>((resolve, reject) => {
+      settle = (error) => (error === undefined ? resolve() : reject(error as Error));
+    });
+    this.copy = { done, settle, lastRef: 0 };
+    this.wake();
+    return done;
+  }
+
+  remove(): void {
+    this.closing ??= this.finish(true).catch(this.options.onFailure);
+  }
+
+  /** Drops what is not written yet, as a crash does. Resolves when the files are not used any more. */
+  close(): Promise<void> {
+    return (this.closing ??= this.finish(false));
+  }
+
+  sizes(): ValueSizes {
+    const { diskBytes = 0, usedBytes = 0 } = (this.isOpen && this.database?.sizes()) || {};
+    return { memoryBytes: this.bufferBytes + cache.bytesOf(this.name), diskBytes, usedBytes };
+  }
+
+  private get isOpen(): boolean {
+    return this.closing === undefined && !this.hasFailed;
+  }
+
+  private load(ref: ValueRef): Uint8Array {
+    const lost = (how: string, cause?: unknown): ValueLost => {
+      return new ValueLost(`value ${ref} in ${this.database?.path ?? this.name} ${how}`, { cause });
+    };
+    if (this.closing !== undefined) throw lost("is not available any more");
+    let stored: Buffer | undefined;
+    try {
+      stored = this.database?.get(ref);
+    } catch (error) {
+      throw lost(`cannot be read (${String(error)})`, error);
+    }
+    if (stored === undefined || stored.length < CHECKSUM_BYTES) throw lost("is missing");
+    const value = withoutChecksum(stored);
+    if (stored.readUInt32LE(value.length) !== crc32(value, ref >>> 0)) throw lost("is damaged");
+    return value;
+  }
+
+  private async readAhead(refs: readonly ValueRef[]): Promise<void> {
+    for (let at = 0; at < refs.length; at += STEP_REFS) {
+      const step = () => this.database?.prefetch(refs.slice(at, at + STEP_REFS));
+      // The read that follows reports any error.
+      await (this.reading = this.reading.then(step).catch(() => {}));
+    }
+  }
+
+  private buffers(upTo: ValueRef): boolean {
+    const [first = Infinity] = this.buffer.keys();
+    return first <= upTo;
+  }
+
+  private get isCommitDue(): boolean {
+    return this.bufferBytes >= FLUSH_BYTES || this.buffers(this.urgentRef) || this.mayDelete;
+  }
+
+  /** The copy would keep a value that is deleted behind it. */
+  private get mayDelete(): boolean {
+    return this.undeleted.length > 0 && this.copy?.database === undefined;
+  }
+
+  private get hasWork(): boolean {
+    return this.isOpen && (this.isCommitDue || this.copy !== undefined);
+  }
+
+  private wake(): void {
+    if (this.writing === undefined && this.hasWork) this.writing = this.run();
+  }
+
+  private async run(): Promise<void> {
+    // Not within the step of a process.
+    await Promise.resolve();
+    try {
+      while (this.hasWork) {
+        const writtenBytes = this.isCommitDue ? await this.commit() : 0;
+        if (this.copy === undefined || this.mayDelete) continue;
+        if (await this.copyMore(this.copy, FLUSH_BYTES + writtenBytes)) await this.switchToCopy();
+      }
+    } catch (error) {
+      this.hasFailed = true;
+      this.copy?.settle(error);
+      this.options.onFailure(error);
+    }
+    this.writing = undefined;
+  }
+
+  /** Writes the buffer, and some deletions. Returns the bytes written. */
+  private async commit(): Promise<number> {
+    const [written, bytes] = [[...this.buffer], this.bufferBytes];
+    const deleted: ValueRef[] = [];
+    let [lists, offset] = [0, this.deleted];
+    while (this.mayDelete && lists < this.undeleted.length && deleted.length < DELETED_REFS) {
+      const list = this.undeleted[lists]!;
+      const part = list.slice(offset, offset + DELETED_REFS - deleted.length);
+      deleted.push(...part);
+      offset += part.length;
+      if (offset === list.length) [lists, offset] = [lists + 1, 0];
+    }
+    this.database ??= this.options.create(this.number);
+    await this.database.commit(written, deleted);
+    for (const [ref] of written) this.buffer.delete(ref);
+    this.bufferBytes -= bytes;
+    this.undeleted.splice(0, lists);
+    this.deleted = offset;
+    return bytes;
+  }
+
+  /** Returns whether the copy is complete. If it fails, it is given up, and the file stays as it is. */
+  private async copyMore(copy: Copy, maxBytes: number): Promise<boolean> {
+    const from = this.database!;
+    try {
+      if (!copy.database && freeBytes(from.path) < from.sizes().usedBytes + RESERVED_BYTES) {
+        throw new StorageError({ code: "diskFull", operation: "copy", path: from.path });
+      }
+      copy.database ??= this.options.create(this.number + 1);
+      const written: [ValueRef, Buffer][] = [];
+      for (let bytes = 0; bytes < maxBytes;) {
+        const refs = from.refsAfter(copy.lastRef, STEP_REFS);
+        if (refs.length === 0) break;
+        await this.readAhead(refs);
+        for (const ref of refs) {
+          if (bytes >= maxBytes) break;
+          const stored = from.get(ref)!;
+          written.push([ref, stored]);
+          bytes += stored.length;
+          copy.lastRef = ref;
+        }
+      }
+      await copy.database.commit(written);
+      return from.refsAfter(copy.lastRef, 1).length === 0;
+    } catch (error) {
+      await copy.database?.remove();
+      this.copy = undefined;
+      copy.settle(error);
+      return false;
+    }
+  }
+
+  /** Nothing is written until the former database is gone, since a restart would open that. */
+  private async switchToCopy(): Promise<void> {
+    const [former, copy] = [this.database!, this.copy!];
+    this.database = copy.database;
+    this.number++;
+    await former.remove();
+    this.copy = undefined;
+    copy.settle();
+  }
+
+  private async finish(isRemoved: boolean): Promise<void> {
+    await this.writing;
+    const { copy, database } = this;
+    cache.forget(this.name);
+    this.buffer.clear();
+    this.bufferBytes = 0;
+    copy?.settle(new StorageError({ code: "closed", path: database?.path ?? this.name }));
+    if (copy?.database !== database) await copy?.database?.remove();
+    await (isRemoved ? database?.remove() : database?.close());
+  }
+}
+
+function withoutChecksum({ buffer, byteOffset, length }: Buffer): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, length - CHECKSUM_BYTES);
+}
