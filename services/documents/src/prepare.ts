@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 
+import { REPLICA_DEFAULTS } from "@quorate/consensus";
 import type { ThreadHost, ThreadService } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
@@ -14,13 +15,17 @@ import { DocumentStore } from "./state/document-store.ts";
 
 /** The part of the heap for open documents. Checking an edit or restoring a version makes copies of one. */
 const OPEN_SHARE = 1 / 3;
+/** The part of `--checkpoint-bytes` for documents: a restart needs up to a second for each megabyte of their log. */
+const LOG_SHARE = 1 / 16;
 
 export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadService {
   const { node, logger } = host;
   const { documentsKeyFile, documentsBytes } = settings;
   const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE);
+  const { checkpointBytes } = { ...REPLICA_DEFAULTS, ...host.group.replica };
   const group = node.replicate({
     ...host.group,
+    replica: { checkpointBytes: Math.ceil(checkpointBytes * LOG_SHARE) },
     machine: documents,
     quotaBytes: documentsBytes,
     memoryQuotaBytes: LIST_BYTES,

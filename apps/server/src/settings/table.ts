@@ -199,7 +199,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   checkpointBytes: {
     argument: "<bytes>",
     description:
-      "size of the log at which a small state is checkpointed; a larger one has a longer log",
+      "size of the log at which a small state is checkpointed; a larger one has a longer log, and documents have a sixteenth",
     ...wholeNumber("a whole number of bytes", 65_536, 68_719_476_736),
     fallback: REPLICA_DEFAULTS.checkpointBytes,
   },
