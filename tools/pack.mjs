@@ -95,6 +95,8 @@ function packedManifest() {
     typesVersions: {
       "*": Object.fromEntries(entries.map((each) => [each.name, [`./types/${each.name}.d.ts`]])),
     },
+    // Native code, which `loadLmdb` requires when a node needs it.
+    optionalDependencies: readManifest("runtime/storage").optionalDependencies,
     peerDependencies: peers,
     peerDependenciesMeta: Object.fromEntries(
       Object.keys(peers).map((peer) => [peer, { optional: true }]),

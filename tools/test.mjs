@@ -38,7 +38,13 @@ const SUITES = {
     kind: "long",
     sample: {
       env: FEW_SEEDS,
-      except: ["lab-memory.", "mesh/crowd.", "partial-partitions.", "zookeeper/groups."],
+      except: [
+        "lab-memory.",
+        "mesh/crowd.",
+        "partial-partitions.",
+        "values/kills.",
+        "zookeeper/groups.",
+      ],
     },
   },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },

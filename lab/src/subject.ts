@@ -130,6 +130,8 @@ export interface RunView<V extends Vocabulary = Vocabulary, P extends Process<V>
   readonly now: number;
   /** The process on a node, or `undefined` while it is down. */
   process(node: NodeId): P | undefined;
+  /** Whether the disk of a node was replaced by an older copy. */
+  isRestored(node: NodeId): boolean;
   /** Sends a request to a node on behalf of the layer above its process. It does not count as a client's operation. */
   request(node: NodeId, request: V["Request"]): void;
   /** Calls `task` after `ms`, between the steps of nodes, unless the returned function is called first. */

@@ -3,7 +3,7 @@
 import { runOfSeed, Tally } from "../run/fleet.ts";
 import { play } from "../run/play.ts";
 import { encodeRun } from "../run/run.ts";
-import type { Bug, Subject } from "../subject.ts";
+import type { Bug, Settings, Subject } from "../subject.ts";
 import { examine } from "./exam.ts";
 
 /** The runs of seeds 1 to `seeds` must keep the invariants, and with `needsMarks` reach every mark. */
@@ -11,10 +11,11 @@ export function seedsProblem(
   subject: Subject,
   seeds: number,
   needsMarks: boolean,
+  given: Settings = {},
 ): string | undefined {
   const tally = new Tally();
   for (let seed = 1; seed <= seeds; seed++) {
-    const run = runOfSeed(subject, seed, { given: {} });
+    const run = runOfSeed(subject, seed, { given });
     const outcome = play(subject, run, { freeze: seed % 4 === 0 });
     tally.add(outcome);
     const { finding } = outcome;

@@ -28,6 +28,10 @@ export class SimulationView implements RunView {
     return this.simulation?.now ?? 0;
   }
 
+  isRestored(node: NodeId): boolean {
+    return this.simulation!.copies.isRestored(node);
+  }
+
   process(node: NodeId): Process<Vocabulary> | undefined {
     return this.simulation?.process(node);
   }

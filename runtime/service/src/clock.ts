@@ -1,5 +1,7 @@
 /** The clock of gateways. Tests and the simulator supply their own. */
 
+import { ValueLost } from "@quorate/consensus";
+
 export interface Clock {
   /** Milliseconds, monotonic. */
   now(): number;
@@ -37,7 +39,8 @@ export function guardedClock(fail: (error: unknown) => void): Clock {
     try {
       task();
     } catch (error) {
-      fail(error);
+      // The replica fetches the state again. After a restart of the service it would not know of the damage.
+      if (!(error instanceof ValueLost)) fail(error);
     }
   };
   return {

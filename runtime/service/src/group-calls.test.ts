@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { ReplicaResponse } from "@quorate/consensus";
+import { type ReplicaResponse, ValueLost } from "@quorate/consensus";
 
 import { FakeClock } from "./conformance/fake-clock.ts";
 import { type CallableGroup, GroupCalls, type GroupCallsOptions } from "./group-calls.ts";
@@ -93,6 +93,16 @@ test("a reply that throws is called again with a simpler outcome", () => {
   asked[0]!({ type: "executed", result: "a" });
   assert.deepEqual(seen, ["done", "unknown"]);
   assert.equal(errors.length, 1);
+});
+
+test("a reply that has lost a value ends as at a node that stops", () => {
+  const { asked, calls, errors, outcomes } = setUp();
+  calls.read("local", (outcome) => {
+    if (outcome.type === "done") throw new ValueLost("damaged");
+    outcomes.push(outcome);
+  });
+  asked[0]!({ type: "readable", index: 1 });
+  assert.deepEqual([outcomes, errors], [[{ type: "unknown", reason: "stopped" }], []]);
 });
 
 test("slow operations have the same deadline", async () => {

@@ -7,7 +7,7 @@
  * execute it twice.
  */
 
-import type { ReplicaResponse } from "@quorate/consensus";
+import { type ReplicaResponse, ValueLost } from "@quorate/consensus";
 import type { Group, ReadLevel } from "@quorate/host";
 
 import { type Clock, systemClock } from "./clock.ts";
@@ -87,10 +87,12 @@ class Call<Result> implements PendingCall {
     try {
       reply(outcome);
     } catch (error) {
-      this.onError(error);
+      // A member that has lost a value stops to serve, and others can answer.
+      const isLost = error instanceof ValueLost && outcome.type === "done";
+      if (!isLost) this.onError(error);
       if (outcome === FAILED) return;
       this.reply = reply;
-      this.end(FAILED);
+      this.end(isLost ? STOPPED : FAILED);
     }
   }
 

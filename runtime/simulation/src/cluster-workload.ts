@@ -108,9 +108,9 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
-    // Such a state is not served, and may contain a part of a command.
-    const damage = host.machine.values?.damage ?? "";
-    if (node === this.victim && (damage !== "" || fault.startsWith(INCOMPLETE))) return undefined;
+    // Such a state is not served, and may contain a part of a command. An older copy of a log refers to deleted values.
+    const hasLost = (host.machine.values?.damage ?? "") !== "" || fault.startsWith(INCOMPLETE);
+    if (hasLost && (node === this.victim || this.view.isRestored(node))) return undefined;
     this.service.stepped?.(host);
     // The replica would hide the difference by fetching a snapshot.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };

@@ -15,6 +15,7 @@ import {
 import { ForwardingContext } from "@quorate/lab";
 import type { Turn } from "@quorate/net";
 
+import { guarded } from "./errors.ts";
 import type { GroupVocabulary, NodeVocabulary } from "./vocabulary.ts";
 
 type Response = ReplicaResponse<unknown>;
@@ -84,7 +85,7 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
   override replyEagerly(id: RequestId, response: Response): void {
     const onResponse = this.asked.get(id);
     this.asked.delete(id);
-    onResponse?.(response);
+    guarded(() => onResponse?.(response));
   }
 
   override output(output: ReplicaOutput): void {

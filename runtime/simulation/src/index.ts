@@ -1,4 +1,4 @@
-export { rethrow } from "./service-node.ts";
+export { rethrow } from "./errors.ts";
 export type {
   GatewayHost,
   Guarantee,

@@ -16,6 +16,7 @@ import { Group } from "@quorate/host";
 import type { Context, NodeId, Position, Process, Random, RequestId } from "@quorate/kernel";
 import { Turn } from "@quorate/net";
 
+import { guarded, rethrow } from "./errors.ts";
 import { GroupDriver } from "./group-driver.ts";
 import { NodeClock } from "./node-clock.ts";
 import type { AnyMachine, GatewayHost, Link, LinkHandler } from "./service.ts";
@@ -81,7 +82,9 @@ export class ServiceNode implements Process<NodeVocabulary> {
     const { connections } = this;
     const { connection } = packet;
     if (packet.type === "data") {
-      for (const message of packet.messages) connections.get(connection)?.onMessage(message);
+      for (const message of packet.messages) {
+        guarded(() => connections.get(connection)?.onMessage(message));
+      }
     } else if (packet.type === "open") this.open(ctx, connection);
     else {
       const handler = connections.get(connection);
@@ -121,9 +124,4 @@ export class ServiceNode implements Process<NodeVocabulary> {
     });
     if (!link.isClosed) this.connections.set(connection, handler);
   }
-}
-
-/** For `onError` of a gateway: an error that production would only log ends the run as a violation. */
-export function rethrow(error: unknown): never {
-  throw error;
 }

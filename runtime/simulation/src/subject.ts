@@ -96,7 +96,8 @@ function openCluster(
     batchBytes: settings["batchBytes"]!,
     keepBytes: KEEP_BYTES,
   };
-  const lost = (nodes.length - 1) >> 1;
+  // The node with damaged values counts as one, since it may have had the only state with the latest entries.
+  const lost = Math.max(0, ((nodes.length - 1) >> 1) - Math.sign(settings["damagePermille"]!));
   let workload: ClusterWorkload;
   let starts = 0;
   return {

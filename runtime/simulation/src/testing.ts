@@ -34,3 +34,11 @@ export function testService(
     });
   }
 }
+
+/** For a service with large values: it keeps its guarantees while some are damaged on one node. */
+export function testDamagedValues(subject: Subject, usual: number): void {
+  const seeds = Number(process.env["QUORATE_SEEDS"] ?? usual);
+  void test(`${subject.name} keeps its guarantees in ${seeds} runs with damaged values`, () => {
+    assert.equal(seedsProblem(subject, seeds, false, { damagePermille: 50 }), undefined);
+  });
+}

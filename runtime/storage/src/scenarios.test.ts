@@ -64,6 +64,43 @@ test("state-and-index-in-one-checkpoint: after a crash the state is from before 
   assert.ok(checkpoints > 0 && checkpoints < whole.operations, `${checkpoints} checkpoints`);
 });
 
+test("values-before-checkpoint: a checkpoint is reported complete only when no crash can undo it", async () => {
+  let completions = 0;
+  for (let at = 0, outcome = "crashed"; outcome === "crashed"; at++) {
+    const [disk, model] = [new SimulatedDisk(seededRandom(at)), new Model()];
+    const before = completions;
+    outcome = await crashAt(disk, at, async () => {
+      const { wal } = await open(disk, model);
+      model.append(wal, 0, 300);
+      const completed = (): void => void completions++;
+      wal.checkpoint(0, Object.assign([...model.checkpoint(0, false)], { completed }));
+      await turns(60);
+      await wal.close();
+    });
+    if (completions > before) assert.equal(files(disk.restart(true), ".ckpt").length, 1);
+  }
+  assert.ok(completions > 1);
+});
+
+test("zeros-before-large-batches: segments for large batches are not filled first, and recover as others do", async () => {
+  const fills = async (recordBytes: number): Promise<number> => {
+    const [disk, model] = [new SimulatedDisk(), new Model()];
+    const { wal } = await open(disk, model, { segmentBytes: 3 << 20 });
+    let writes = 0;
+    disk.fault = ({ type }): DiskFault => void (type === "write" && writes++);
+    while (wal.statistics.segmentsCreated === 0) {
+      model.append(wal, 0, recordBytes);
+      await settle(wal);
+    }
+    const again = await open(disk.restart(true), model);
+    model.accept(again.recovered);
+    await again.wal.close();
+    return writes;
+  };
+  // Writes of 1 MiB of zeros or of the last byte, and one of the header.
+  assert.deepEqual([await fills(30_000), await fills(100_000)], [4, 2]);
+});
+
 test("failed-sync-is-final: after a failed sync nothing is acknowledged, even if later syncs would succeed", async () => {
   for (const type of ["writeDurably", "sync"] as const) {
     const disk = new SimulatedDisk(seededRandom(3));

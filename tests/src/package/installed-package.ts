@@ -15,13 +15,15 @@ export const COMMAND_MS = 120_000;
 export class InstalledPackage {
   readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-package-"));
 
-  /** Makes the package from the current build and installs it without the network. */
+  /** Makes the package from the current build and installs it without the network, so without `lmdb`. */
   async install(): Promise<void> {
     const packer = path.join(ROOT, "tools/pack.mjs");
     const packed = await run("node", [packer, this.directory], "", COMMAND_MS);
     assert.equal(packed.status, 0, packed.stderr);
     this.write("package.json", "{}");
-    await this.succeeds(`npm install --no-audit --no-fund --offline ./${packed.stdout.trim()}`);
+    await this.succeeds(
+      `npm install --no-audit --no-fund --offline --omit=optional ./${packed.stdout.trim()}`,
+    );
   }
 
   /** Runs a shell command in the folder, and returns its output. Fails unless its status is 0. */

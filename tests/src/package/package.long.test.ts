@@ -66,6 +66,39 @@ test("the watchdog ends the command of a killed lock holder", async (t) => {
   assert.equal(stdout, "ended\n");
 });
 
+test("large values are on disk where lmdb is installed, and in memory where it is not", async (t) => {
+  const file = path.join(installed.directory, "node_modules/quorate/package.json");
+  const { optionalDependencies } = JSON.parse(fs.readFileSync(file, "utf8"));
+  assert.deepEqual(Object.keys(optionalDependencies), ["lmdb"]);
+  const flags =
+    "--name n1 --data-dir large --port-base 0 --services etcd --checkpoint-bytes 1048576";
+  const serve = () => {
+    const node = installed.start(`npx quorate serve ${flags}`);
+    t.after(() => node.kill());
+    return node;
+  };
+  installed.write(
+    "large.mjs",
+    `import { connect } from "quorate";
+    const q = connect(process.argv[2]);
+    for (let i = 0; i < 20; i++) await q.put(\`key \${i}\`, "x".repeat(500_000));
+    await q.close();`,
+  );
+  const fill = async () => {
+    const node = serve();
+    const [, address] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
+    await installed.succeeds(`node large.mjs ${address}`);
+    await node.terminate();
+    return node.lines.join("\n");
+  };
+  assert.match(await fill(), /large values stay in memory, since the package lmdb cannot be/);
+
+  const link = path.join(installed.directory, "node_modules/lmdb");
+  fs.symlinkSync(path.join(ROOT, "node_modules/lmdb"), link);
+  assert.doesNotMatch(await fill().finally(() => fs.rmSync(link)), /lmdb/);
+  await serve().prints(/the values in \S+ cannot be read, since the package lmdb/, COMMAND_MS);
+});
+
 test("the package requires drivers with the functions that transactions use", () => {
   const file = path.join(installed.directory, "node_modules/quorate/package.json");
   const { pg, mysql2 } = JSON.parse(fs.readFileSync(file, "utf8")).peerDependencies;

@@ -130,6 +130,7 @@ export class Session {
       after: () => () => {},
       settle: () => {},
       wantsHistory: false,
+      isRestored: () => false,
       process: () => undefined,
       request: () => {},
       mark: () => {},

@@ -80,7 +80,8 @@ export class Database {
       // The cause is the rejection of a second promise, which must be handled.
       const { commitError } = error as { commitError?: Promise<unknown> };
       const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
-      if (freeBytes(path) >= FULL_BYTES) throw diskError("write", path, cause);
+      if (isDamage(cause)) setAside(path);
+      if (freeBytes(dirname(path)) >= FULL_BYTES) throw diskError("write", path, cause);
       throw new StorageError({ code: "diskFull", operation: "write", path });
     }
   }
@@ -108,10 +109,16 @@ export class Database {
   }
 }
 
-/** Whether LMDB has found bytes that it did not write: MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_VERSION_MISMATCH or MDB_INVALID. */
+/** Whether LMDB has found bytes that it did not write: MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_VERSION_MISMATCH, MDB_INVALID, or MDB_BAD_TXN after one of them. */
 export function isDamage(error: unknown): boolean {
   const code = error instanceof Error && "code" in error ? error.code : undefined;
-  return [-30_797, -30_796, -30_794, -30_793].some((each) => each === code);
+  return [-30_797, -30_796, -30_794, -30_793, -30_782].some((each) => each === code);
+}
+
+/** The values of a damaged database are missing in the next run. It is deleted at a start at which no state has its name. */
+export function setAside(path: string): void {
+  fs.renameSync(path, `${path}-damaged`);
+  fs.rmSync(path + LOCK_SUFFIX);
 }
 
 export function freeBytes(path: string): number {

@@ -64,6 +64,20 @@ for (const [damage, apply] of Object.entries(DAMAGES)) {
   });
 }
 
+test("a file that cannot be written because of damage is missing in the next run", async (t) => {
+  const { dataDir, name, mdb } = await stored(t);
+  const failures: unknown[] = [];
+  const disk = directory(t, dataDir, { onFailure: (error) => void failures.push(error) });
+  const file = disk.open(name);
+  fs.writeFileSync(mdb, fs.readFileSync(mdb).fill(0, 8192), { flag: "r+" });
+  file.write(101, value(101));
+  await until(() => file.sync(101) || failures.length > 0);
+  assert.match(String(failures), /cannot write .*MDB_/);
+  await disk.close();
+  assert.equal(directory(t, dataDir).open(name).lastRef, 0);
+  assert.ok(fs.existsSync(`${mdb}-damaged`));
+});
+
 test("the space of deleted values is used again, and defragment returns it while values are written", async (t) => {
   const { dataDir, name } = await stored(t);
   const disk = directory(t, dataDir);

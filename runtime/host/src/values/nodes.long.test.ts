@@ -4,8 +4,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { test, type TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
+import { test } from "node:test";
 import { Worker } from "node:worker_threads";
 
 import { Shelf } from "@quorate/consensus/conformance";
@@ -17,59 +16,14 @@ import { Node } from "../node.ts";
 import { Channel } from "../thread/channel.ts";
 import {
   addShelf,
+  assertWrites,
+  databases,
   KEYS,
-  lastWrite,
-  type ShelfNode,
-  shelfNode,
+  started,
+  VALUE_BYTES,
   write,
 } from "./shelf-node.fixture.ts";
 import type { ShelfMethods } from "./shelf-thread.fixture.ts";
-
-/** The pages of a value of 50,000 bytes. */
-const VALUE_BYTES = 13 * 4096;
-
-async function started(t: TestContext, ...parameters: Parameters<typeof shelfNode>) {
-  const member = shelfNode(...parameters);
-  atEnd(t, () => member.node.stop({ graceMs: 0 }));
-  return { ...member, address: await member.node.start() };
-}
-
-function databases(dataDir: string): readonly string[] {
-  const directory = path.join(dataDir, "values");
-  const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
-  return names.filter((name) => name.endsWith(".mdb")).map((name) => path.join(directory, name));
-}
-
-/** The shelf has the last writes up to `last`. */
-async function assertWrites({ group, shelf }: ShelfNode, last: number, keys: number = KEYS) {
-  await group.read("linearizable");
-  for (let n = last; n >= 0 && n > last - keys; n--) {
-    assert.deepEqual(shelf.get(n % keys), write(n, keys));
-  }
-}
-
-test("a process that is killed at any step between log, values and checkpoint loses and leaks nothing", async (t) => {
-  const dataDir = temporaryDirectory(t);
-  const program = fileURLToPath(new URL("killed.fixture.js", import.meta.url));
-  let [step, acknowledged] = [0, -1];
-  for (let isKilled = true; isKilled;) {
-    const run = spawnSync(process.execPath, [program, dataDir, `${++step}`], { encoding: "utf8" });
-    isKilled = run.signal === "SIGKILL";
-    assert.ok(isKilled || run.status === 0, run.stderr);
-    acknowledged = Math.max(acknowledged, ...(run.stdout.match(/\d+/g) ?? []).map(Number));
-    const member = await started(t, dataDir);
-    await member.group.read("linearizable");
-    const last = lastWrite(member.shelf);
-    assert.ok(last >= acknowledged, `step ${step}`);
-    await assertWrites(member, last);
-    await member.group.defragment();
-    const { usedBytes } = member.shelf.values.sizes();
-    assert.equal(Math.floor(usedBytes / VALUE_BYTES), Math.min(last + 1, KEYS), `step ${step}`);
-    assert.equal(databases(dataDir).length, 1);
-    await member.node.stop();
-  }
-  assert.ok(step > 20, `only ${step} steps`);
-});
 
 test("a member gets values from the others when it has fallen behind, and when one of its own is damaged", async (t) => {
   const [directory, names, keys] = [temporaryDirectory(t), ["n1", "n2", "n3"], 200];
@@ -84,7 +38,9 @@ test("a member gets values from the others when it has fallen behind, and when o
   };
   const { group, node } = await start(0);
   await start(1);
-  for (let n = 0; n < keys; n++) await group.execute(write(n, keys));
+  for (let n = 0; n < keys; n += 5) {
+    await Promise.all([0, 1, 2, 3, 4].map((i) => group.execute(write(n + i, keys))));
+  }
   assert.ok(node.metrics.log!.checkpoints > 1);
   assert.ok(node.metrics.log!.checkpointBytes < (keys * VALUE_BYTES) / 2);
 

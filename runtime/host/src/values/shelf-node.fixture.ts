@@ -1,6 +1,13 @@
 /** A node with a {@link Shelf}, and values for it that tell which write they are of. */
 
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import type { TestContext } from "node:test";
+
 import { Shelf } from "@quorate/consensus/conformance";
+import type { Address } from "@quorate/net";
+import { atEnd } from "@quorate/testkit/cleanup";
 
 import type { Group } from "../group.ts";
 import { Node } from "../node.ts";
@@ -52,4 +59,34 @@ export function write(n: number, keys: number = KEYS, length: number = 50_000): 
 export function lastWrite(shelf: Shelf): number {
   const values = Array.from({ length: KEYS }, (_, key) => shelf.get(key));
   return Math.max(...values.map((value) => (value ? Buffer.from(value).readUInt32LE(1) : -1)));
+}
+
+/** The pages of a value of 50,000 bytes. */
+export const VALUE_BYTES: number = 13 * 4096;
+
+export async function started(
+  t: TestContext,
+  ...parameters: Parameters<typeof shelfNode>
+): Promise<ShelfNode & { readonly address: Address }> {
+  const member = shelfNode(...parameters);
+  atEnd(t, () => member.node.stop({ graceMs: 0 }));
+  return { ...member, address: await member.node.start() };
+}
+
+export function databases(dataDir: string): readonly string[] {
+  const directory = path.join(dataDir, "values");
+  const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
+  return names.filter((name) => name.endsWith(".mdb")).map((name) => path.join(directory, name));
+}
+
+/** The shelf has the last writes up to `last`. */
+export async function assertWrites(
+  { group, shelf }: ShelfNode,
+  last: number,
+  keys: number = KEYS,
+): Promise<void> {
+  await group.read("linearizable");
+  for (let n = last; n >= 0 && n > last - keys; n--) {
+    assert.deepEqual(shelf.get(n % keys), write(n, keys));
+  }
 }

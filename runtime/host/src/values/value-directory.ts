@@ -12,7 +12,7 @@ import type { Logger } from "@quorate/net/logging";
 import { diskError, loadLmdb, syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "../errors.ts";
-import { Database, isDamage, LOCK_SUFFIX } from "./database.ts";
+import { Database, isDamage, LOCK_SUFFIX, setAside } from "./database.ts";
 import { type FileOptions, LmdbFile } from "./lmdb-file.ts";
 
 export interface ValueDirectoryOptions {
@@ -65,10 +65,8 @@ export class ValueDirectory implements ValueDisk {
     } catch (error) {
       void database?.close();
       if (!isDamage(error)) throw diskError("open", path, error);
-      // Its values are missing then. It is deleted at a start at which no state has this name.
       this.options.logger?.warn({ err: error }, `${path} is damaged`);
-      fs.renameSync(path, `${path}-damaged`);
-      fs.rmSync(path + LOCK_SUFFIX);
+      setAside(path);
       return this.add(name, undefined);
     }
   }

@@ -1,5 +1,6 @@
-import { testService } from "@quorate/simulation/testing";
+import { testDamagedValues, testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
 testService(subject, 12, { "compaction-overtakes-watchers": 24, "leases-age-without-leader": 239 });
+testDamagedValues(subject, 12);
