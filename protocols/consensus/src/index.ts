@@ -52,6 +52,7 @@ export type {
   Applied,
   SnapshotSink,
   SnapshotSource,
+  Preview,
   StateMachine,
 } from "./replica/state-machine.ts";
 export { replicaMessageCodec, replicaRecordCodec, replicaPlaceholder } from "./replica/wire.ts";

@@ -13,6 +13,7 @@ import type { Values } from "../values/values.ts";
 import { type Batch, type Item, OPEN_SESSION, readBatch, WITHDRAWN } from "./batch.ts";
 import { type ClusterSettings, laterVersionText, readSettingsEntry } from "./cluster-settings.ts";
 import type { Digests } from "./digests.ts";
+import { Lookahead, type OnOutcome } from "./lookahead.ts";
 import type { Outcome, Seal } from "./messages.ts";
 import { outcomeCodec, ReplicatedState, StateSink, StateSource } from "./replicated-state.ts";
 import { type Admission, Sessions } from "./sessions.ts";
@@ -27,9 +28,6 @@ export interface Executed<R> {
   readonly batch: Batch;
   readonly admission: Admission<Outcome<R>>["type"];
 }
-
-/** Receives the outcome of the command at `offset` of a batch, before the next command is applied. */
-export type OnOutcome<R> = (batch: Batch, offset: number, outcome: Outcome<R>) => void;
 
 /** Why no entry is applied. `halted`: this release cannot. `discarded`: the state is wrong, until a snapshot replaces it. */
 export interface Stop {
@@ -47,6 +45,8 @@ interface Running<R> {
   readonly outcomes: Outcome<R>[];
   /** Of the next command, once that has begun. */
   slices: Slices<R> | undefined;
+  /** Behind that command. */
+  lookahead?: Lookahead<R> | undefined;
 }
 
 export class Execution<R> {
@@ -166,7 +166,10 @@ export class Execution<R> {
     return this.stop === undefined ? this.committed[this.done] : undefined;
   }
 
-  /** Applies {@link next}, or a slice of it, or halts before it. Returns the batch in a finished entry, if there is one. */
+  /**
+   * Applies {@link next}, or a slice of it, or halts before it. Returns the batch in a finished entry, if there is one.
+   * @param onOutcome - Called before the next command is applied.
+   */
   applyNext(onOutcome?: OnOutcome<R>): Executed<R> | undefined {
     if (this.running !== undefined) return this.execute(this.running, onOutcome);
     const entry = this.committed[this.done]!;
@@ -222,14 +225,26 @@ export class Execution<R> {
     while (this.next !== undefined) this.applyNext();
   }
 
-  private admit({ client, epoch, sequence, timeMs }: Batch): Executed<R>["admission"] {
-    const { nodes } = this.state;
-    this.state.timeMs = Math.max(this.state.timeMs, timeMs);
-    // Only the first batch of an epoch opens its session (replica-S2); later ones wait for it.
-    const isNew = epoch > nodes.epochOf(client);
-    if (isNew && sequence > 1) return "early";
-    if (isNew) nodes.open(client, epoch);
-    return nodes.admit(client, epoch, sequence).type;
+  /** Reports the outcomes that are certain although they follow an unfinished command, for about `bytes` of further entries. */
+  lookAhead(bytes: number, onOutcome: OnOutcome<R>): void {
+    const { running, machine, applied } = this;
+    if (running === undefined || machine.preview === undefined || this.stop !== undefined) return;
+    if (running.lookahead === undefined) {
+      const nodes = this.state.nodes.withoutResults();
+      running.lookahead = new Lookahead(machine.preview(), nodes, applied);
+      running.lookahead.onBatch(running.batch, running.outcomes.length, onOutcome);
+    }
+    const { lookahead } = running;
+    for (let left = bytes; left > 0 && lookahead.index < this.lastCommitted;) {
+      const entry = this.committed[this.done + lookahead.index - applied]!;
+      left -= entry.data.length + 1;
+      lookahead.onEntry(entry, onOutcome);
+    }
+  }
+
+  private admit(batch: Batch): Executed<R>["admission"] {
+    this.state.timeMs = Math.max(this.state.timeMs, batch.timeMs);
+    return this.state.nodes.admitBatch(batch);
   }
 
   /** Applies the rest of a batch, unless a command pauses. */
@@ -250,6 +265,7 @@ export class Execution<R> {
         return undefined;
       }
       const outcome = begun instanceof Slices ? this.record(item, Slices.finish(begun)) : begun;
+      running.lookahead = undefined;
       outcomes.push(outcome);
       onOutcome?.(batch, offset, outcome);
     }
@@ -348,9 +364,13 @@ export class Execution<R> {
     return new StateSink(new ReplicatedState(this.sessions, this.supported), machine, this.outcome);
   }
 
-  /** Replaces the current state by a complete one, after the entry at `index`. Later entries stay queued. */
+  /**
+   * Replaces the current state by a complete one, after the entry at `index`. An unfinished command is abandoned with the
+   * old state. Later entries stay queued.
+   */
   install(index: Index, { state, machine }: StateSink<R>): void {
     if (this.machine.values?.file !== undefined) this.replaced.push(this.machine.values);
+    this.running = undefined;
     this.machine.install(machine);
     invariant(this.machine.values === machine.values, "a state is installed with its values");
     this.state = state;

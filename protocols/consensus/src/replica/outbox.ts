@@ -15,6 +15,8 @@ export interface OwnBatch {
   readonly sequence: number;
   readonly data: Uint8Array;
   readonly ids: readonly RequestId[];
+  /** As `ids`, with undefined for requests that are answered. */
+  readonly waiting: (RequestId | undefined)[];
 }
 
 export class Outbox {
@@ -65,7 +67,7 @@ export class Outbox {
     const sequence = ++this.sequence;
     const { epoch, timeMs, items, ids, applied: acknowledged } = this;
     const data = encode(batchCodec, { client, epoch, sequence, acknowledged, timeMs, items });
-    this.batches.set(sequence, { sequence, data, ids });
+    this.batches.set(sequence, { sequence, data, ids, waiting: ids.slice() });
     this.bytes += data.length - this.itemBytes;
     this.items = [];
     this.ids = [];
@@ -130,14 +132,18 @@ export class Outbox {
     ctx.sendEagerly(leader, { type: "forwarded", epoch, round: ++this.round, sequence });
   }
 
-  /** The request behind the command at `offset` of a batch, if that is an unsettled one of this node. */
-  requestOf(
+  /** The request behind the command at `offset` of a batch, if that is one of this node. It is returned only once. */
+  takeRequest(
     self: string,
     { client, epoch, sequence }: Batch,
     offset: number,
   ): RequestId | undefined {
     if (client !== self || epoch !== this.epoch) return undefined;
-    return this.batches.get(sequence)?.ids[offset];
+    const waiting = this.batches.get(sequence)?.waiting;
+    if (waiting === undefined) return undefined;
+    const id = waiting[offset];
+    waiting[offset] = undefined;
+    return id;
   }
 
   /** The outcomes of a batch are known. Returns the batch on the first call. */
@@ -156,7 +162,8 @@ export class Outbox {
   /** Removes all commands, and returns their requests. */
   clear(client: string): readonly RequestId[] {
     this.close(client);
-    return this.unsettled().flatMap(({ sequence }) => this.settle(sequence)!.ids);
+    const ids = this.unsettled().flatMap(({ sequence }) => this.settle(sequence)!.waiting);
+    return ids.filter((id) => id !== undefined);
   }
 
   /** The batches that are not settled, in order. */
@@ -183,7 +190,7 @@ export class Outbox {
     });
     const data = encode(batchCodec, { ...content, items });
     this.bytes += data.length - batch.data.length;
-    const replaced = { sequence, ids, data };
+    const replaced = { ...batch, data };
     this.batches.set(sequence, replaced);
     return replaced;
   }

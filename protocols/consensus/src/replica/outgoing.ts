@@ -22,10 +22,10 @@ export interface OpenedSnapshot {
   readonly source: SnapshotSource;
 }
 
-/** The values of the running state, which has applied the log up to `index`. */
+/** The values of the running state, if it has any, which has applied the log up to `index`. */
 export interface RunningValues {
   readonly index: Index;
-  readonly reader: ValueReader;
+  readonly reader: ValueReader | undefined;
 }
 
 /** The parts of a replica that a snapshot describes. */
@@ -39,9 +39,14 @@ export function beginningOf<L extends LogVocabulary, R>(
   original: Original<L, R>,
 ): OpenedSnapshot | RunningValues {
   const { applied: index, machine } = original.execution;
-  if (machine.values === undefined || machine.values.lastRef === 0)
-    return openSnapshot(original, 0);
-  return { index, reader: new ValueReader(machine.values, machine.values.live) };
+  const { values } = machine;
+  if ((values?.lastRef ?? 0) === 0 && canOpen(original)) return openSnapshot(original, 0);
+  return { index, reader: values && new ValueReader(values, values.live) };
+}
+
+/** A snapshot has whole entries (replica-S19), and none from before the current generation of its log (virtual-log-G7). */
+export function canOpen<L extends LogVocabulary, R>({ log, execution }: Original<L, R>): boolean {
+  return !execution.isUnfinished && execution.applied >= (log.start ?? 0);
 }
 
 /** Opens the state without the values up to `omitted`. */
@@ -93,6 +98,10 @@ export class Outgoing {
     }
   }
 
+  get isOpen(): boolean {
+    return this.snapshot !== undefined;
+  }
+
   /** The first piece that the receiver has not stored. */
   get first(): Piece | undefined {
     return this.pieces[0];
@@ -135,7 +144,7 @@ export class Outgoing {
 
   private readPiece(): void {
     const { length: offset, snapshot } = this;
-    const data = (snapshot?.source ?? this.reader!).next();
+    const data = (snapshot?.source ?? this.reader)?.next();
     if (data !== undefined) {
       this.pieces.push({ offset, data, end: undefined });
       this.length += data.length;

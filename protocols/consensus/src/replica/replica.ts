@@ -47,7 +47,7 @@ import { Outbox } from "./outbox.ts";
 import { beginningOf } from "./outgoing.ts";
 import { Reads } from "./reads.ts";
 import type { StateSink } from "./replicated-state.ts";
-import { settleExecuted, settleRestored } from "./settlement.ts";
+import { answerer, settleExecuted, settleRestored } from "./settlement.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import type { StateMachine } from "./state-machine.ts";
@@ -422,19 +422,19 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private apply(ctx: Ctx<L, R>): void {
     const { execution } = this;
     const [before, wasUnfinished] = [this.applied, execution.isUnfinished];
+    const answer = answerer(ctx, this.outbox);
     let budget = this.config.applyBytes;
     for (let entry = execution.next; entry && budget > 0; entry = execution.next) {
       budget -= entry.data.length + 1;
       if (!execution.isUnfinished) this.compaction.checkpoints.logged(entry.data.length);
       const wasOpen = this.seal === undefined;
-      const executed = execution.applyNext((batch, offset, outcome) => {
-        const id = this.outbox.requestOf(ctx.self, batch, offset);
-        // Before the next command (replica-S13). Eagerly, because the entry is durable on a quorum.
-        if (id !== undefined) ctx.replyEagerly(id, outcome);
-      });
+      const executed = execution.applyNext(answer);
       if (executed !== undefined) settleExecuted(ctx, this.outbox, executed);
       if (wasOpen) this.endIfSealed(ctx);
-      if (execution.isUnfinished) return ctx.setTimer("apply", 0);
+      if (execution.isUnfinished) {
+        if (this.outbox.bytes > 0) execution.lookAhead(this.config.applyBytes, answer);
+        return ctx.setTimer("apply", 0);
+      }
     }
     if (!execution.checkValues() || (this.applied === before && !wasUnfinished)) return;
     if (execution.next !== undefined) ctx.setTimer("apply", 0);
@@ -452,9 +452,6 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   // Snapshots.
 
   protected sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
-    // A virtual log cannot describe a state before its current generation (virtual-log-G7).
-    while (this.applied < (this.log.start ?? 0) && this.execution.next) this.apply(ctx);
-    while (this.execution.isUnfinished) this.apply(ctx);
     this.sender.begin(ctx, this.epoch, to, requestedBy, beginningOf(this));
   }
 
@@ -476,7 +473,6 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   protected onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
-    while (this.execution.isUnfinished) this.apply(ctx);
     this.install(meta);
     // Its pieces are on disk twice until the next checkpoint.
     this.compaction.abandon();

@@ -18,6 +18,8 @@ import {
   type Writer,
 } from "@quorate/kernel";
 
+import type { Batch } from "./batch.ts";
+
 /** Maximum size of the results in a snapshot: all sessions are one record. */
 const MAX_RESULT_BYTES = 16 << 20;
 
@@ -75,6 +77,23 @@ export class Sessions<Result> {
     if (sequence === session.last + 1) return { type: "next" };
     if (sequence > session.last) return { type: "early" };
     return { type: "repeated", results: session.results.get(sequence) };
+  }
+
+  /** As {@link admit}, for a node. Only the first batch of an epoch opens its session (replica-S2); later ones wait for it. */
+  admitBatch({ client, epoch, sequence }: Batch): Admission<Result>["type"] {
+    const isNew = epoch > this.epochOf(client);
+    if (isNew && sequence > 1) return "early";
+    if (isNew) this.open(client, epoch);
+    return this.admit(client, epoch, sequence).type;
+  }
+
+  /** A copy that admits the same batches. */
+  withoutResults(): Sessions<never> {
+    const copy = new Sessions<never>(this.capacity);
+    for (const [name, session] of this.sessions) {
+      copy.sessions.set(name, { ...session, results: new Map() });
+    }
+    return copy;
   }
 
   /** The epoch of a session, or -1. */

@@ -1,13 +1,22 @@
-/** Removes batches from this node's outbox when their outcomes are known. */
+/** Answers requests and removes batches from this node's outbox when their outcomes are known. */
 
 import type { Context } from "@quorate/kernel";
 
 import type { LogVocabulary } from "../log/ordered-log.ts";
 import type { Executed, Execution } from "./execution.ts";
+import type { OnOutcome } from "./lookahead.ts";
 import type { Outcome, ReplicaVocabulary } from "./messages.ts";
 import type { Outbox } from "./outbox.ts";
 
 type Ctx<R> = Pick<Context<ReplicaVocabulary<LogVocabulary, R>>, "self" | "replyEagerly">;
+
+/** Answers the requests of this node. Eagerly, because their entries are durable on a quorum. */
+export function answerer<R>(ctx: Ctx<R>, outbox: Outbox): OnOutcome<R> {
+  return (batch, offset, outcome) => {
+    const id = outbox.takeRequest(ctx.self, batch, offset);
+    if (id !== undefined) ctx.replyEagerly(id, outcome);
+  };
+}
 
 /** The batch of a committed entry, of any node, was executed or skipped. */
 export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Executed<R>): void {
@@ -34,7 +43,8 @@ function answer<R>(
   sequence: number,
   outcomes: readonly Outcome<R>[],
 ): void {
-  const ids = outbox.settle(sequence)?.ids ?? [];
-  // Eagerly, because the entry is durable on a quorum.
-  ids.forEach((id, i) => ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" }));
+  for (const [i, id] of outbox.settle(sequence)?.waiting.entries() ?? []) {
+    // Eagerly, because the entry is durable on a quorum.
+    if (id !== undefined) ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" });
+  }
 }

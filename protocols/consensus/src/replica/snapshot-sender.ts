@@ -10,6 +10,7 @@ import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogVocabulary } from "../log/ordered-log.ts";
 import { MARK, type PartContext, type Piece, type ReplicaPeerMessage } from "./messages.ts";
 import {
+  canOpen,
   type OpenedSnapshot,
   openSnapshot,
   type Original,
@@ -30,8 +31,8 @@ export class SnapshotSender {
 
   /** The log after this entry is still needed by the receivers of snapshots. */
   get oldestIndex(): Index {
-    const own = [...this.transfers.values()].map(({ index, reader }) =>
-      reader ? Infinity : index,
+    const own = [...this.transfers.values()].map(({ index, isOpen }) =>
+      isOpen ? index : Infinity,
     );
     return Math.min(...own, this.delegation.oldestIndex);
   }
@@ -62,18 +63,18 @@ export class SnapshotSender {
 
   /** Follows the running state, from which some transfers send values. Returns the requests that report results to the log. */
   follow<L extends LogVocabulary, R>(ctx: PartContext, original: Original<L, R>): LogRequest[] {
-    const { applied, machine, stop, isUnfinished } = original.execution;
+    const { applied, machine, stop } = original.execution;
     const failed: LogRequest[] = [];
     for (const [to, transfer] of this.transfers) {
-      const { reader } = transfer;
-      if (reader !== undefined && (stop !== undefined || reader.values !== machine.values)) {
+      const { reader, isOpen } = transfer;
+      if (!isOpen && (stop !== undefined || reader?.values !== machine.values)) {
         transfer.failure ||= "the state here was given up";
       }
       if (transfer.failure !== "") failed.push(this.fail(ctx, to, transfer, transfer.failure));
-      else if (reader !== undefined) {
+      else if (!isOpen) {
         transfer.index = applied;
-        if (!transfer.isCaughtUp || isUnfinished || applied < (original.log.start ?? 0)) continue;
-        const pieces = transfer.open(openSnapshot(original, reader.lastRef));
+        if (!transfer.isCaughtUp || !canOpen(original)) continue;
+        const pieces = transfer.open(openSnapshot(original, reader?.lastRef ?? 0));
         for (const piece of pieces) this.send(ctx, to, transfer, piece);
       }
     }

@@ -60,8 +60,12 @@ export interface StateMachine<Result> {
   /**
    * Replaces {@link apply} for a replica, if a command can take long. Until its slices are done, the replica applies no other
    * command, serves no read and opens no snapshot. Code that reads the machine without a read must not show a part of it.
+   * After {@link install}, the remaining slices are never run.
    */
   applyInSlices?(command: Uint8Array, at: Applied): Result | Slices<Result>;
+
+  /** Lets commands that must not wait for slices, such as renewals of leases, be answered when they are committed. */
+  preview?(): Preview<Result>;
 
   /** Opens a consistent snapshot of the current state, without later commands. Several may be open at a time. */
   snapshot(): SnapshotSource;
@@ -77,6 +81,12 @@ export interface StateMachine<Result> {
    * Called about once a second, so its cost must not grow with the state.
    */
   digest(): number;
+}
+
+/** Receives an unfinished command, and then the commands that will be applied after it. It must not change the state. */
+export interface Preview<Result> {
+  /** The result that this command will have, if that is certain already. */
+  next(command: Uint8Array): Result | undefined;
 }
 
 /** Reads a snapshot in pieces of 1 byte to 1 MiB. Plain data. */

@@ -76,9 +76,11 @@ function unknown(url: string): HttpResponse {
   return json(200, { command, error: `Unknown command: ${command}` });
 }
 
-function snapshot(server: ZooKeeperServer, request: IncomingMessage): HttpResponse {
+async function snapshot(server: ZooKeeperServer, request: IncomingMessage): Promise<HttpResponse> {
   if (!isAdministrator(server, request)) return REFUSED;
   if (!server.isMember) return NO_MEMBER;
+  // oxlint-disable-next-line no-await-in-loop -- another large command may have begun
+  while (server.view.store.isUnfinished) if (!(await server.whenFinished())) return NO_MEMBER;
   const zxid = `0x${server.view.store.zxid.toString(16)}`;
   const body = server.snapshot(parametersOf(request).get("last_zxid") !== "false");
   return { status: 200, type: "application/octet-stream", body, headers: { last_zxid: zxid } };

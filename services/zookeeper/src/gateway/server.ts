@@ -99,7 +99,12 @@ export class ZooKeeperServer {
     return this.tree.quota.size();
   }
 
-  /** The tree in the format of ZooKeeper's snapshot files, by default with the last zxid at the end. */
+  /** Resolves when the command that is being applied in slices has ended, or to false if it takes too long. */
+  whenFinished(): Promise<boolean> {
+    return new Promise((resolve) => this.tree.synchronize(resolve, "local"));
+  }
+
+  /** The tree in the format of ZooKeeper's snapshot files, by default with the last zxid at the end. No command may be unfinished. */
   snapshot(hasZxid: boolean = true): AsyncIterable<Uint8Array> {
     return exportTree(this.tree.store, hasZxid);
   }

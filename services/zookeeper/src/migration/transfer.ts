@@ -26,11 +26,10 @@ const NOT_ACCEPTED =
 
 /**
  * The tree at the time of this call in the format of ZooKeeper's snapshot files, without ephemeral nodes. The caller
- * must begin to read it.
+ * must begin to read it. No command may be unfinished.
  * @param hasZxid - Whether the file ends with the last zxid.
  */
 export function exportTree(store: ZooKeeperStore, hasZxid: boolean): AsyncIterable<Uint8Array> {
-  store.finish();
   const { tree, values, zxid } = store;
   const [cut, hold] = [new TreeCut(tree), values.hold()];
   async function* pieces(): AsyncIterable<Uint8Array> {

@@ -92,8 +92,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   private readonly ended: { readonly id: number; readonly zxid: number }[] = [];
   /** By this replica, in any command. */
   private deletedEphemerals = 0;
-  /** The command that is being applied in slices, and the zxid before it. */
-  private unfinished: { readonly before: number; readonly slices: Slices<StoreResult> } | undefined;
+  /** The zxid before the command that is being applied in slices. */
+  private unfinishedAfter: number | undefined;
   /** Hash over all results: equal on replicas that have applied the same commands. */
   private history = 0;
   private quotas: Quotas = new Quotas(this.tree);
@@ -133,7 +133,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
       command[0] === REQUEST ? this.request(command, timeMs) : this.serve(command, timeMs);
     if (this.ended.length === 0) return this.conclude(before, result);
     const begun = Slices.begin(this.deleteEphemerals(before, result));
-    if (begun instanceof Slices) this.unfinished = { before, slices: begun };
+    if (begun instanceof Slices) this.unfinishedAfter = before;
     return begun;
   }
 
@@ -154,17 +154,12 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
 
   /** Whether the tree shows only a part of a command. Clients must not read it then. */
   get isUnfinished(): boolean {
-    return this.unfinished !== undefined;
+    return this.unfinishedAfter !== undefined;
   }
 
   /** The zxid of the last change that the tree shows completely. */
   get finishedZxid(): number {
-    return this.unfinished?.before ?? this.zxid;
-  }
-
-  /** Completes the command at once, for a reader that cannot wait. */
-  finish(): void {
-    Slices.finish(this.unfinished?.slices);
+    return this.unfinishedAfter ?? this.zxid;
   }
 
   /** Deletes the nodes of each session that the command has ended, with the zxid of that end. */
@@ -175,7 +170,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
         if (++this.deletedEphemerals % SLICE_NODES === 0) yield;
       }
     }
-    this.unfinished = undefined;
+    this.unfinishedAfter = undefined;
     return this.conclude(before, result);
   }
 
@@ -390,6 +385,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   install(snapshot: SnapshotSink): void {
     // All snapshots come from {@link receive}.
     const { state } = (snapshot as RowSnapshotSink<StoreReader>).rows;
+    this.unfinishedAfter = undefined;
     this.loading = state.loading;
     this.sessions = state.sessions;
     this.history = state.history;
