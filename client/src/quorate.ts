@@ -40,7 +40,7 @@ export interface ConnectOptions {
   readonly user?: string;
   /** At Chubby: the token that proves the client's name. */
   readonly password?: string;
-  /** Time for a call, with the attempts at other nodes. Default 10 s. */
+  /** Time for a call, with the attempts at other nodes. A large read from etcd goes on while its response arrives. Default 10 s. */
   readonly timeoutMs?: number;
 }
 

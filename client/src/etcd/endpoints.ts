@@ -106,6 +106,7 @@ export class Endpoints {
     ): Promise<Response> => {
       const { response, ...status } = await connection.unary(method, message, {
         timeoutMs: mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs,
+        isOfAnySize: method.path === METHODS.range.path,
         metadata,
         isBackground,
       });

@@ -28,6 +28,7 @@ export {
   type ValueOf,
 } from "./protobuf/fields.ts";
 export { fromJson, parseJson, toJson, type JsonNames } from "./protobuf/json.ts";
+export { JsonParts } from "./protobuf/json-parts.ts";
 export { message, type MessageOf } from "./protobuf/message.ts";
 export type { Fields, MessageCodec } from "./protobuf/fields.ts";
 export { Writer } from "./protobuf/writer.ts";

@@ -5,7 +5,7 @@ import net, { type AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { bytes, message, type MessageCodec, Status } from "../index.ts";
+import { bytes, message, type MessageCodec, type ServerCall, Status } from "../index.ts";
 import { GrpcServer } from "../server/server.ts";
 import { GrpcConnection, type GrpcMethod } from "./connection.ts";
 import { framed, MessageReader } from "./framing.ts";
@@ -141,4 +141,25 @@ test("a closed connection leaves no socket while its bytes cannot be sent", asyn
   // A write fails once the client's socket is gone.
   const socket = await accepted;
   for (; !socket.destroyed; await pause(5)) socket.write("x");
+});
+
+test("a call of any size outlasts its timeout while its response arrives, and ends when that stops", async (t) => {
+  const { server, connection } = await serve(t);
+  const calls: ServerCall[] = [];
+  server.unary("/demo.Loads/Parts", (call) => void calls.push(call));
+  const roundTrip = () => connection.unary(method("Echo"), ONE, { timeoutMs: 5000 });
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const options = { timeoutMs: 60_000, isOfAnySize: true };
+  const [whole, cut] = [0, 1].map(() => connection.unary(method("Parts"), ONE, options));
+  await roundTrip();
+  const encoded = load.toBytes(ONE);
+  for (const call of calls) call.beginMessage(encoded.length);
+  for (const byte of encoded) {
+    calls[0]!.sendPart(Uint8Array.of(byte));
+    await roundTrip();
+    t.mock.timers.tick(options.timeoutMs);
+  }
+  calls[0]!.finish(Status.ok);
+  assert.deepEqual((await whole)?.response, ONE);
+  assert.equal((await cut)?.code, Status.deadlineExceeded);
 });

@@ -44,6 +44,12 @@ export interface CallOptions {
   readonly isBackground?: boolean;
 }
 
+export interface UnaryOptions extends CallOptions {
+  readonly timeoutMs: number;
+  /** Whether the call gets that time again whenever a part of its response has arrived in it. Default false. */
+  readonly isOfAnySize?: boolean;
+}
+
 /** A call with any number of messages in both directions. */
 export interface GrpcStream<Request, Response> {
   readonly send: (message: Request) => void;
@@ -128,22 +134,26 @@ export class GrpcConnection {
   unary<Request, Response>(
     { path, request, response }: GrpcMethod<Request, Response>,
     message: Request,
-    { timeoutMs, metadata, ...options }: CallOptions & { readonly timeoutMs: number },
+    { timeoutMs, isOfAnySize = false, metadata, ...options }: UnaryOptions,
   ): Promise<CallStatus & { readonly response?: Response }> {
-    const timeout = { "grpc-timeout": `${Math.ceil(timeoutMs)}m` };
+    const timeout = isOfAnySize ? {} : { "grpc-timeout": `${Math.ceil(timeoutMs)}m` };
     const stream = this.begin(path, { ...options, metadata: { ...metadata, ...timeout } });
     if (stream === undefined) return Promise.resolve(UNSENT);
     let answer: Response | undefined;
     const reader = new MessageReader((bytes) => (answer = response.decode(bytes)));
-    stream.on("data", (chunk: Buffer) => reader.read(chunk));
+    let [isLate, isArriving] = [false, false];
+    stream.on("data", (chunk: Buffer) => {
+      isArriving = isOfAnySize;
+      reader.read(chunk);
+    });
     stream.end(framed(request.toBytes(message)));
-    let isLate = false;
-    const timer = setTimeout(() => {
-      isLate = true;
-      cancel(stream);
+    const timer = setInterval(() => {
+      isLate = !isArriving;
+      isArriving = false;
+      if (isLate) cancel(stream);
     }, timeoutMs);
     return statusOf(stream).then((status) => {
-      clearTimeout(timer);
+      clearInterval(timer);
       if (isLate) return LATE;
       if (status.code !== Status.ok) return status;
       return answer === undefined

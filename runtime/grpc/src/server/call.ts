@@ -58,6 +58,10 @@ export interface ServerCall {
   sendHeaders(): void;
   /** Sends a message, `bytes[start, end)`, which is copied before this returns. Ignored after the call has ended. */
   send(bytes: Uint8Array, start?: number, end?: number): void;
+  /** Begins a message of `length` bytes, which follow by {@link sendPart} before any other message. */
+  beginMessage(length: number): void;
+  /** Sends the next bytes of that message, which are copied. They must end between two fields, of any depth. */
+  sendPart(part: Uint8Array): void;
   /** Whether the client has many bytes of earlier responses to read on this connection. */
   readonly isBackedUp: boolean;
   /** Calls `respond`, now or once the client is not backed up any more. For large responses. */
@@ -178,6 +182,20 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     this.sendHeaders();
     this.host.sentBytes += end - start;
     this.owner.outbound.message(this, bytes, start, end);
+  }
+
+  beginMessage(length: number): void {
+    if (this.ended) return;
+    this.sendHeaders();
+    const prefix = Buffer.alloc(5);
+    prefix.writeUInt32BE(length, 1);
+    this.owner.outbound.bytes(this, prefix);
+  }
+
+  sendPart(part: Uint8Array): void {
+    if (this.ended) return;
+    this.host.sentBytes += part.length;
+    this.owner.outbound.bytes(this, Buffer.from(part));
   }
 
   get isBackedUp(): boolean {

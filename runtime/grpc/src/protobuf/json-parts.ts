@@ -1,0 +1,123 @@
+/** Converts one message to JSON in parts, so that neither form is ever in memory as a whole. */
+
+import { invariant } from "@quorate/kernel";
+
+import type { Field, MessageCodec } from "./fields.ts";
+import { codecOf, type JsonNames, toJson } from "./json.ts";
+
+const VARINT = 0;
+const DELIMITED = 2;
+
+/** A message of which only the beginning has been converted. */
+interface Open {
+  readonly codec: MessageCodec<object>;
+  /** Its end, counted from the start of the outermost message. */
+  readonly end: number;
+  /** The member that was written last. */
+  last: { readonly name: string; readonly isList: boolean } | undefined;
+}
+
+export class JsonParts {
+  private readonly names: JsonNames;
+  /** From the outermost to the innermost. */
+  private readonly open: Open[];
+  /** Length of the earlier parts. */
+  private offset = 0;
+
+  /** @param length - Of the whole message in bytes; more than 0. */
+  constructor(codec: MessageCodec<object>, length: number, names: JsonNames) {
+    this.names = names;
+    this.open = [{ codec, end: length, last: undefined }];
+  }
+
+  get isComplete(): boolean {
+    return this.open.length === 0;
+  }
+
+  /**
+   * Returns the text for the next part of the message. A part must end between two fields, of the message or of a nested
+   * one. The items of a list must follow each other, and no field may have a fixed width.
+   */
+  convert(part: Uint8Array): string {
+    let text = this.offset === 0 ? "{" : "";
+    for (let at = 0; at < part.length;) {
+      const message = this.open.at(-1)!;
+      const limit = Math.min(part.length, message.end - this.offset);
+      const { tag, content, end } = fieldAt(part, at);
+      if (end > limit) {
+        text += this.enter(message, tag >>> 3, this.offset + end);
+        at = content;
+        continue;
+      }
+      const start = at;
+      at = endOfRun(part, end, limit, tag);
+      text += this.members(message, part.subarray(start, at));
+      while (this.open.at(-1)?.end === this.offset + at) {
+        text += this.open.pop()!.last?.isList === true ? "]}" : "}";
+      }
+    }
+    this.offset += part.length;
+    return text;
+  }
+
+  /** Converts complete fields with the same number. */
+  private members(message: Open, fields: Uint8Array): string {
+    const json = toJson(message.codec, message.codec.decode(fields), this.names);
+    return Object.entries(json)
+      .map(([name, value]) => {
+        const [text, isList] = [JSON.stringify(value), Array.isArray(value)];
+        return beginMember(message, name, isList) + (isList ? text.slice(1, -1) : text);
+      })
+      .join("");
+  }
+
+  /** Begins a nested message that continues in later parts. */
+  private enter(outer: Open, number: number, end: number): string {
+    const found = Object.entries<Field<unknown>>(outer.codec.fields)
+      .flatMap(([name, field]) => Object.entries(field.members ?? { [name]: field }))
+      .find(([, field]) => field.number === number);
+    invariant(found?.[1].codec !== undefined, "a part ends between two fields");
+    const [name, field] = found;
+    this.open.push({ codec: codecOf(field), end, last: undefined });
+    const isList = field.shape === "repeatedNested";
+    return `${beginMember(outer, this.names.nameOf(outer.codec.name, name), isList)}{`;
+  }
+}
+
+/** The text before a value, or before further items of a list. */
+function beginMember(message: Open, name: string, isList: boolean): string {
+  const { last } = message;
+  if (last?.name === name) return ",";
+  message.last = { name, isList };
+  const separator = last === undefined ? "" : last.isList ? "]," : ",";
+  return `${separator}"${name}":${isList ? "[" : ""}`;
+}
+
+/** The end of the fields with this tag from `start` on that are complete before `limit`. */
+function endOfRun(bytes: Uint8Array, start: number, limit: number, tag: number): number {
+  let at = start;
+  while (at < limit) {
+    const next = fieldAt(bytes, at);
+    if (next.tag !== tag || next.end > limit) break;
+    at = next.end;
+  }
+  return at;
+}
+
+/** The tag of a field, and the positions of its content and its end. */
+function fieldAt(bytes: Uint8Array, start: number): { tag: number; content: number; end: number } {
+  let at = start;
+  const varint = (): number => {
+    let value = 0;
+    for (let weight = 1; ; weight *= 0x80) {
+      const byte = bytes[at++] ?? 0;
+      value += (byte & 0x7f) * weight;
+      if (byte < 0x80) return value;
+    }
+  };
+  const tag = varint();
+  const type = tag & 7;
+  invariant(type === VARINT || type === DELIMITED, "no field has a fixed width");
+  const length = varint();
+  return { tag, content: at, end: type === DELIMITED ? at + length : at };
+}
