@@ -3,16 +3,17 @@
  * for its replica. Each instance can end transactions that another one has prepared.
  */
 
+import { Slices } from "@quorate/consensus";
 import { GroupCalls, type Outcome } from "@quorate/service";
 import { type Group } from "@quorate/host";
 
 import { prepareCommand, settleCommand } from "../state/commands.ts";
-import { type Failure } from "../state/errors.ts";
 import { footprintOf } from "../state/prepared.ts";
-import { type RangeResult } from "../state/range.ts";
 import { type EtcdResult } from "../state/results.ts";
+import { listOf, Selection } from "../state/selection.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { type Binary, binaryOf, prefixEnd } from "../wire/binary.ts";
+import type { RangeRequest } from "../wire/kv.ts";
 import { readRange } from "../wire/kv-codecs.ts";
 
 /** Keys are text here, and UTF-8 in the store. */
@@ -76,21 +77,21 @@ export class AtomicKeyspace {
     while (performance.now() < endMs) {
       await this.refresh();
       if (this.store.accounts.enabled) return { refused: "its keys belong to users" };
-      if (!this.store.isLocked(request)) return this.valuesOf(this.store.range(request));
+      if (!this.store.isLocked(request)) return this.valuesOf(request);
       await new Promise((resolve) => setTimeout(resolve, LOCK_MS));
     }
     throw new Error("a key is locked by a prepared transaction");
   }
 
-  private valuesOf(result: RangeResult | Failure): Values {
+  private valuesOf(request: RangeRequest): Values {
+    const result = Slices.finish(Slices.begin(this.store.rangeInSteps(request)));
     if (result.type !== "range") return { refused: result.message };
     const { revision, kvs, more } = result;
-    const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-    if (more || bytes > READ_BYTES) {
+    if (more || (kvs instanceof Selection && kvs.byteLength > READ_BYTES)) {
       return { refused: `at most ${READ_KEYS} keys and ${READ_BYTES >> 20} MiB are read at once` };
     }
     const text = (key: Binary): string => Buffer.from(key, "latin1").toString("utf8");
-    return { revision, kvs: kvs.map(({ key, value }) => ({ key: text(key), value })) };
+    return { revision, kvs: listOf(kvs).map(({ key, value }) => ({ key: text(key), value })) };
   }
 
   /** @param attempt - Names the request to commit: what one has prepared, another neither prepares nor commits. */

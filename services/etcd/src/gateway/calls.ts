@@ -8,7 +8,6 @@ import { commandOf } from "../state/auth/guard.ts";
 import { TAG } from "../state/commands.ts";
 import { type Failure, FAILURES } from "../state/errors.ts";
 import { type EtcdResult } from "../state/results.ts";
-import { ResponseTooLarge } from "../wire/kv-responses.ts";
 import { type Callers, type Need } from "./auth/callers.ts";
 
 type Answer = readonly [StatusCode, string];
@@ -23,15 +22,6 @@ const REFUSED: Readonly<Record<Refusal, Answer>> = {
   stopped: [Status.unavailable, "etcdserver: server stopped"],
   unsupported: [Status.failedPrecondition, "etcdserver: not capable"],
 };
-export const TOO_LARGE: Answer = [
-  Status.resourceExhausted,
-  "etcdserver: response is too large, ask for less with a limit",
-];
-/** The client must see that the request was executed. */
-const EXECUTED_TOO_LARGE: Answer = [
-  Status.internal,
-  "etcdserver: the request was executed, but its response is too large",
-];
 const TIMEOUT: Answer = [Status.unavailable, "etcdserver: request timed out"];
 /** etcd's clients treat all of these as unknown outcomes. */
 const UNKNOWN: Readonly<Record<Extract<Outcome<never>, { type: "unknown" }>["reason"], Answer>> = {
@@ -85,7 +75,8 @@ export class Calls {
       if (outcome.type !== "done") return finish(call, outcome);
       const { result } = outcome;
       const again = (ms: number): void => this.execute(call, command, onResult, ms, onLate);
-      if (result.type !== "error") return answer(call, () => onResult(result), EXECUTED_TOO_LARGE);
+      if (result.type !== "error") return onResult(result);
+      if (result.message === FAILURES.resultLost.message) return fail(call, result);
       if (result.message === FAILURES.locked.message) {
         return afterLock(call, waitedMs, again);
       }
@@ -116,7 +107,7 @@ export class Calls {
 
   /** Answers a read from the current state of this member. */
   readNow(call: ServerCall, need: Need | undefined, respond: () => void): void {
-    if (need === undefined || !this.refuses(call, need)) answer(call, respond, TOO_LARGE);
+    if (need === undefined || !this.refuses(call, need)) respond();
   }
 
   /** Ends a call if its user lacks a permission, and returns whether it did. */
@@ -142,15 +133,6 @@ export class Calls {
   private isOutdated(call: ServerCall, caller: Caller, isRenewal: boolean): boolean {
     const now = this.callers.of(call, isRenewal);
     return !("type" in now) && now.authRevision > caller.authRevision;
-  }
-}
-
-function answer(call: ServerCall, respond: () => void, tooLarge: Answer): void {
-  try {
-    respond();
-  } catch (error) {
-    if (!(error instanceof ResponseTooLarge)) throw error;
-    call.finish(...tooLarge);
   }
 }
 

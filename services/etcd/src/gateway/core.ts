@@ -19,6 +19,7 @@ import { LeaseService } from "./leases.ts";
 import { ElectionService } from "./locks/election-service.ts";
 import { LockService } from "./locks/lock-service.ts";
 import { Queue } from "./locks/queue.ts";
+import { Responder } from "./responder.ts";
 import { type WatchLimits, WatchService } from "./watch.ts";
 
 export interface CoreParts {
@@ -41,7 +42,6 @@ export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   /** In seconds. A shorter lease could expire during a change of leader. */
   readonly leastTtl: number;
   readonly maxRequestBytes: number;
-  readonly responseBytes: number;
   readonly quotaBytes: number;
   readonly quotaMemoryBytes: number;
   readonly maxTxnOps: number;
@@ -62,6 +62,7 @@ export class GatewayCore {
   readonly capacity: Capacity;
   readonly watches: WatchService;
   private readonly groupCalls: GroupCalls<EtcdResult>;
+  private readonly responder: Responder;
   private readonly leases: Expiry<LeaseInfo>;
   private readonly stopListening: () => void;
   private readonly stopSweeping: () => void;
@@ -80,12 +81,15 @@ export class GatewayCore {
     this.calls = new Calls(this.groupCalls, callers);
     this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);
-    this.watches = new WatchService(store, callers, headers, { ...limits, onError }, clock);
+    this.responder = new Responder(clock, onError);
+    const watchParts = { store, callers, headers, responder: this.responder };
+    this.watches = new WatchService(watchParts, { ...limits, onError }, clock);
 
-    const { gate, calls, capacity, watches } = this;
+    const { gate, calls, capacity, responder, watches } = this;
     const queue = new Queue(store, watches.hub, calls, capacity);
-    new KvService({ ...limits, store, calls, headers, capacity }).register(gate);
-    new LeaseService(store, this.leases, calls, headers, capacity, limits.leastTtl).register(gate);
+    const shared = { ...limits, store, calls, headers, capacity, responder };
+    new KvService(shared).register(gate);
+    new LeaseService({ ...shared, expiry: this.leases }).register(gate);
     new LockService(store, queue, calls, headers).register(gate);
     new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);
     watches.register(gate);
@@ -108,6 +112,7 @@ export class GatewayCore {
     this.stopListening();
     this.stopSweeping();
     this.watches.close("etcdserver: server stopped");
+    this.responder.close("etcdserver: server stopped");
     this.gate.close();
     this.leases.close();
     this.groupCalls.close();

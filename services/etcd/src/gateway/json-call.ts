@@ -10,6 +10,7 @@ import {
   type CallObserver,
   type HttpRequest,
   type HttpResponse,
+  JsonParts,
   type MessageCodec,
   type ServerCall,
   Status,
@@ -42,8 +43,6 @@ const HTTP_STATUS: Readonly<Record<StatusCode, number>> = {
 };
 
 const JSON_TYPE = { "content-type": "application/json" };
-/** Maximum size of a response before it is converted, which happens in one step. */
-const MAX_JSON_BYTES = 4 << 20;
 
 /** Headers that are metadata without the prefix `grpc-metadata-`. */
 const PASSED = new Set(["authorization", OPERATOR_HEADER]);
@@ -57,6 +56,8 @@ export class JsonCall implements ServerCall {
   private readonly codec: MessageCodec<object>;
   private readonly isStream: boolean;
   private readonly memory: SharedBudget;
+  /** The message that is being sent in parts. */
+  private parts: JsonParts | undefined;
   private onHandled: ((code: StatusCode) => void) | undefined;
   private held: Promise<void> | undefined;
   private onRelease: (() => void) | undefined;
@@ -140,6 +141,21 @@ export class JsonCall implements ServerCall {
     this.response.write(`${JSON.stringify({ result: this.decode(bytes, start, end) })}\n`);
   }
 
+  beginMessage(length: number): void {
+    if (this.done) return;
+    this.sendHeaders();
+    this.parts = new JsonParts(this.codec, length, ETCD_NAMES);
+    if (this.isStream) this.response.write('{"result":');
+  }
+
+  sendPart(part: Uint8Array): void {
+    if (this.done || this.parts === undefined || part.length === 0) return;
+    const text = this.parts.convert(part);
+    const { isComplete } = this.parts;
+    if (isComplete) this.parts = undefined;
+    this.response.write(isComplete && this.isStream ? `${text}}\n` : text);
+  }
+
   get isBackedUp(): boolean {
     // Without a socket, the client has not read earlier responses on this connection.
     return this.response.socket === null || !this.memory.allows(0, 0);
@@ -152,10 +168,6 @@ export class JsonCall implements ServerCall {
 
   respond(bytes: Uint8Array, start: number = 0, end: number = bytes.length): void {
     if (this.done) return;
-    if (end - start > MAX_JSON_BYTES) {
-      const reason = "the response is too large for JSON: use a limit; a write was executed";
-      return this.finish(Status.internal, reason);
-    }
     this.whenRoom(() => {
       this.settle(Status.ok);
       const text = JSON.stringify(this.decode(bytes, start, end));
@@ -169,6 +181,8 @@ export class JsonCall implements ServerCall {
     if (this.done) return;
     this.settle(code);
     const { response, isStream } = this;
+    // No error can follow a part of an object.
+    if (this.parts !== undefined) return void response.destroy();
     if (response.headersSent && code === Status.ok) return void response.end();
     const status = HTTP_STATUS[code];
     if (!response.headersSent) response.writeHead(status, JSON_TYPE);

@@ -26,7 +26,6 @@ let follower: EtcdClient;
 before(async () => {
   cluster = await TestCluster.start(["n1", "n2", "n3"], {
     requestTimeoutMs: 900,
-    responseBytes: 4 << 20,
   });
   leader = cluster.client(await cluster.leader());
   follower = cluster.client(await cluster.follower());
@@ -177,21 +176,6 @@ test("malformed requests are internal errors", async () => {
     code: 13,
     details: /^grpc: error unmarshalling request: /,
   });
-});
-
-test("a response that is too large ends only its call, also after a write was executed", async () => {
-  await leader.put("large", Buffer.alloc(1 << 20));
-  const value = rangeRequestMessage.create({ key: bytesOf("large") });
-  const read = { request: { type: "requestRange", value } } as const;
-  const reads = Array.from({ length: 4 }, () => read);
-  const transact = (success: readonly RequestOpMessage[]) =>
-    leader.call("KV/Txn", txnRequestMessage, txnResponseMessage, { success });
-  await assert.rejects(transact(reads), { code: 8, details: /response is too large/ });
-  await assert.rejects(transact([putOp("after", "x"), ...reads]), {
-    code: 13,
-    details: /was executed/,
-  });
-  assert.equal((await leader.range("after")).count, 1);
 });
 
 test("without a majority, calls time out, and calls that require a leader fail at once", async () => {

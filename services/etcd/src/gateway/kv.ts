@@ -1,6 +1,6 @@
 /** The KV service: the hot path of the gateway. */
 
-import { type ServerCall, Status } from "@quorate/grpc";
+import { type ServerCall } from "@quorate/grpc";
 
 import {
   canPut,
@@ -11,40 +11,25 @@ import {
   isReadOnly,
 } from "../state/check.ts";
 import { requestCommand } from "../state/commands.ts";
-import { type Failure, FAILURES } from "../state/errors.ts";
-import { type RangeResult } from "../state/range.ts";
-import { type TxnResult } from "../state/results.ts";
+import { FAILURES } from "../state/errors.ts";
 import { type EtcdStore } from "../state/store.ts";
-import { type TxnRequest } from "../wire/kv.ts";
 import { readCompaction, readDeleteRange, readPut, readRange, readTxn } from "../wire/kv-codecs.ts";
-import {
-  ResponseWriter,
-  writeCompactionResponse,
-  writeDeleteRangeResponse,
-  writePutResponse,
-  writeRangeResponse,
-  writeTxnResponse,
-} from "../wire/kv-responses.ts";
+import { compactionResponseMessage } from "../wire/kv-messages.ts";
 import { type Calls, fail } from "./calls.ts";
 import { type Need } from "./auth/callers.ts";
 import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
+import { KvResponder } from "./kv-responder.ts";
 import { type LeaderGate } from "./leader-gate.ts";
-import { type List, LongLists } from "./long-lists.ts";
 import { respondAfter, swept } from "./long-work.ts";
-
-/** Maximum number of keys that a transaction reads, which it does in one step. */
-const TXN_KEYS = 100_000;
-/** A larger buffer is released after the response. */
-const KEPT_BYTES = 4 << 20;
+import type { Responder } from "./responder.ts";
 
 export interface KvServiceOptions {
   readonly store: EtcdStore;
   readonly calls: Calls;
   readonly headers: Headers;
   readonly capacity: Capacity;
-  /** Maximum length of a response in bytes. */
-  readonly responseBytes: number;
+  readonly responder: Responder;
   /** Maximum number of operations in a transaction. */
   readonly maxTxnOps: number;
 }
@@ -55,14 +40,11 @@ export class KvService {
   private readonly headers: Headers;
   private readonly capacity: Capacity;
   private readonly maxTxnOps: number;
-  private readonly longLists: LongLists;
-  /** Reused for every response, since the bytes are copied when sent. */
-  private writer: ResponseWriter;
+  private readonly results: KvResponder;
 
   constructor(options: KvServiceOptions) {
-    const { store, calls, headers, capacity, responseBytes, maxTxnOps } = options;
-    this.writer = new ResponseWriter(responseBytes);
-    this.longLists = new LongLists(store, headers, 2 * responseBytes);
+    const { store, calls, headers, capacity, responder, maxTxnOps } = options;
+    this.results = new KvResponder(store, headers, responder);
     this.store = store;
     this.calls = calls;
     this.headers = headers;
@@ -84,34 +66,10 @@ export class KvService {
     const refused = checkRange(request);
     if (refused !== undefined) return fail(call, refused);
     const need: Need = (access) => access.read(request.key, request.rangeEnd);
-    const list: List = {
-      call,
-      request,
-      mayRead: () => !this.calls.refuses(call, need),
-      retry: () => {
-        const answer = (): void => this.answerRange(list);
-        if (request.serializable) return this.calls.readNow(call, need, answer);
-        this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
-      },
-    };
-    list.retry();
-  }
-
-  private answerRange(list: List): void {
-    const { call, request } = list;
-    if (request.rangeEnd === "") return this.respondRange(call, this.store.range(request));
-    const steps = this.store.rangeInSteps(request);
-    const { done, value: result } = steps.next();
-    if (done === true) return this.respondRange(call, result);
-    steps.return(FAILURES.malformed);
-    this.longLists.add(list);
-  }
-
-  private respondRange(call: ServerCall, result: RangeResult | Failure): void {
-    if (result.type === "error") return fail(call, result);
-    const writer = this.begin();
-    writeRangeResponse(writer, this.headers.encodedAt(result.revision), result);
-    this.respond(call);
+    const answer = (): void =>
+      this.results.read(call, this.store.rangeInSteps(request), request.rangeEnd === "");
+    if (request.serializable) return this.calls.readNow(call, need, answer);
+    this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
   }
 
   private put(call: ServerCall, message: Buffer): void {
@@ -119,9 +77,7 @@ export class KvService {
     if (refused !== undefined) return fail(call, refused);
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     this.calls.execute(call, requestCommand("put", message), (result) => {
-      if (result.type !== "put") return;
-      writePutResponse(this.begin(), this.headers.encodedAt(result.revision), result);
-      this.respond(call);
+      if (result.type === "put") this.results.respond(call, result);
     });
   }
 
@@ -129,9 +85,7 @@ export class KvService {
     const refused = checkDeleteRange(readDeleteRange(message, 0, message.length));
     if (refused !== undefined) return fail(call, refused);
     this.calls.execute(call, requestCommand("deleteRange", message), (result) => {
-      if (result.type !== "deleteRange") return;
-      writeDeleteRangeResponse(this.begin(), this.headers.encodedAt(result.revision), result);
-      this.respond(call);
+      if (result.type === "deleteRange") this.results.respond(call, result);
     });
   }
 
@@ -139,68 +93,26 @@ export class KvService {
     const request = readTxn(message, 0, message.length);
     const refused = checkTxn(request, this.maxTxnOps);
     if (refused !== undefined) return fail(call, refused);
-    if (this.keysIn(request) > TXN_KEYS) {
-      const reason = `a transaction reads at most ${TXN_KEYS} keys: use smaller ranges`;
-      return call.finish(Status.resourceExhausted, `etcdserver: ${reason}`);
-    }
     // A read-only transaction does not go through the log.
-    if (isReadOnly(request)) return this.readTxn(call, request);
+    if (isReadOnly(request)) {
+      const answer = (): void => this.results.read(call, this.store.readTxn(request), false);
+      const need: Need = (access) => access.txn(request);
+      return this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
+    }
     if (canPut(request) && !this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     this.calls.execute(call, requestCommand("txn", message), (result) => {
-      if (result.type === "txn") this.answerTxn(call, result);
+      if (result.type === "txn") this.results.respond(call, result);
     });
-  }
-
-  /** Number of keys that every member examines in one step. */
-  private keysIn({ compare, success, failure }: TxnRequest): number {
-    let keys = 0;
-    for (const each of compare) keys += this.store.countOf(each);
-    for (const op of [...success, ...failure]) {
-      if (op.type === "txn") keys += this.keysIn(op.txn);
-      if (op.type !== "range" || op.range.countOnly) continue;
-      const { limit, sortOrder } = op.range;
-      const count = this.store.countOf(op.range);
-      keys += limit > 0 && sortOrder === 0 ? Math.min(limit, count) : count;
-    }
-    return keys;
-  }
-
-  private readTxn(call: ServerCall, request: TxnRequest): void {
-    const answer = (): void => {
-      const result = this.store.readTxn(request);
-      if (result.type === "error") fail(call, result);
-      else this.answerTxn(call, result);
-    };
-    const need: Need = (access) => access.txn(request);
-    this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
-  }
-
-  private answerTxn(call: ServerCall, result: TxnResult): void {
-    writeTxnResponse(this.begin(), this.headers.encodedAt(result.revision), result);
-    this.respond(call);
   }
 
   private compact(call: ServerCall, message: Buffer): void {
     const { physical } = readCompaction(message, 0, message.length);
     this.calls.execute(call, requestCommand("compact", message), (result) => {
       if (result.type !== "compact") return;
-      const respond = (): void => {
-        writeCompactionResponse(this.begin(), this.headers.encodedAt(result.revision));
-        this.respond(call);
-      };
+      const header = this.headers.at(result.revision);
+      const respond = (): void => call.respond(compactionResponseMessage.toBytes({ header }));
       if (physical) respondAfter(call, swept(call, this.store, false), respond);
       else respond();
     });
-  }
-
-  private begin(): ResponseWriter {
-    // Releases the buffer of a very large response.
-    if (this.writer.bytes.length > KEPT_BYTES) this.writer = new ResponseWriter(this.writer.limit);
-    this.writer.length = 0;
-    return this.writer;
-  }
-
-  private respond(call: ServerCall): void {
-    call.respond(this.writer.bytes, 0, this.writer.length);
   }
 }

@@ -8,6 +8,8 @@ import { type ServerCall, Status } from "@quorate/grpc";
 import { checkLeaseTtl } from "../state/check.ts";
 import { keepAliveCommand, requestCommand } from "../state/commands.ts";
 import { FAILURES } from "../state/errors.ts";
+import { byteOrder } from "../state/leases.ts";
+import { sortInSteps } from "../state/sort.ts";
 import { type EtcdStore, type LeaseInfo } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import {
@@ -26,10 +28,25 @@ import { type Calls, fail } from "./calls.ts";
 import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
+import { beginMessage, type Responder, type Steps } from "./responder.ts";
 
 /** While a stream has so many pending renewals, or bytes of unread responses, its requests are not read. */
 const MOST_RENEWALS = 1000;
 const UNREAD_BYTES = 1 << 20;
+
+/** Items of a list in one part of a response. */
+const PART_ITEMS = 1000;
+
+export interface LeaseServiceOptions {
+  readonly store: EtcdStore;
+  readonly expiry: Expiry<LeaseInfo>;
+  readonly calls: Calls;
+  readonly headers: Headers;
+  readonly capacity: Capacity;
+  readonly responder: Responder;
+  /** In seconds. */
+  readonly leastTtl: number;
+}
 
 export class LeaseService {
   private readonly store: EtcdStore;
@@ -37,16 +54,12 @@ export class LeaseService {
   private readonly calls: Calls;
   private readonly headers: Headers;
   private readonly capacity: Capacity;
+  private readonly responder: Responder;
   private readonly leastTtl: number;
 
-  constructor(
-    store: EtcdStore,
-    expiry: Expiry<LeaseInfo>,
-    calls: Calls,
-    headers: Headers,
-    capacity: Capacity,
-    leastTtl: number,
-  ) {
+  constructor(options: LeaseServiceOptions) {
+    const { store, expiry, calls, headers, capacity, responder, leastTtl } = options;
+    this.responder = responder;
     this.store = store;
     this.expiry = expiry;
     this.calls = calls;
@@ -140,9 +153,13 @@ export class LeaseService {
       }
       // A part of the last second has passed always, so 30 s are 29 at once, as in etcd.
       const ttl = Math.max(0, Math.ceil(this.expiry.remainingMs(lease) / 1000) - 1);
-      const keys = wantsKeys ? this.store.leaseKeys(id).map(bytesOf) : [];
-      const response = { header, id, ttl, grantedTtl: lease.ttl, keys };
-      call.respond(leaseTimeToLiveResponse.toBytes(response));
+      const codec = leaseTimeToLiveResponse;
+      this.respondWithList(call, {
+        head: codec.toBytes(codec.create({ header, id, ttl, grantedTtl: lease.ttl })),
+        items: wantsKeys ? this.store.leaseKeys(id) : [],
+        order: byteOrder,
+        encode: (keys) => codec.toBytes(codec.create({ keys: keys.map(bytesOf) })),
+      });
     });
   }
 
@@ -156,14 +173,53 @@ export class LeaseService {
     };
     this.calls.whenReadable(call, need, () => {
       const header = this.headers.at(this.store.revision);
-      // As in etcd, leases that expire first come first.
-      const leases = this.store
-        .leases()
-        .map((lease) => ({ id: lease.id, left: this.expiry.remainingMs(lease) }))
-        .toSorted((a, b) => a.left - b.left);
-      call.respond(leaseLeasesResponse.toBytes({ header, leases }));
+      const codec = leaseLeasesResponse;
+      this.respondWithList(call, {
+        head: codec.toBytes(codec.create({ header })),
+        items: this.store.leases().map((it) => ({ id: it.id, left: this.expiry.remainingMs(it) })),
+        // As in etcd, leases that expire first come first.
+        order: (a, b) => a.left - b.left,
+        encode: (leases) => codec.toBytes(codec.create({ leases })),
+      });
     });
   }
+
+  private respondWithList<T>(call: ServerCall, list: ListResponse<T>): void {
+    const { head, items, order, encode } = list;
+    if (items.length > PART_ITEMS)
+      this.responder.start(call, this.store.pin(), sendList(call, list));
+    else call.respond(Buffer.concat([head, encode(items.toSorted(order))]));
+  }
+}
+
+/** A response that ends with a sorted list. */
+interface ListResponse<T> {
+  /** The fields before the list. */
+  readonly head: Uint8Array;
+  readonly items: readonly T[];
+  readonly order: (a: T, b: T) => number;
+  readonly encode: (items: readonly T[]) => Uint8Array;
+}
+
+function* sendList<T>(call: ServerCall, { head, items, order, encode }: ListResponse<T>): Steps {
+  const sorted = yield* sortInSteps(items, order);
+  const parts = [head];
+  for (let at = 0; at < sorted.length; at += PART_ITEMS) {
+    parts.push(encode(sorted.slice(at, at + PART_ITEMS)));
+    yield undefined;
+  }
+  if (
+    !beginMessage(
+      call,
+      parts.reduce((sum, part) => sum + part.length, 0),
+    )
+  )
+    return;
+  for (const part of parts) {
+    call.sendPart(part);
+    yield undefined;
+  }
+  call.finish(Status.ok);
 }
 
 /** A random positive 63-bit id, as lower-case hexadecimal without leading zeros. */

@@ -156,10 +156,14 @@ export class MaintenanceService {
   /** Contains every acknowledged write, unless the cluster has no majority. */
   private async snapshot(call: ServerCall): Promise<void> {
     await this.group.read("linearizable", READ_MS).catch(() => undefined);
-    // The first check may have used a state from before the read.
-    if (call.done || this.calls.refuses(call, needsRoot)) return;
-    const database = this.store.database();
-    new SnapshotStream(call, this.group, database, this.header(), ETCD_VERSION).continue();
+    // A local read waits for the end of a large command.
+    this.group.whenReadable("local", ({ type }) => {
+      if (type !== "readable") return call.finish(Status.unavailable, "etcdserver: server stopped");
+      // The first check may have used a state from before the read.
+      if (call.done || this.calls.refuses(call, needsRoot)) return;
+      const database = this.store.database();
+      new SnapshotStream(call, this.group, database, this.header(), ETCD_VERSION).continue();
+    });
   }
 
   private hashKv(call: ServerCall, message: Buffer): void {

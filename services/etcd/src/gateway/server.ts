@@ -68,8 +68,6 @@ export interface EtcdServerOptions {
    * Default: three election timeouts, as in etcd.
    */
   readonly leaderlessMs?: number;
-  /** Maximum length of a response; that to a range may be twice as long. Default 64 MiB. */
-  readonly responseBytes?: number;
   /** Compacts history regularly. Default: only clients compact. */
   readonly retention?: Retention | undefined;
   /** What clients get for a user's password. Default: simple tokens that expire after 5 minutes without a use. */
@@ -252,7 +250,6 @@ function limitsOf(options: EtcdServerOptions): CoreLimits {
     requestTimeoutMs: options.requestTimeoutMs ?? 5000 + 2 * electionMs,
     leaderlessMs: options.leaderlessMs ?? 3 * electionMs,
     leastTtl: Math.ceil((1.5 * electionMs) / 1000),
-    responseBytes: options.responseBytes ?? 64 << 20,
     fragmentBytes: options.settings.maxRequestBytes + MESSAGE_OVERHEAD,
   };
 }

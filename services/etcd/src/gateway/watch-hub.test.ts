@@ -3,8 +3,9 @@ import { test } from "node:test";
 
 import { systemClock } from "@quorate/service";
 
-import { type Event } from "../state/changes.ts";
+import { type Events } from "../state/changes.ts";
 import { requestCommand } from "../state/commands.ts";
+import { Segment } from "../state/segment.ts";
 import { EtcdStore } from "../state/store.ts";
 import { bytesOf } from "../wire/binary.ts";
 import {
@@ -12,7 +13,8 @@ import {
   deleteRangeRequestMessage,
   putRequestMessage,
 } from "../wire/index.ts";
-import { type Watcher, WatchHub, type WatchTarget } from "./watch-hub.ts";
+import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
+import { WatchHub } from "./watch-hub.ts";
 
 class FakeWatcher implements Watcher {
   readonly target: WatchTarget;
@@ -21,6 +23,7 @@ class FakeWatcher implements Watcher {
   /** `key@revision`, with `-` before deletions. */
   readonly seen: string[] = [];
   readonly batches: number[] = [];
+  last: Events | undefined;
   lostAt: number | undefined;
   onDeliver: (() => void) | undefined;
 
@@ -30,7 +33,9 @@ class FakeWatcher implements Watcher {
     this.target = { ...everything, prevKv: false, hidePuts: false, hideDeletes: false, ...target };
   }
 
-  deliver(events: readonly Event[], revision: number): void {
+  deliver(delivered: Events, revision: number): void {
+    this.last = delivered;
+    const events = delivered.list();
     this.batches.push(events.length);
     for (const { type, kv } of events) {
       assert.ok(kv.modRevision <= revision);
@@ -47,8 +52,7 @@ class FakeWatcher implements Watcher {
 
 function setUp(store = new EtcdStore()) {
   let settled = 0;
-  const hub = new WatchHub(store, () => settled++, systemClock);
-  store.beforeCompaction = () => hub.advance();
+  const hub = new WatchHub(store, () => settled++, { ...systemClock, now: () => 0 });
   const apply = (kind: "put" | "deleteRange" | "compact", request: Uint8Array): void => {
     const result = store.apply(requestCommand(kind, request));
     assert.notEqual(result.type, "error");
@@ -61,8 +65,11 @@ function setUp(store = new EtcdStore()) {
       const request = putRequestMessage.create({ key: bytesOf(key), value: Buffer.from(value) });
       apply("put", putRequestMessage.toBytes(request));
     },
-    remove: (key: string) => {
-      const request = deleteRangeRequestMessage.create({ key: bytesOf(key) });
+    remove: (key: string, rangeEnd = "") => {
+      const request = deleteRangeRequestMessage.create({
+        key: bytesOf(key),
+        rangeEnd: bytesOf(rangeEnd),
+      });
       apply("deleteRange", deleteRangeRequestMessage.toBytes(request));
     },
     compact: (revision: number) => {
@@ -302,7 +309,8 @@ test("a watcher can be removed during a delivery to it", async () => {
   watcher.onDeliver = () => hub.remove(watcher);
   hub.add(watcher);
   await rounds(5);
-  assert.equal(watcher.seen.length, 1000);
+  assert.deepEqual(watcher.batches, [watcher.seen.length]);
+  assert.ok(watcher.seen.length < 3000);
   assert.equal(hub.size, 0);
 });
 
@@ -325,4 +333,77 @@ test("a closed hub delivers nothing", async () => {
   await rounds(2);
   assert.deepEqual(watcher.seen, []);
   assert.equal(hub.size, 0);
+});
+
+test("a large deletion is delivered in many rounds, as one list that all watchers of its range share", async () => {
+  const { store, hub, put, remove, compact } = setUp();
+  for (let i = 0; i < 30_000; i++) put(`k${i}`);
+  hub.advance();
+  const targets = [{}, {}, { key: "k7", rangeEnd: "" }, { key: "other", rangeEnd: "" }];
+  const watchers = targets.map((target) => new FakeWatcher(store.revision + 1, target));
+  for (const watcher of watchers) hub.add(watcher);
+  remove("k", "l");
+  hub.advance();
+  put("other");
+  compact(store.revision);
+  let turns = 0;
+  for (; !hub.hasSeenAll(watchers[0]!); turns++) {
+    store.sweep(Infinity);
+    hub.advance();
+    await rounds(1);
+  }
+  assert.ok(turns >= 5, `${turns} turns`);
+  const batches = watchers.map((watcher) => watcher.batches);
+  assert.deepEqual(batches, [[30_000, 1], [30_000, 1], [1], [1]]);
+  assert.equal(watchers[0]!.last, watchers[1]!.last);
+});
+
+test("watchers that are behind at two compactions are cancelled, so that the history can be removed", async () => {
+  const { store, hub, put, compact } = setUp();
+  const watchers = Array.from({ length: 3000 }, () => new FakeWatcher(2));
+  for (const watcher of watchers) hub.add(watcher);
+  for (const key of ["a", "b", "c"]) put(key);
+  for (const revision of [3, 4]) {
+    compact(revision);
+    hub.advance();
+  }
+  while (!hub.hasSeenAll(watchers[0]!)) await rounds(1);
+  assert.deepEqual([watchers[0]!.seen.length, watchers.at(-1)!.lostAt], [3, 4]);
+  assert.ok(store.sweepInSteps(false).next().value);
+});
+
+test("an event reaches many watchers in several rounds, and none that is added meanwhile", async () => {
+  const { store, hub, put } = setUp();
+  const watchers = Array.from({ length: 5000 }, () => new FakeWatcher(2));
+  for (const watcher of watchers) hub.add(watcher);
+  put("a");
+  hub.advance();
+  assert.ok(watchers.filter(({ seen }) => seen.length > 0).length < 2000);
+  const [late, past] = [new FakeWatcher(store.revision + 1), new FakeWatcher(2)];
+  for (const watcher of [late, past]) hub.add(watcher);
+  put("b");
+  while (!hub.hasSeenAll(past)) await rounds(1);
+  for (const { seen } of [...watchers, past]) assert.deepEqual(seen, ["a@2", "b@3"]);
+  assert.deepEqual(late.seen, ["b@3"]);
+});
+
+test("watchers that resume at different revisions read the history together", async (t) => {
+  const { store, hub, put } = setUp();
+  for (let i = 0; i < 1000; i++) put(`k${i % 100}`);
+  hub.advance();
+  const reads = t.mock.method(Segment.prototype, "keyAt");
+  const watchers = Array.from({ length: 100 }, (_, i) => {
+    return new FakeWatcher(2 + 9 * i, { key: `k${i % 3}`, rangeEnd: "" });
+  });
+  for (const watcher of watchers) hub.add(watcher);
+  while (hub.slow > 0) await rounds(1);
+  assert.ok(reads.mock.callCount() < 2 * store.revision);
+  for (const [i, { seen }] of watchers.entries()) {
+    const revisions = Array.from({ length: 10 }, (_, round) => 2 + (i % 3) + 100 * round);
+    const expected = revisions.filter((revision) => revision >= 2 + 9 * i);
+    assert.deepEqual(
+      seen,
+      Array.from(expected, (revision) => `k${i % 3}@${revision}`),
+    );
+  }
 });

@@ -1,271 +1,157 @@
 /**
- * Delivers changes of the store to watchers.
+ * Delivers changes of the store to watchers, in rounds of a few milliseconds.
  *
- * A watcher is *synced* when it has received everything up to the current revision. New changes are
- * read once and delivered to the synced watchers of their keys and ranges. Watchers that started at
- * an earlier revision or read slowly are *lagging*: they receive bounded batches from the store's
- * history until they have caught up. So no watcher delays another, and the server buffers no events
- * for them. A lagging watcher that cannot accept more is *stalled* until it is ready again.
+ * Most watchers are *synced*: they form the cohort that follows the store. Watchers that started at an earlier revision or
+ * read slowly are *lagging*: their cohorts read the history until they have caught up. A watcher that cannot accept more is
+ * *stalled*, and in no cohort until it is ready again. So no watcher delays another, and the server buffers no events.
  */
 
 import type { Clock } from "@quorate/service";
 
-import { type Changes, type Event } from "../state/changes.ts";
 import { type EtcdStore } from "../state/store.ts";
-import { type Binary, NO_END } from "../wire/binary.ts";
+import { Cohort, type Watcher } from "./watch-cohort.ts";
 
-export interface WatchTarget {
-  readonly key: Binary;
-  readonly rangeEnd: Binary;
-  readonly prevKv: boolean;
-  readonly hidePuts: boolean;
-  readonly hideDeletes: boolean;
-}
-
-export interface Watcher {
-  readonly target: WatchTarget;
-  /** The first revision that was not delivered. Only the hub changes this. */
-  next: number;
-  /**
-   * Delivers complete revisions up to `revision`. Events may include previous values that were not
-   * requested.
-   */
-  deliver(events: readonly Event[], revision: number): void;
-  /**
-   * Events for this watcher were compacted before they were delivered. Called once; the watcher is
-   * removed afterwards.
-   */
-  lost(compactRevision: number): void;
-  /**
-   * Whether the watcher can accept more events now. If not, {@link WatchHub.resume} must follow.
-   */
-  readonly ready: boolean;
-}
-
-/** Number of events after which a batch ends, at the next end of a revision. */
-const BATCH_EVENTS = 1000;
-const BATCH_BYTES = 1 << 20;
-/** Maximum number of watchers and events in one round. */
-const ROUND_WATCHERS = 64;
-const ROUND_EVENTS = 4 * BATCH_EVENTS;
-/** Time after which a round ends, since events may be large. */
+/** A round ends after this time, or this work, which has a limit of its own since sockets are written later. */
 const ROUND_MS = 5;
+const ROUND_WORK = 8192;
+/** Watchers that are behind get as much time as the rest of a busy turn has taken, up to so many rounds. */
+const MOST_ROUNDS = 8;
+/** A lagging watcher joins a cohort that is at most so many revisions behind it. */
+const NEAR_REVISIONS = 16_384;
 
 export class WatchHub {
   private readonly store: EtcdStore;
   private readonly onSettled: () => void;
-  /** All events before this revision were delivered to the synced watchers. */
-  private next: number;
-  private readonly byKey = new Map<Binary, Set<Watcher>>();
-  private readonly ranges = new Set<Watcher>();
-  private readonly lagging = new Set<Watcher>();
-  private readonly stalled = new Set<Watcher>();
   private readonly clock: Clock;
+  private synced: Cohort;
+  /** In the order of their turns. */
+  private readonly lagging = new Set<Cohort>();
+  private readonly stalled = new Set<Watcher>();
   private cancelRound: (() => void) | undefined;
-  /** Number of synced watchers that request previous values. */
-  private wantPrevious = 0;
-  private syncedCount = 0;
+  /** Whether the synced watchers had more work than one round, and wait for the next. */
+  private isOverdue = false;
+  private isClosed = false;
 
   /** @param onSettled - Called after deliveries, when {@link hasSeenAll} may have changed. */
   constructor(store: EtcdStore, onSettled: () => void, clock: Clock) {
     this.clock = clock;
     this.store = store;
     this.onSettled = onSettled;
-    this.next = store.revision + 1;
+    this.synced = this.cohortAt(store.revision + 1);
   }
 
   /** All watchers. */
   get size(): number {
-    return this.syncedCount + this.slow;
+    return this.synced.size + this.slow;
   }
 
-  /** Number of lagging watchers. */
+  /** Number of lagging and stalled watchers. */
   get slow(): number {
-    return this.lagging.size + this.stalled.size;
+    let slow = this.stalled.size;
+    for (const cohort of this.lagging) slow += cohort.size;
+    return slow;
   }
 
   add(watcher: Watcher): void {
-    if (watcher.next <= this.store.revision) this.lag(watcher);
-    else this.sync(watcher);
+    const { next } = watcher;
+    const { compactRevision } = this.store;
+    if (next < compactRevision) return watcher.lost(compactRevision);
+    const cohort = next >= this.synced.limit ? this.synced : this.laggingAt(next);
+    cohort.add(watcher);
+    if (cohort.isBehind) this.scheduleRound();
   }
 
   remove(watcher: Watcher): void {
-    if (!this.lagging.delete(watcher) && !this.stalled.delete(watcher)) this.unsync(watcher);
+    if (this.synced.remove(watcher) || this.stalled.delete(watcher)) return;
+    for (const cohort of this.lagging) if (cohort.remove(watcher)) return;
   }
 
   /** Whether a watcher has received all events up to the current revision. */
   hasSeenAll(watcher: Watcher): boolean {
-    const { revision } = this.store;
     // A watcher of a future revision is not up to date.
-    if (this.next <= revision || watcher.next > revision + 1) return false;
-    return !this.lagging.has(watcher) && !this.stalled.has(watcher);
+    const isFuture = watcher.next > this.store.revision + 1;
+    return !isFuture && !this.synced.isBehind && this.synced.has(watcher);
   }
 
   /** A stalled watcher is ready again. */
   resume(watcher: Watcher): void {
-    if (this.stalled.delete(watcher)) this.lag(watcher);
+    if (this.stalled.delete(watcher)) this.add(watcher);
   }
 
-  /** Delivers new changes of the store to the synced watchers. */
+  /** Delivers new changes of the store to the synced watchers, now or in the next rounds. */
   advance(): void {
-    const last = this.store.revision;
-    while (this.next <= last) {
-      if (this.syncedCount === 0) {
-        this.next = last + 1;
-        break;
-      }
-      const from = this.next;
-      const changes = this.read(from, "\0", NO_END, this.wantPrevious > 0, this.isWatched);
-      if (changes.type === "compacted") {
-        // A snapshot replaced the changes in between, so each watcher catches up separately.
-        this.next = last + 1;
-        for (const watcher of this.synced())
-          if (watcher.next <= last) this.fallBehind(watcher, from);
-        break;
-      }
-      this.next = changes.next;
-      this.distribute(changes.events, from);
-    }
+    if (this.isOverdue || this.isClosed) return;
+    this.feedSynced(1);
     this.onSettled();
   }
 
   close(): void {
+    this.isClosed = true;
     this.cancelRound?.();
-    this.cancelRound = undefined;
-    for (const watchers of [this.byKey, this.ranges, this.lagging, this.stalled]) watchers.clear();
-    this.syncedCount = 0;
-    this.wantPrevious = 0;
+    for (const cohort of [this.synced, ...this.lagging]) cohort.dissolve();
+    this.lagging.clear();
+    this.stalled.clear();
   }
 
-  /** Delivers the events from revision `from` up to `this.next` to the synced watchers. */
-  private distribute(events: readonly Event[], from: number): void {
-    const told = new Map<Watcher, Event[]>();
-    for (const event of events) {
-      const watchers = this.byKey.get(event.kv.key);
-      if (watchers !== undefined) for (const watcher of watchers) collect(told, watcher, event);
-      for (const watcher of this.ranges) {
-        if (covers(watcher.target, event.kv.key)) collect(told, watcher, event);
-      }
+  private cohortAt(next: number): Cohort {
+    return new Cohort(this.store, next, (watcher) => this.stalled.add(watcher));
+  }
+
+  private laggingAt(next: number): Cohort {
+    for (const cohort of this.lagging) {
+      if (cohort.limit <= next && next - cohort.next <= NEAR_REVISIONS) return cohort;
     }
-    const { next } = this;
-    for (const [watcher, wanted] of told) {
-      if (watcher.ready) {
-        watcher.next = next;
-        watcher.deliver(wanted, next - 1);
-      } else this.fallBehind(watcher, from);
-    }
-  }
-
-  /** Makes a synced watcher lagging: it has missed the events since `from`. */
-  private fallBehind(watcher: Watcher, from: number): void {
-    this.unsync(watcher);
-    // The position of a synced watcher is updated only when it receives events.
-    if (watcher.next < from) watcher.next = from;
-    if (watcher.ready) this.lag(watcher);
-    else this.stalled.add(watcher);
-  }
-
-  private feedLagging(): void {
-    this.cancelRound = undefined;
-    let watchers = Math.min(this.lagging.size, ROUND_WATCHERS);
-    let events = ROUND_EVENTS;
-    const end = this.clock.now() + ROUND_MS;
-    for (const watcher of this.lagging) {
-      if (watchers-- === 0 || events <= 0 || this.clock.now() > end) break;
-      // Moves the watcher to the end of the queue, so that all have a turn.
-      this.lagging.delete(watcher);
-      if (watcher.ready) {
-        this.lagging.add(watcher);
-        events -= this.feed(watcher);
-      } else this.stalled.add(watcher);
-    }
-    if (this.lagging.size > 0) this.scheduleRound();
-    this.onSettled();
-  }
-
-  /** Delivers a batch to a lagging watcher. Returns the number of events. */
-  private feed(watcher: Watcher): number {
-    const { key, rangeEnd, prevKv } = watcher.target;
-    const changes = this.read(watcher.next, key, rangeEnd, prevKv);
-    if (changes.type === "compacted") {
-      this.lagging.delete(watcher);
-      watcher.lost(changes.compactRevision);
-      return 0;
-    }
-    const events = changes.events.filter((event) => wants(watcher.target, event));
-    watcher.next = changes.next;
-    if (events.length > 0) watcher.deliver(events, changes.next - 1);
-    // The watcher may have been removed during the delivery.
-    if (watcher.next > this.store.revision && this.lagging.delete(watcher)) this.sync(watcher);
-    return events.length;
-  }
-
-  /** Spares the events of a large deletion that no synced watcher covers. */
-  private readonly isWatched = (key: Binary): boolean => {
-    for (const { target } of this.ranges) if (covers(target, key)) return true;
-    return this.byKey.has(key);
-  };
-
-  private read(
-    from: number,
-    key: Binary,
-    rangeEnd: Binary,
-    prevKv: boolean,
-    isWanted?: (key: Binary) => boolean,
-  ): Changes {
-    const limits = { maxEvents: BATCH_EVENTS, maxBytes: BATCH_BYTES, isWanted };
-    return this.store.changes({ from, key, rangeEnd, prevKv, ...limits });
-  }
-
-  private lag(watcher: Watcher): void {
-    this.lagging.add(watcher);
-    this.scheduleRound();
+    const cohort = this.cohortAt(next);
+    this.lagging.add(cohort);
+    return cohort;
   }
 
   private scheduleRound(): void {
-    this.cancelRound ??= this.clock.soon(() => this.feedLagging());
+    if (this.isClosed || this.cancelRound !== undefined) return;
+    const since = this.clock.now();
+    this.cancelRound = this.clock.soon(() => {
+      this.cancelRound = undefined;
+      const rounds = Math.min(Math.max(1, (this.clock.now() - since) / ROUND_MS), MOST_ROUNDS);
+      this.feedSynced(rounds);
+      this.feedLagging(rounds);
+      this.onSettled();
+    });
   }
 
-  private sync(watcher: Watcher): void {
-    const { key, rangeEnd, prevKv } = watcher.target;
-    this.syncedCount++;
-    if (prevKv) this.wantPrevious++;
-    if (rangeEnd !== "") {
-      this.ranges.add(watcher);
-      return;
+  private feedSynced(rounds: number): void {
+    this.isOverdue = false;
+    if (this.synced.isLost) {
+      const lost = this.synced;
+      this.synced = this.cohortAt(this.store.revision + 1);
+      for (const watcher of lost.dissolve()) this.add(watcher);
     }
-    const watchers = this.byKey.get(key);
-    if (watchers === undefined) this.byKey.set(key, new Set([watcher]));
-    else watchers.add(watcher);
+    const { synced } = this;
+    synced.step();
+    if (synced.isBehind) this.repeat(rounds, () => (synced.isBehind ? synced.step() : Infinity));
+    this.isOverdue = synced.isBehind;
+    if (this.isOverdue) this.scheduleRound();
   }
 
-  private unsync(watcher: Watcher): void {
-    const { key, prevKv } = watcher.target;
-    const watchers = this.byKey.get(key);
-    if (!this.ranges.delete(watcher) && watchers?.delete(watcher) !== true) return;
-    if (watchers?.size === 0) this.byKey.delete(key);
-    this.syncedCount--;
-    if (prevKv) this.wantPrevious--;
+  private feedLagging(rounds: number): void {
+    this.repeat(rounds, () => {
+      const [cohort] = this.lagging;
+      if (cohort === undefined) return Infinity;
+      const work = cohort.isLost ? 1 : cohort.step();
+      // It moves to the end of the queue, so that all have a turn.
+      this.lagging.delete(cohort);
+      const hasArrived = cohort.next >= this.synced.limit;
+      if (!hasArrived && !cohort.isLost) this.lagging.add(cohort);
+      else for (const watcher of cohort.dissolve()) this.add(watcher);
+      return work;
+    });
+    if (this.lagging.size > 0) this.scheduleRound();
   }
 
-  private synced(): readonly Watcher[] {
-    const exact = Array.from(this.byKey.values(), (watchers) => Array.from(watchers));
-    return [...this.ranges, ...exact.flat()];
+  /** @param step - Returns its work; Infinity if there was none left. */
+  private repeat(rounds: number, step: () => number): void {
+    const end = this.clock.now() + rounds * ROUND_MS;
+    let left = rounds * ROUND_WORK;
+    do left -= step();
+    while (left > 0 && this.clock.now() < end);
   }
-}
-
-function collect(told: Map<Watcher, Event[]>, watcher: Watcher, event: Event): void {
-  // The watcher may start at a later revision, or have received this one already.
-  if (event.kv.modRevision < watcher.next || !wants(watcher.target, event)) return;
-  const events = told.get(watcher);
-  if (events === undefined) told.set(watcher, [event]);
-  else events.push(event);
-}
-
-function wants(target: WatchTarget, event: Event): boolean {
-  return event.type === "put" ? !target.hidePuts : !target.hideDeletes;
-}
-
-function covers({ key, rangeEnd }: WatchTarget, changed: Binary): boolean {
-  return changed >= key && (rangeEnd === NO_END || changed < rangeEnd);
 }

@@ -6,9 +6,8 @@
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";
-import { Writer } from "@quorate/kernel";
 
-import { type Event } from "../state/changes.ts";
+import { type Events } from "../state/changes.ts";
 import { FAILURES } from "../state/errors.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { binaryOf, NO_END } from "../wire/binary.ts";
@@ -18,19 +17,22 @@ import {
   type WatchResponse,
   watchResponse,
 } from "../wire/watch-messages.ts";
-import { eventLength, type WatchBatch, writeWatchEvents } from "../wire/watch-responses.ts";
 import { type Callers } from "./auth/callers.ts";
 import { StreamUser } from "./auth/stream-user.ts";
 import { CODE_NAMES } from "./call-counts.ts";
 import { type Headers } from "./headers.ts";
 import { type StreamHandler } from "./leader-gate.ts";
-import { type Watcher, type WatchHub, type WatchTarget } from "./watch-hub.ts";
+import type { Responder } from "./responder.ts";
+import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
+import { sendEvents, sendInSteps } from "./watch-events.ts";
+import { type WatchHub } from "./watch-hub.ts";
 
 export interface WatchStreamOptions {
   readonly store: EtcdStore;
   readonly callers: Callers;
   readonly hub: WatchHub;
   readonly headers: Headers;
+  readonly responder: Responder;
   /** Size in bytes at which responses are split, for clients that requested it. */
   readonly fragmentBytes: number;
   /** Called with errors during delivery. They end the stream, since it has lost events. */
@@ -46,10 +48,6 @@ export interface StreamOwner {
 
 /** Unsent bytes above which a stream receives no new events. */
 const UNSENT_BYTES = 1 << 20;
-/** Reused for all events, since the bytes are copied when sent. */
-let writer = new Writer();
-/** A larger buffer is released. */
-const KEPT_BYTES = 4 << 20;
 const FILTER_NO_PUT = 0;
 const FILTER_NO_DELETE = 1;
 
@@ -86,7 +84,7 @@ class StreamWatcher implements Watcher {
     return this.stream.hasRoom;
   }
 
-  deliver(events: readonly Event[], revision: number): void {
+  deliver(events: Events, revision: number): void {
     this.quiet = false;
     this.stream.deliver(this, events, revision);
   }
@@ -104,6 +102,8 @@ export class WatchStream implements StreamHandler {
   private readonly watchers = new Map<number, StreamWatcher>();
   /** Lower ids are in use, or were chosen by the client. */
   private nextId = 0;
+  /** Defined while a large list of events is being sent: the responses that follow it. */
+  private queued: Uint8Array[] | undefined;
   private closed = false;
 
   constructor(call: ServerCall, options: WatchStreamOptions, owner: StreamOwner) {
@@ -117,7 +117,7 @@ export class WatchStream implements StreamHandler {
   }
 
   get hasRoom(): boolean {
-    return this.call.writableBytes() < UNSENT_BYTES;
+    return this.queued === undefined && this.call.writableBytes() < UNSENT_BYTES;
   }
 
   onMessage(message: Buffer): void {
@@ -201,32 +201,30 @@ export class WatchStream implements StreamHandler {
     this.send({ watchId: watcher.id, canceled: true, compactRevision });
   }
 
-  deliver(
-    { id, target, fragment }: StreamWatcher,
-    events: readonly Event[],
-    revision: number,
-  ): void {
+  deliver({ id: watchId, fragment }: StreamWatcher, events: Events, revision: number): void {
     if (this.closed) return;
+    const { call } = this;
+    const { headers, responder } = this.options;
+    const fragmentBytes = fragment ? this.options.fragmentBytes : Infinity;
+    const to = { call, header: headers.encodedAt(revision), watchId, fragmentBytes };
+    if (!events.isSmall) {
+      this.queued = [];
+      return responder.start(call, events.pin.copy(), sendInSteps(to, events), () => this.onSent());
+    }
     try {
-      this.sendBatch({ watchId: id, events, prevKv: target.prevKv }, fragment, revision);
+      sendEvents(to, events);
     } catch (error) {
       this.options.onError(error);
       this.end("etcdserver: events could not be sent");
     }
   }
 
-  private sendBatch(batch: WatchBatch, fragment: boolean, revision: number): void {
-    const { events } = batch;
-    let start = 0;
-    if (fragment) {
-      for (;;) {
-        const end = pieceEnd(batch, start, this.options.fragmentBytes);
-        if (end === events.length) break;
-        this.sendEvents(batch, start, end, revision);
-        start = end;
-      }
-    }
-    this.sendEvents(batch, start, events.length, revision);
+  /** A large list is sent, or the call has ended. */
+  private onSent(): void {
+    if (this.call.done) return this.close();
+    for (const response of this.queued ?? []) this.call.send(response);
+    this.queued = undefined;
+    if (this.hasRoom) this.resume();
   }
 
   /**
@@ -272,15 +270,9 @@ export class WatchStream implements StreamHandler {
   private send(response: Partial<WatchResponse>): void {
     const { headers, store } = this.options;
     const header = headers.at(store.revision);
-    this.call.send(watchResponse.toBytes(watchResponse.create({ header, ...response })));
-  }
-
-  private sendEvents(batch: WatchBatch, start: number, end: number, revision: number): void {
-    if (writer.bytes.length > KEPT_BYTES) writer = new Writer();
-    writer.length = 0;
-    const header = this.options.headers.encodedAt(revision);
-    writeWatchEvents(writer, header, batch, start, end, end < batch.events.length);
-    this.call.send(writer.bytes, 0, writer.length);
+    const bytes = watchResponse.toBytes(watchResponse.create({ header, ...response }));
+    if (this.queued === undefined) this.call.send(bytes);
+    else this.queued.push(bytes);
   }
 
   private close(): void {
@@ -295,14 +287,4 @@ export class WatchStream implements StreamHandler {
 /** An empty key stands for the lowest one. */
 function keyOf({ key }: WatchCreateRequest): string {
   return key.length === 0 ? "\0" : binaryOf(key);
-}
-
-/** The end of a fragment of about `limit` bytes, with at least one event. */
-function pieceEnd({ events, prevKv }: WatchBatch, start: number, limit: number): number {
-  let bytes = 0;
-  for (let at = start; at < events.length; at++) {
-    bytes += eventLength(events[at]!, prevKv);
-    if (bytes >= limit && at > start) return at;
-  }
-  return events.length;
 }

@@ -4,8 +4,6 @@ import { type ServerCall } from "@quorate/grpc";
 
 import { type EtcdStore } from "../state/store.ts";
 import { type Clock } from "@quorate/service";
-import { type Callers } from "./auth/callers.ts";
-import { type Headers } from "./headers.ts";
 import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
 import { WatchHub } from "./watch-hub.ts";
 import { type StreamOwner, WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
@@ -27,24 +25,14 @@ export class WatchService implements StreamOwner {
   private checkedFor = 0;
 
   constructor(
-    store: EtcdStore,
-    callers: Callers,
-    headers: Headers,
+    parts: Pick<WatchStreamOptions, "store" | "callers" | "headers" | "responder">,
     limits: WatchLimits,
     clock: Clock,
   ) {
+    const { store } = parts;
     this.store = store;
     this.hub = new WatchHub(store, () => this.onSettled(), clock);
-    // Synced watchers receive the latest events before these are compacted.
-    store.beforeCompaction = () => {
-      try {
-        this.advance();
-      } catch (error) {
-        // Called while a command is applied, which must not fail because of a watcher.
-        limits.onError(error);
-      }
-    };
-    this.options = { store, callers, hub: this.hub, headers, ...limits };
+    this.options = { ...limits, ...parts, hub: this.hub };
     this.stopNotifying = clock.every(limits.watchProgressMs, () => {
       for (const stream of this.streams) stream.notifyProgress();
     });
@@ -82,7 +70,6 @@ export class WatchService implements StreamOwner {
   /** @param message - The reason for the clients. */
   close(message: string): void {
     this.stopNotifying();
-    this.store.beforeCompaction = undefined;
     for (const stream of this.streams) stream.end(message);
     this.hub.close();
   }

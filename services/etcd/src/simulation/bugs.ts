@@ -30,7 +30,11 @@ export const BUGS: readonly PlantedBug[] = [
     breaks: ["watches"],
     scenarios,
     plant({ machine }) {
-      machine.beforeCompaction = undefined;
+      const pin = machine.pin.bind(machine);
+      machine.pin = () => {
+        const lost = pin();
+        return Object.defineProperty(lost, "isLost", { get: () => lost.isInTheWay, set() {} });
+      };
     },
   },
   {

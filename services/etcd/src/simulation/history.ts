@@ -11,7 +11,7 @@ import { invariant } from "@quorate/kernel";
 import { TAG } from "../state/commands.ts";
 import type { EtcdResult } from "../state/results.ts";
 import type { EtcdStore } from "../state/store.ts";
-import { binaryOf, NO_END } from "../wire/binary.ts";
+import { binaryOf } from "../wire/binary.ts";
 import { readLeaseRevoke } from "../wire/kv-codecs.ts";
 import type { EtcdRun } from "./frames.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
@@ -29,7 +29,6 @@ import {
 
 /** The name of the lock. Gateways write the keys below it. */
 export const LOCK = "lock";
-const ALL = { key: "\0", rangeEnd: NO_END, prevKv: false, maxEvents: Infinity, maxBytes: Infinity };
 
 export class History {
   /** The highest revision of a compaction that a client has requested. */
@@ -75,8 +74,7 @@ export class History {
       this.endLease(readLeaseRevoke(command, 1, command.length).id, false);
     }
     if (Math.max(store.revision, this.revision) < first) return;
-    const read = store.changes({ from: first, ...ALL });
-    const actual = read.type === "compacted" ? [] : read.events.map(({ kv }) => pairOf(kv));
+    const actual = changesOf(store, first);
     const isOfLease = command[0] === TAG.leaseExpire || command[0] === TAG.leaseRevoke;
     if (!isOfLease) this.append(this.changesBy(command, actual));
     const expected = pairsText(this.changes.slice(first).flat());
@@ -105,4 +103,12 @@ export class History {
     this.states.push(changed(this.stateAt(this.revision), changes));
     this.changes.push(changes);
   }
+}
+
+/** The changes in a store from a revision on. */
+function changesOf(store: EtcdStore, first: number): readonly Pair[] {
+  const pin = store.pin();
+  const { keyspace } = pin;
+  pin.release();
+  return Array.from(keyspace.log.from(first), (place) => pairOf(keyspace.keyValueAt(place)));
 }

@@ -50,6 +50,8 @@ class SimulatedCall implements ServerCall {
   private readonly link: Link<Frame>;
   private readonly onDone: () => void;
   private readonly unread: Buffer[] = [];
+  /** The parts of a message so far, and the length of its rest. */
+  private message = { parts: [] as Buffer[], left: 0 };
   private isHeld = false;
   private isPaused = false;
 
@@ -100,6 +102,17 @@ class SimulatedCall implements ServerCall {
       call: this.id,
       bytes: Buffer.from(bytes.subarray(start, end)),
     });
+  }
+
+  beginMessage(length: number): void {
+    this.message = { parts: [], left: length };
+  }
+
+  sendPart(part: Uint8Array): void {
+    if (part.length === 0) return;
+    this.message.parts.push(Buffer.from(part));
+    this.message.left -= part.length;
+    if (this.message.left === 0) this.send(Buffer.concat(this.message.parts));
   }
 
   whenRoom(respond: () => void): void {

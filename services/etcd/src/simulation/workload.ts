@@ -39,7 +39,6 @@ const LIMITS: CoreLimits = {
   watchProgressMs: 1000,
   fragmentBytes: 60,
   maxRequestBytes: 1 << 20,
-  responseBytes: 1 << 20,
   quotaBytes: 1 << 30,
   quotaMemoryBytes: 1 << 30,
   leastTtl: 2,

@@ -1,34 +1,14 @@
 /**
- * The changes since a revision, for watches.
- *
- * A batch contains complete revisions only, so a watcher never receives a part of a transaction.
- * Both the events of a batch and the examined changes are limited, so that a watch of a rarely
- * changed key takes many short steps instead of a long one.
+ * The events of watches. A watcher receives all events of a revision together, and one revision may delete millions of
+ * keys. So a list has only the positions of its changes in the log, and reads them when they are sent.
  */
 
-import { type Binary, endOf } from "../wire/binary.ts";
 import { type KeyValue } from "../wire/kv.ts";
-import { type Keyspace } from "./keyspace.ts";
-import { type Place } from "./log.ts";
-
-/** The requested changes. */
-export interface ChangeQuery {
-  /** The first revision, from 1. */
-  readonly from: number;
-  readonly key: Binary;
-  /** As in requests: "" for one key, "\0" for no end. */
-  readonly rangeEnd: Binary;
-  /** Whether events contain the previous value, unless it is compacted. */
-  readonly prevKv: boolean;
-  /** Selects among the keys of the range. */
-  readonly isWanted?: ((key: Binary) => boolean) | undefined;
-  /** Number of events after which a batch ends, at the next end of a revision. */
-  readonly maxEvents: number;
-  /** Number of examined changes after which a batch ends, at the next end of a revision. */
-  readonly maxChanges?: number;
-  /** Size of keys and values after which a batch ends, at the next end of a revision. */
-  readonly maxBytes?: number;
-}
+import { eventLengthOf } from "../wire/watch-responses.ts";
+import { isPut, type Place } from "./log.ts";
+import type { Pin } from "./pin.ts";
+import { STEP_COST } from "./segment.ts";
+import { lengthAt, type Pages, pagesOf } from "./selection.ts";
 
 export interface Event {
   readonly type: "put" | "delete";
@@ -37,78 +17,110 @@ export interface Event {
   readonly prevKv: KeyValue | undefined;
 }
 
-export type Changes =
-  | {
-      readonly type: "changes";
-      readonly events: readonly Event[];
-      /**
-       * The start of the next batch. One more than the current revision if there are no more
-       * changes.
-       */
-      readonly next: number;
-    }
-  | { readonly type: "compacted"; readonly compactRevision: number };
+/** The work of reading and encoding an event besides its keys and values, as in `Segment.readCostAt`. */
+const EVENT_COST = STEP_COST / 1000;
 
-/**
- * Returns the next batch of events. If `from` is in the future, the batch is empty and `next` is
- * `from`.
- */
-export function changesSince(keyspace: Keyspace, query: ChangeQuery): Changes {
-  const { compactRevision } = keyspace;
-  if (query.from < compactRevision) return { type: "compacted", compactRevision };
-  if (query.from > keyspace.revision) return { type: "changes", events: [], next: query.from };
-  const { segments } = keyspace.log;
-  const { key, prevKv, maxEvents, maxChanges = 4096, maxBytes = Infinity } = query;
-  const end = query.rangeEnd === "" ? `${key}\0` : endOf(query.rangeEnd);
-  const events: Event[] = [];
-  let { index, slot } = keyspace.log.startOf(query.from);
-  let looked = 0;
-  let bytes = 0;
-  let revision = query.from;
-  for (; index < segments.length; index++, slot = 0) {
-    const segment = segments[index]!;
-    for (; slot < segment.count; slot++) {
-      const mod = segment.modAt(slot);
-      if (mod > revision) {
-        // The changes of a command that is being applied in slices.
-        if (mod > keyspace.revision) return { type: "changes", events, next: mod };
-        if (events.length >= maxEvents || looked >= maxChanges || bytes >= maxBytes) {
-          return { type: "changes", events, next: mod };
-        }
-        revision = mod;
-      }
-      looked++;
-      if (segment.compareKey(slot, key) < 0) continue;
-      if (end !== undefined && segment.compareKey(slot, end) >= 0) continue;
-      if (query.isWanted?.(segment.keyAt(slot)) === false) continue;
-      bytes += segment.keyLengthAt(slot) + segment.valueLengthAt(slot);
-      events.push(eventAt(keyspace, { segment, slot }, prevKv));
+export class Events {
+  /** Revisions of the first and the last event. */
+  first = 0;
+  last = 0;
+  /** The work of reading all. */
+  cost = 0;
+  /** The size of their own keys and values. */
+  bytes = 0;
+  /** Keeps the changes readable. The list does not release it. */
+  readonly pin: Pin;
+  private readonly prevKv: boolean;
+  /** For each run of consecutive changes, the first sequence number and the one after the last. */
+  private runs: number[] = [];
+
+  /** @param prevKv - Whether events contain the previous value, unless it is compacted. */
+  constructor(pin: Pin, prevKv: boolean) {
+    this.pin = pin;
+    this.prevKv = prevKv;
+  }
+
+  /** Whether all events can be read in one step. */
+  get isSmall(): boolean {
+    return this.cost <= 4 * STEP_COST;
+  }
+
+  /** Appends a change that follows the earlier ones in the log. */
+  add(place: Place): void {
+    const { runs } = this;
+    const { segment, slot } = place;
+    const sequence = segment.sequenceAt(slot);
+    if (runs.at(-1) === sequence) runs[runs.length - 1] = sequence + 1;
+    else runs.push(sequence, sequence + 1);
+    this.last = segment.modAt(slot);
+    this.first ||= this.last;
+    this.bytes += segment.keyLengthAt(slot) + segment.valueLengthAt(slot);
+    const previous = this.previousOf(place);
+    this.cost += EVENT_COST + segment.readCostAt(slot);
+    if (previous !== undefined) this.cost += previous.segment.readCostAt(previous.slot);
+  }
+
+  /** The events from a revision on, which must not be after {@link last}. The sizes are those of all. */
+  since(revision: number): Events {
+    if (revision <= this.first) return this;
+    const { log } = this.pin.keyspace;
+    const [start] = log.from(revision);
+    const lowest = start!.segment.sequenceAt(start!.slot);
+    const at = this.runs.findIndex((end, i) => i % 2 === 1 && end > lowest) - 1;
+    const runs = [Math.max(lowest, this.runs[at]!), ...this.runs.slice(at + 1)];
+    const { segment, slot } = log.at(runs[0]!);
+    const later = Object.assign(new Events(this.pin, this.prevKv), this);
+    later.runs = runs;
+    later.first = segment.modAt(slot);
+    return later;
+  }
+
+  /** Reads all events in one step. */
+  list(): readonly Event[] {
+    return Array.from(this.places(), (place) => this.eventAt(place));
+  }
+
+  pages(): Pages<Event> {
+    const valuesOf = (place: Place): readonly Place[] => {
+      const previous = this.previousOf(place);
+      return previous === undefined ? [place] : [place, previous];
+    };
+    return pagesOf(this.pin.keyspace, this.places(), valuesOf, (place) => this.eventAt(place));
+  }
+
+  /** The encoded length of each event, for which no value is read. */
+  *lengths(): Iterable<number> {
+    for (const place of this.places()) {
+      const previous = this.previousOf(place);
+      yield eventLengthOf(!isPut(place), lengthAt(place), previous && lengthAt(previous));
     }
   }
-  return { type: "changes", events, next: keyspace.revision + 1 };
-}
 
-function eventAt(keyspace: Keyspace, place: Place, prevKv: boolean): Event {
-  const kv = keyspace.keyValueAt(place);
-  return {
-    type: kv.version === 0 ? "delete" : "put",
-    kv,
-    // A key that was just created has no previous value, even if it had one earlier in the same
-    // transaction.
-    prevKv:
-      prevKv && kv.createRevision !== kv.modRevision
-        ? previousOf(keyspace, place, kv.modRevision)
-        : undefined,
-  };
-}
-
-/** The value of the key before a change, if it existed and is not compacted. */
-function previousOf(keyspace: Keyspace, place: Place, revision: number): KeyValue | undefined {
-  if (revision - 1 < keyspace.compactRevision) return undefined;
-  let previous = keyspace.log.before(place);
-  while (previous !== undefined && previous.segment.modAt(previous.slot) === revision) {
-    previous = keyspace.log.before(previous);
+  private *places(): Iterable<Place> {
+    const { runs, pin } = this;
+    for (let at = 0; at < runs.length; at += 2) {
+      for (let each = runs[at]!; each < runs[at + 1]!; each++) yield pin.keyspace.log.at(each);
+    }
   }
-  if (previous === undefined || previous.segment.versionAt(previous.slot) === 0) return undefined;
-  return keyspace.keyValueAt(previous);
+
+  private eventAt(place: Place): Event {
+    const { keyspace } = this.pin;
+    const previous = this.previousOf(place);
+    return {
+      type: isPut(place) ? "put" : "delete",
+      kv: keyspace.keyValueAt(place),
+      prevKv: previous && keyspace.keyValueAt(previous),
+    };
+  }
+
+  /** The put of the key before a change, if it is requested, existed and is not compacted. */
+  private previousOf(place: Place): Place | undefined {
+    if (!this.prevKv) return undefined;
+    const revision = place.segment.modAt(place.slot);
+    // A key that was just created has no previous value, even if it had one earlier in the same transaction.
+    const isCreated = place.segment.createAt(place.slot) === revision;
+    if (isCreated || revision - 1 < this.pin.compactRevision) return undefined;
+    const previous = this.pin.keyspace.log.newestAt(place, revision - 1);
+    return previous !== undefined && isPut(previous) ? previous : undefined;
+  }
 }

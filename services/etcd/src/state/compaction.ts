@@ -50,7 +50,7 @@ export class Sweeper {
   sweep(keyspace: Keyspace, budget: number): void {
     if (!this.pending) return;
     this.credit += budget;
-    if (keyspace.pins > 0) {
+    if (keyspace.isPinned) {
       this.credit = 0;
       return;
     }

@@ -1,10 +1,9 @@
 /** The comparisons of transactions. */
 
-import { endOf } from "../wire/binary.ts";
+import type { Work } from "@quorate/consensus";
+
 import { type Compare, COMPARE_RESULT, COMPARE_TARGET, type KeyValue } from "../wire/kv.ts";
-import { type Keyspace } from "./keyspace.ts";
-import { isPut } from "./log.ts";
-import { compareBytes } from "./range.ts";
+import type { View } from "./view.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -18,26 +17,19 @@ const ABSENT: KeyValue = {
   lease: "",
 };
 
-/** Whether a comparison holds now: for a range, whether it holds for every key in it. */
-export function holds(keyspace: Keyspace, condition: Compare): boolean {
-  const { key, rangeEnd } = condition;
-  const absent = (): boolean =>
-    // A missing key has no value, so comparisons of its value fail.
-    condition.target !== COMPARE_TARGET.value && holdsFor(condition, ABSENT);
-  if (rangeEnd === "") {
-    const newest = keyspace.living(key);
-    if (newest === undefined) return absent();
-    return holdsFor(condition, keyspace.keyValueAt(newest));
+/** Whether a comparison holds: for a range, whether it holds for every key in it. */
+export function* holds(view: View, condition: Compare): Work<boolean> {
+  const { keyspace } = view;
+  const isOfValue = condition.target === COMPARE_TARGET.value;
+  let isEmpty = true;
+  for (const place of view.walk(condition)) {
+    if (place === undefined || (isOfValue && keyspace.spendOnValue(place))) yield;
+    if (place === undefined) continue;
+    if (!holdsFor(condition, keyspace.keyValueAt(place, !isOfValue))) return false;
+    isEmpty = false;
   }
-  let keys = 0;
-  let all = true;
-  keyspace.tree.scan(key, endOf(rangeEnd), (newest) => {
-    if (!isPut(newest)) return true;
-    keys++;
-    all = holdsFor(condition, keyspace.keyValueAt(newest));
-    return all;
-  });
-  return keys > 0 ? all : absent();
+  // A missing key has no value, so comparisons of its value fail.
+  return !isEmpty || (!isOfValue && holdsFor(condition, ABSENT));
 }
 
 function holdsFor(condition: Compare, kv: KeyValue): boolean {
@@ -68,7 +60,7 @@ function orderOf(condition: Compare, kv: KeyValue): number {
     case COMPARE_TARGET.mod:
       return kv.modRevision - (operand?.type === "modRevision" ? operand.modRevision : 0);
     case COMPARE_TARGET.value:
-      return compareBytes(kv.value, operand?.type === "value" ? operand.value : NOTHING);
+      return Buffer.compare(kv.value, operand?.type === "value" ? operand.value : NOTHING);
     case COMPARE_TARGET.lease:
       return compareIds(kv.lease, operand?.type === "lease" ? operand.lease : "");
     default:

@@ -1,5 +1,7 @@
 /** The errors of the store, with the gRPC codes and messages that etcd's clients expect. */
 
+import type { Work } from "@quorate/consensus";
+
 /** An expected error. Nothing was changed. */
 export interface Failure {
   readonly type: "error";
@@ -10,6 +12,12 @@ export interface Failure {
 
 function failure(code: number, text: string): Failure {
   return Object.freeze({ type: "error", code, message: `etcdserver: ${text}` });
+}
+
+/** Work that ends at once with an error. */
+// oxlint-disable-next-line require-yield -- it has no pause
+export function* failing(error: Failure): Work<Failure> {
+  return error;
 }
 
 const INVALID = 3;
@@ -39,6 +47,7 @@ export type FailureName =
   | "noSpace"
   | "corrupt"
   | "locked"
+  | "resultLost"
   | "authDisabled"
   | "emptyUser"
   | "emptyRole"
@@ -74,6 +83,7 @@ export const FAILURES: Readonly<Record<FailureName, Failure>> = {
   noSpace: failure(EXHAUSTED, "mvcc: database space exceeded"),
   corrupt: failure(DATA_LOSS, "corrupt cluster"),
   locked: failure(UNAVAILABLE, "a key is locked by a prepared transaction"),
+  resultLost: failure(UNAVAILABLE, "request timed out"),
   authDisabled: failure(PRECONDITION, "authentication is not enabled"),
   emptyUser: failure(INVALID, "user name is empty"),
   emptyRole: failure(INVALID, "role name is empty"),

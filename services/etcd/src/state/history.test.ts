@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "@quorate/kernel";
-import { type Changes } from "./changes.ts";
 import { expireCommand, keepAliveCommand } from "./commands.ts";
 import {
   compact,
+  eventsOf,
   grant,
   listed,
   op,
@@ -19,11 +19,8 @@ import type { Keyspace } from "./keyspace.ts";
 import type { Segment } from "./segment.ts";
 import { EtcdStore } from "./store.ts";
 
-const EVERYTHING = { key: "\0", rangeEnd: "\0", prevKv: true, maxEvents: 1000 };
-
-function told(changes: Changes): string[] {
-  if (changes.type === "compacted") return [`compacted ${changes.compactRevision}`];
-  return changes.events.map(({ type, kv, prevKv }) => {
+function told(store: EtcdStore, from: number): string[] {
+  return eventsOf(store, from).map(({ type, kv, prevKv }) => {
     const before = prevKv === undefined ? "" : ` was ${textOf(prevKv.value)}`;
     return `${kv.modRevision} ${type} ${kv.key}=${textOf(kv.value)}${before}`;
   });
@@ -82,7 +79,7 @@ test("after compactions, only segments of the log are in memory", () => {
 test("changes are ordered by revision, each with the previous value", () => {
   const store = new EtcdStore();
   run(store, put("a", "1"), txn({ success: [op.put("b", "1"), op.put("a", "2")] }), remove("a"));
-  assert.deepEqual(told(store.changes({ ...EVERYTHING, from: 1 })), [
+  assert.deepEqual(told(store, 1), [
     "2 put a=1",
     "3 put b=1",
     "3 put a=2 was 1",
@@ -90,45 +87,12 @@ test("changes are ordered by revision, each with the previous value", () => {
   ]);
 });
 
-test("a batch of changes contains complete revisions only", () => {
-  const store = new EtcdStore();
-  run(store, put("a"), txn({ success: [op.put("b"), op.put("c"), op.put("d")] }), put("e"));
-  const first = store.changes({ ...EVERYTHING, from: 1, maxEvents: 2 });
-  assert.deepEqual(told(first), ["2 put a=", "3 put b=", "3 put c=", "3 put d="]);
-  assert.equal(first.type === "changes" && first.next, 4);
-  const second = store.changes({ ...EVERYTHING, from: 4, maxEvents: 2 });
-  assert.deepEqual([told(second), second.type === "changes" && second.next], [["4 put e="], 5]);
-});
-
-test("changes of rarely changed keys are found in bounded steps", () => {
-  const store = new EtcdStore();
-  for (let i = 0; i < 100; i++) store.apply(put(i === 77 ? "rare" : "frequent"));
-  const query = { ...EVERYTHING, key: "rare", rangeEnd: "", maxChanges: 10 };
-  const found: string[] = [];
-  let steps = 0;
-  for (let from = 1; from <= store.revision; steps++) {
-    const changes = store.changes({ ...query, from });
-    found.push(...told(changes));
-    from = changes.type === "changes" ? changes.next : Infinity;
-  }
-  assert.deepEqual([found, steps], [["79 put rare="], 10]);
-});
-
 test("changes before the compacted revision are removed, those at it are not", () => {
   const store = new EtcdStore();
   run(store, put("a", "1"), remove("a"), put("b", "1"), put("b", "2"), compact(3));
   store.sweep(Infinity);
-  assert.deepEqual(told(store.changes({ ...EVERYTHING, from: 2 })), ["compacted 3"]);
-  assert.deepEqual(told(store.changes({ ...EVERYTHING, from: 3 })), [
-    "3 delete a=",
-    "4 put b=1",
-    "5 put b=2 was 1",
-  ]);
-  assert.deepEqual(store.changes({ ...EVERYTHING, from: 9 }), {
-    type: "changes",
-    events: [],
-    next: 9,
-  });
+  assert.deepEqual(told(store, 1), ["3 delete a=", "4 put b=1", "5 put b=2 was 1"]);
+  assert.deepEqual(told(store, 9), []);
 });
 
 test("the hash of a store is the one that etcd computes", () => {
@@ -191,8 +155,7 @@ test("removal does not affect responses, changes, hashes and digests", () => {
     for (const revision of [0, at, at + random.below(swept.revision - at + 1)]) {
       assert.deepEqual(listed(swept, { revision }), listed(kept, { revision }));
     }
-    const query = { ...EVERYTHING, maxEvents: 1e6, from: at };
-    assert.deepEqual(swept.changes(query), kept.changes(query));
+    assert.deepEqual(eventsOf(swept, at), eventsOf(kept, at));
   }
   run(swept, compact(swept.revision));
   swept.sweep(Infinity);

@@ -17,8 +17,9 @@ import { hashBytes, hashText, mix } from "./checksum.ts";
 import { type KeyId, KeyTable } from "./key-table.ts";
 import { LeaseTable } from "./leases.ts";
 import { ChangeLog, isPut, type Place } from "./log.ts";
+import type { Pin } from "./pin.ts";
 import { PreparedTable } from "./prepared.ts";
-import { type Change } from "./segment.ts";
+import { type Change, STEP_COST } from "./segment.ts";
 import { KeyTree } from "./tree.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
@@ -51,10 +52,22 @@ export class Keyspace {
   liveBytes = 0;
   /** Number of open snapshots. While there are any, nothing is removed from the log. */
   pins = 0;
-  /** Keys that deletions of ranges and leases have examined since the last pause, in any command. */
+  /** Other readers that take many steps. They keep only what is compacted after they began. */
+  readonly readers: Set<Pin> = new Set();
+  /** Keys that were examined since the last pause, by any command or reader. */
   private examined = 0;
 
-  /** Counts such keys. Returns whether the command must pause. */
+  /** Whether nothing may be removed from the log now. */
+  get isPinned(): boolean {
+    return this.pins > 0 || [...this.readers].some((reader) => reader.isInTheWay);
+  }
+
+  /** As {@link spend}, for reading the value of a change. */
+  spendOnValue({ segment, slot }: Place): boolean {
+    return this.spend((segment.readCostAt(slot) / STEP_COST) * SLICE_KEYS);
+  }
+
+  /** Counts examined keys. Returns whether the work must pause. */
   spend(keys: number): boolean {
     this.examined += keys;
     if (this.examined < SLICE_KEYS) return false;

@@ -100,11 +100,6 @@ function lockOf(lease: string, key: Binary): Binary | undefined {
   return /^(.*)\/(?:quorate-lock-)?$/s.exec(key.slice(0, -lease.length))?.[1];
 }
 
-/** The keys attached to a lease, in order. */
-export function keysOf(lease: Lease): Binary[] {
-  return Array.from(lease.keys).toSorted(byteOrder);
-}
-
 /** Orders binary strings by their bytes. */
 export function byteOrder(a: Binary, b: Binary): number {
   return a < b ? -1 : a > b ? 1 : 0;

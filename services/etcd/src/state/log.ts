@@ -178,6 +178,19 @@ export class ChangeLog {
     return { index: low, slot };
   }
 
+  /** The changes from a revision on, also those that are appended meanwhile. Earlier ones may be removed meanwhile. */
+  *from(revision: number): Iterable<Place> {
+    const { segments } = this;
+    let { index, slot } = this.startOf(revision);
+    for (let segment = segments[index]; segment !== undefined; segment = segments[++index]) {
+      for (; slot < segment.count; slot++) yield { segment, slot };
+      slot = 0;
+      const { first } = segment;
+      if (segments[index] !== segment)
+        index = segments.findLastIndex((each) => each.first <= first);
+    }
+  }
+
   /** Replaces the segments `[index, index + count)` by `replacement`, or removes them. */
   replace(index: number, count: number, replacement: Segment | undefined): void {
     const replaced = this.segments.slice(index, index + count);

@@ -18,6 +18,7 @@ import {
 import { checkTxn } from "./check.ts";
 import {
   compact,
+  eventsOf,
   grant,
   op,
   put,
@@ -27,6 +28,8 @@ import {
   textOf,
   txn,
 } from "./requests.fixture.ts";
+import type { EtcdResult, OpResult } from "./results.ts";
+import { listOf } from "./selection.ts";
 import { EtcdStore } from "./store.ts";
 
 /** The response to an operation as plain data, or the message of an error. */
@@ -174,7 +177,7 @@ function plain(kv: KeyValue | undefined): object | undefined {
 }
 
 /** Converts a response of the store to the model's format. */
-function answerOf(result: ReturnType<EtcdStore["apply"]> | ReturnType<EtcdStore["range"]>): Answer {
+function answerOf(result: EtcdResult | OpResult): Answer {
   switch (result.type) {
     case "error":
       return /lease not found|key not found|compacted|future/.exec(result.message)![0];
@@ -182,10 +185,10 @@ function answerOf(result: ReturnType<EtcdStore["apply"]> | ReturnType<EtcdStore[
       return { revision: result.revision, prev: plain(result.prevKv) };
     case "deleteRange":
       assert.equal(result.deleted, result.prevKvs.length);
-      return { revision: result.revision, gone: result.prevKvs.map(plain) };
+      return { revision: result.revision, gone: listOf(result.prevKvs).map(plain) };
     case "range": {
       const { revision, count, more } = result;
-      return { revision, count, more, kvs: result.kvs.map(plain) };
+      return { revision, count, more, kvs: listOf(result.kvs).map(plain) };
     }
     case "txn":
       return { succeeded: result.succeeded, answers: result.responses.map(answerOf) };
@@ -359,7 +362,7 @@ class Run {
     }
     const keys = model.within("\0", "\0").filter((kv) => kv.lease === id);
     assert.deepEqual(
-      this.store.leaseKeys(id),
+      this.store.leaseKeys(id).toSorted(),
       keys.map((kv) => kv.key),
     );
     if (random.chance(1, 2)) return;
@@ -381,15 +384,7 @@ class Run {
   private changes(): void {
     const { model, random } = this;
     const from = Math.max(0, model.compacted) + random.below(5);
-    const query = { from, key: "\0", rangeEnd: "\0", prevKv: true, maxEvents: 1 + random.below(9) };
     for (const store of [this.store, this.replica]) {
-      const events: object[] = [];
-      for (let next = from; next <= store.revision;) {
-        const changes = store.changes({ ...query, from: next });
-        assert.ok(changes.type === "changes");
-        events.push(...changes.events);
-        next = changes.next;
-      }
       const expected = model.changes
         .filter((kv) => kv.modRevision >= from)
         .map((kv) => {
@@ -398,7 +393,7 @@ class Run {
           const prevKv = known ? model.get(kv.key, modRevision - 1) : undefined;
           return { type: version > 0 ? "put" : "delete", kv, prevKv };
         });
-      assert.deepEqual(events, expected);
+      assert.deepEqual(eventsOf(store, from), expected);
     }
   }
 }

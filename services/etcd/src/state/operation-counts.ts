@@ -1,6 +1,9 @@
 /** Numbers of executed operations, counted as etcd does for its metrics. They are not part of the replicated state. */
 
+import type { Work } from "@quorate/consensus";
+
 import { type PutRequest, type RequestOp, type TxnRequest } from "../wire/kv.ts";
+import type { Failure } from "./errors.ts";
 import { type OpResult, type TxnResult } from "./results.ts";
 
 export class OperationCounts {
@@ -22,12 +25,15 @@ export class OperationCounts {
     this.add(1, 0, readsOf(request));
   }
 
-  /** Comparisons are an access of their own. */
-  addTxn(request: TxnRequest, result: TxnResult): void {
+  /** Counts a transaction after its work. Comparisons are an access of their own. */
+  *ofTxn(request: TxnRequest, work: Work<TxnResult | Failure>): Work<TxnResult | Failure> {
+    const result = yield* work;
+    if (result.type === "error") return result;
     const sums = { puts: 0, deletes: 0, ranges: 0, compares: 0 };
     count(request, result, sums);
     this.add(0, 0, sums.compares);
     this.add(sums.puts, sums.deletes, sums.ranges);
+    return result;
   }
 }
 

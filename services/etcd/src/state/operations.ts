@@ -4,14 +4,14 @@
 
 import type { Work } from "@quorate/consensus";
 
-import { type Binary, endOf } from "../wire/binary.ts";
 import { type DeleteRangeRequest, type KeyValue, type PutRequest } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
 import { byteOrder, type Lease } from "./leases.ts";
-import { isPut, type Place } from "./log.ts";
 import { type DeleteRangeResult, type PutResult } from "./results.ts";
-import { sortInSteps, STEP_KEYS } from "./sort.ts";
+import { Room, select } from "./selection.ts";
+import { sortInSteps } from "./sort.ts";
+import { View } from "./view.ts";
 
 /** Returns the error of a put, if there is one, without changing anything. */
 export function refusePut(keyspace: Keyspace, request: PutRequest): Failure | undefined {
@@ -49,18 +49,20 @@ export function put(keyspace: Keyspace, request: PutRequest): PutResult {
 export function* deleteRange(
   keyspace: Keyspace,
   request: DeleteRangeRequest,
+  room: Room = new Room(),
 ): Work<DeleteRangeResult> {
-  const { key, rangeEnd } = request;
-  const prevKvs: KeyValue[] = [];
+  const before = View.now(keyspace);
+  const places = () => before.walk(request);
+  const source = { keyspace, places, keysOnly: false };
+  const prevKvs = request.prevKv ? (yield* select(source, Infinity, room)).kvs : [];
   let deleted = 0;
-  for (let from: Binary | undefined = key; from !== undefined;) {
-    const { places, next }: Slice =
-      rangeEnd === "" ? single(keyspace, key) : slice(keyspace, from, rangeEnd);
-    if (request.prevKv) for (const place of places) prevKvs.push(keyspace.keyValueAt(place));
-    for (const { segment, slot } of places) keyspace.delete(segment.keyAt(slot));
-    deleted += places.length;
-    from = next;
-    if (rangeEnd !== "" && keyspace.spend(from === undefined ? places.length : STEP_KEYS)) yield;
+  for (const place of places()) {
+    if (place === undefined) {
+      yield;
+      continue;
+    }
+    keyspace.delete(place.segment.keyAt(place.slot));
+    deleted++;
   }
   return { type: "deleteRange", revision: keyspace.currentRevision, deleted, prevKvs };
 }
@@ -73,27 +75,4 @@ export function* revoke(keyspace: Keyspace, lease: Lease): Work<void> {
   }
   keyspace.leases.remove(lease);
   keyspace.commit();
-}
-
-/** Existing keys, and the key at which the rest of their range begins. */
-interface Slice {
-  readonly places: readonly Place[];
-  readonly next: Binary | undefined;
-}
-
-function single(keyspace: Keyspace, key: Binary): Slice {
-  const last = keyspace.living(key);
-  return { places: last === undefined ? [] : [last], next: undefined };
-}
-
-function slice(keyspace: Keyspace, from: Binary, rangeEnd: Binary): Slice {
-  const places: Place[] = [];
-  let next: Binary | undefined;
-  let keys = 0;
-  keyspace.tree.scan(from, endOf(rangeEnd), (newest) => {
-    if (keys++ === STEP_KEYS) next = newest.segment.keyAt(newest.slot);
-    else if (isPut(newest)) places.push(newest);
-    return next === undefined;
-  });
-  return { places, next };
 }

@@ -1,174 +1,75 @@
 /** Reads of one key, a range or a count, at the current or an earlier revision. */
 
-import { type Binary, endOf } from "../wire/binary.ts";
-import { type KeyValue, type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
+import type { Work } from "@quorate/consensus";
+
+import { type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
-import { isPut } from "./log.ts";
-import { sortInSteps, STEP_KEYS } from "./sort.ts";
+import type { Place } from "./log.ts";
+import { type KeyValues, type Room, select, selectOne } from "./selection.ts";
+import { sortInSteps } from "./sort.ts";
+import { type Stepwise, View } from "./view.ts";
 
 /** The result of a range request. */
-export interface RangeResult {
+export interface RangeResult<List extends KeyValues = KeyValues> {
   readonly type: "range";
   /** The current revision of the store, also if an earlier one was read. */
   readonly revision: number;
-  readonly kvs: readonly KeyValue[];
+  readonly kvs: List;
   /** Whether `limit` truncated the result. */
   readonly more: boolean;
   /** Number of keys in the range, before filters and limit. */
   readonly count: number;
 }
 
-const NONE: readonly KeyValue[] = [];
-/** A step ends after so many bytes of values. */
-const STEP_BYTES = 1 << 20;
+const NONE: KeyValues = [];
 
-/** Returns an error if a revision cannot be read. */
-export function checkRevision(keyspace: Keyspace, revision: number): Failure | undefined {
+/** Returns an error if a revision cannot be read by a request that sees `now`. */
+export function checkRevision(now: View, revision: number): Failure | undefined {
   if (revision <= 0) return undefined;
-  if (revision > keyspace.currentRevision) return FAILURES.futureRevision;
-  if (revision < keyspace.compactRevision) return FAILURES.compacted;
+  if (revision > now.revision) return FAILURES.futureRevision;
+  if (revision < now.keyspace.compactRevision) return FAILURES.compacted;
   return undefined;
 }
 
-/** Executes a range request. Within a command it includes the command's earlier changes. */
-export function range(keyspace: Keyspace, request: RangeRequest): RangeResult | Failure {
+/** Executes a range request that has passed {@link checkRevision}. */
+export function* range(now: View, request: RangeRequest, room: Room): Work<RangeResult> {
+  const { keyspace, revision } = now;
+  const isPast = request.revision > 0 && request.revision < revision;
+  const view = isPast ? new View(keyspace, request.revision) : now;
+  const { keysOnly, countOnly } = request;
   // By far the most frequent request.
-  if (request.rangeEnd === "" && request.revision === 0) {
-    return single(keyspace, request, keyspace.currentRevision);
+  if (request.rangeEnd === "") {
+    const put = view.get(request.key);
+    const isWanted = put !== undefined && !countOnly && passes(request, put);
+    const kvs = isWanted ? selectOne(keyspace, put, keysOnly, room) : NONE;
+    return { type: "range", revision, kvs, more: false, count: put === undefined ? 0 : 1 };
   }
-  const steps = rangeInSteps(keyspace, request);
-  let step = steps.next();
-  while (step.done !== true) step = steps.next();
-  return step.value;
-}
-
-/**
- * Executes a range request in steps of bounded length, between which the store may change: the result is that of the
- * first step.
- */
-function* rangeInSteps(
-  keyspace: Keyspace,
-  request: RangeRequest,
-): Generator<undefined, RangeResult | Failure> {
-  const refused = checkRevision(keyspace, request.revision);
-  if (refused !== undefined) return refused;
-  const revision = keyspace.currentRevision;
-  const past = request.revision > 0 && request.revision < revision;
-  if (request.rangeEnd === "" && !past) return single(keyspace, request, revision);
-  if (request.countOnly && !past) {
-    const count = countNow(keyspace, request);
-    return { type: "range", revision, kvs: NONE, more: false, count };
+  if (countOnly) {
+    return { type: "range", revision, kvs: NONE, more: false, count: yield* view.count(request) };
   }
   const limit = request.limit > 0 ? request.limit : Infinity;
-  const sorted = sorts(request);
-  const whole = request.sortOrder !== SORT_ORDER.none || filters(request);
-  // If a request has a sort target but no order, etcd sorts only the first `limit + 1` keys. This
-  // does the same.
-  const fetched = request.countOnly ? 0 : whole ? Infinity : limit + 1;
-  // The number of keys at an earlier revision is known only at the end.
-  const total = past ? undefined : countNow(keyspace, request);
-  const found = yield* collect(
-    keyspace,
-    request,
-    past ? request.revision : revision,
-    fetched,
-    total,
-  );
-  let { kvs } = found;
-  if (filters(request)) kvs = kvs.filter((kv) => passes(request, kv));
-  if (sorted) kvs = yield* sort(request, kvs);
-  const more = kvs.length > limit;
-  if (more) kvs.length = limit;
-  if (sorted && request.keysOnly) kvs = kvs.map(withoutValue);
-  return { type: "range", revision, kvs, more, count: found.count };
-}
-
-/** As {@link rangeInSteps}, for a reader between the slices of a command: it sees none of that command's changes. */
-export function* committedRange(
-  keyspace: Keyspace,
-  request: RangeRequest,
-): Generator<undefined, RangeResult | Failure> {
-  const { revision, changes } = keyspace;
-  if (changes === 0) return yield* rangeInSteps(keyspace, request);
-  if (request.revision > revision) return FAILURES.futureRevision;
-  const at = request.revision > 0 ? request.revision : revision;
-  const result = yield* rangeInSteps(keyspace, { ...request, revision: at });
-  return result.type === "range" ? { ...result, revision } : result;
-}
-
-/** Reads one key at the current revision. */
-function single(keyspace: Keyspace, request: RangeRequest, revision: number): RangeResult {
-  const newest = keyspace.living(request.key);
-  if (newest === undefined) return { type: "range", revision, kvs: NONE, more: false, count: 0 };
-  if (request.countOnly) return { type: "range", revision, kvs: NONE, more: false, count: 1 };
-  const kv = keyspace.keyValueAt(newest, request.keysOnly);
-  const kvs = !filters(request) || passes(request, kv) ? [kv] : NONE;
-  return { type: "range", revision, kvs, more: false, count: 1 };
-}
-
-/** The number of keys in a range, at the current revision. */
-export function countNow(
-  keyspace: Keyspace,
-  { key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">,
-): number {
-  const end = endOf(rangeEnd);
-  const { tree } = keyspace;
-  const before = tree.rank(key);
-  return Math.max(0, (end === undefined ? tree.live : tree.rank(end)) - before);
-}
-
-/**
- * The keys of the range that existed at a revision, up to `limit`.
- * @param total - Their number, if it is known.
- */
-function* collect(
-  keyspace: Keyspace,
-  request: RangeRequest,
-  revision: number,
-  limit: number,
-  total: number | undefined,
-): Generator<undefined, { kvs: KeyValue[]; count: number }> {
-  const kvs: KeyValue[] = [];
-  const keysOnly = request.keysOnly && !sorts(request);
-  // The lowest string greater than the key ends a range of one key.
-  const end = request.rangeEnd === "" ? `${request.key}\0` : endOf(request.rangeEnd);
-  let count = 0;
-  let from: Binary | undefined = request.key;
-  // History stays until the last step.
-  keyspace.pins++;
-  try {
-    while (from !== undefined) {
-      let next: Binary | undefined;
-      let [keys, bytes] = [0, 0];
-      keyspace.tree.scan(from, end, (newest) => {
-        if (total !== undefined && kvs.length === limit) return false;
-        if (keys === STEP_KEYS || bytes > STEP_BYTES) {
-          next = newest.segment.keyAt(newest.slot);
-          return false;
-        }
-        keys++;
-        const place = keyspace.log.newestAt(newest, revision);
-        if (place === undefined || !isPut(place)) return true;
-        count++;
-        if (kvs.length === limit) return true;
-        const kv = keyspace.keyValueAt(place, keysOnly);
-        bytes += kv.value.length;
-        kvs.push(kv);
-        return true;
-      });
-      from = next;
-      if (from !== undefined) yield;
-    }
-  } finally {
-    keyspace.pins--;
+  let places = () => (filters(request) ? filtered(view, request) : view.walk(request));
+  if (request.sortOrder === SORT_ORDER.descend || request.sortTarget !== SORT_TARGET.key) {
+    const all = yield* sorted(keyspace, request, places(), limit + 1);
+    places = () => paced(keyspace, all);
   }
-  return { kvs, count: total ?? count };
+  const { kvs, more } = yield* select({ keyspace, places, keysOnly }, limit, room);
+  const count = more || filters(request) ? yield* view.count(request) : kvs.length;
+  return { type: "range", revision, kvs, more, count };
 }
 
-/** Whether the result must be sorted differently from the tree. */
-function sorts(request: RangeRequest): boolean {
-  return request.sortOrder !== SORT_ORDER.none || request.sortTarget !== SORT_TARGET.key;
+function* filtered(view: View, request: RangeRequest): Stepwise<Place> {
+  for (const place of view.walk(request)) {
+    if (place === undefined || passes(request, place)) yield place;
+  }
+}
+
+function* paced(keyspace: Keyspace, places: readonly Place[]): Stepwise<Place> {
+  for (const place of places) {
+    if (keyspace.spend(1)) yield undefined;
+    yield place;
+  }
 }
 
 function filters(request: RangeRequest): boolean {
@@ -180,49 +81,57 @@ function filters(request: RangeRequest): boolean {
   );
 }
 
-function passes(request: RangeRequest, kv: KeyValue): boolean {
+function passes(request: RangeRequest, { segment, slot }: Place): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  if (maxModRevision !== 0 && kv.modRevision > maxModRevision) return false;
-  if (minModRevision !== 0 && kv.modRevision < minModRevision) return false;
-  if (maxCreateRevision !== 0 && kv.createRevision > maxCreateRevision) return false;
-  return minCreateRevision === 0 || kv.createRevision >= minCreateRevision;
+  const [mod, create] = [segment.modAt(slot), segment.createAt(slot)];
+  if (maxModRevision !== 0 && mod > maxModRevision) return false;
+  if (minModRevision !== 0 && mod < minModRevision) return false;
+  if (maxCreateRevision !== 0 && create > maxCreateRevision) return false;
+  return minCreateRevision === 0 || create >= minCreateRevision;
 }
 
-function withoutValue(kv: KeyValue): KeyValue {
-  return { ...kv, value: kv.value.subarray(0, 0) };
+/** A put, with its value if that decides the order. */
+interface Sortable extends Place {
+  readonly value?: Uint8Array;
 }
 
-type Order = (a: KeyValue, b: KeyValue) => number;
+type Order = (a: Sortable, b: Sortable) => number;
 
-/** Equal ones stay in key order. */
-function* sort(request: RangeRequest, kvs: KeyValue[]): Generator<undefined, KeyValue[]> {
-  const descending = request.sortOrder === SORT_ORDER.descend;
+/** The first `most` puts in the requested order. Equal ones stay in key order. */
+function* sorted(
+  keyspace: Keyspace,
+  request: RangeRequest,
+  places: Stepwise<Place>,
+  most: number,
+): Work<readonly Place[]> {
+  // With a sort target but no order and no filter, etcd sorts only the keys that it would return unsorted, and one more.
+  const fetched = request.sortOrder === SORT_ORDER.none && !filters(request) ? most : Infinity;
+  const isByValue = request.sortTarget === SORT_TARGET.value;
+  const all: Sortable[] = [];
+  for (const place of places) {
+    if (place === undefined || (isByValue && keyspace.spendOnValue(place))) yield;
+    if (place === undefined) continue;
+    all.push(isByValue ? { ...place, value: keyspace.keyValueAt(place).value } : place);
+    if (all.length === fetched) break;
+  }
+  const isDescending = request.sortOrder === SORT_ORDER.descend;
   const ascending = orderOf(request.sortTarget);
-  if (ascending === undefined) return descending ? kvs.toReversed() : kvs;
-  return yield* sortInSteps(kvs, descending ? (a, b) => ascending(b, a) : ascending);
+  if (ascending === undefined) return (isDescending ? all.toReversed() : all).slice(0, most);
+  const order: Order = isDescending ? (a, b) => ascending(b, a) : ascending;
+  return (yield* sortInSteps(all, order)).slice(0, most);
 }
 
 function orderOf(target: number): Order | undefined {
   switch (target) {
     case SORT_TARGET.version:
-      return (a, b) => a.version - b.version;
+      return (a, b) => a.segment.versionAt(a.slot) - b.segment.versionAt(b.slot);
     case SORT_TARGET.create:
-      return (a, b) => a.createRevision - b.createRevision;
+      return (a, b) => a.segment.createAt(a.slot) - b.segment.createAt(b.slot);
     case SORT_TARGET.mod:
-      return (a, b) => a.modRevision - b.modRevision;
+      return (a, b) => a.segment.modAt(a.slot) - b.segment.modAt(b.slot);
     case SORT_TARGET.value:
-      return (a, b) => compareBytes(a.value, b.value);
+      return (a, b) => Buffer.compare(a.value!, b.value!);
     default:
       return undefined;
   }
-}
-
-/** Compares byte strings. Returns a negative number, zero or a positive one. */
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let at = 0; at < length; at++) {
-    const difference = a[at]! - b[at]!;
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
 }

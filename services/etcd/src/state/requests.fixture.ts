@@ -19,6 +19,7 @@ import {
   txnRequestMessage,
   type RangeRequestMessage,
 } from "../wire/kv-messages.ts";
+import { type Event, Events } from "./changes.ts";
 import { leaseGrantRequest, leaseRevokeRequest } from "../wire/lease-messages.ts";
 import { readRange } from "../wire/kv-codecs.ts";
 import { requestCommand } from "./commands.ts";
@@ -190,4 +191,13 @@ export function restored(pieces: readonly Uint8Array[]): EtcdStore {
   sink.finish();
   store.install(sink.machine);
   return store;
+}
+
+/** The events of all keys from a revision on, with previous values. */
+export function eventsOf(store: EtcdStore, from: number): readonly Event[] {
+  const pin = store.pin();
+  const events = new Events(pin, true);
+  for (const place of pin.keyspace.log.from(from)) events.add(place);
+  pin.release();
+  return events.list();
 }

@@ -17,8 +17,9 @@ import {
 import { type KeyValue } from "../wire/kv.ts";
 import { type Alarm, alarmCodec } from "./alarms.ts";
 import { binaryCodec } from "./binary-codec.ts";
-import { type Failure } from "./errors.ts";
+import { type Failure, FAILURES } from "./errors.ts";
 import { type RangeResult } from "./range.ts";
+import { type KeyValues, listOf, Selection } from "./selection.ts";
 
 export interface PutResult {
   readonly type: "put";
@@ -32,7 +33,7 @@ export interface DeleteRangeResult {
   readonly revision: number;
   readonly deleted: number;
   /** The deleted pairs, if requested. */
-  readonly prevKvs: readonly KeyValue[];
+  readonly prevKvs: KeyValues;
 }
 
 export interface TxnResult {
@@ -90,7 +91,11 @@ const keyValueCodec: Codec<KeyValue> = struct<KeyValue>({
   lease: text,
 });
 
-const keyValues = list(keyValueCodec);
+const keyValueList = list(keyValueCodec);
+const keyValues: Codec<KeyValues> = {
+  write: (writer, kvs) => keyValueList.write(writer, listOf(kvs)),
+  read: (reader) => keyValueList.read(reader),
+};
 
 const put = { revision: uint, prevKv: option(keyValueCodec) };
 const deleteRange = { revision: uint, deleted: uint, prevKvs: keyValues };
@@ -110,8 +115,7 @@ const operations: Codec<OpResult> = union<OpResult>({
   txn: [4, txn],
 });
 
-/** The encoding in which results are stored. */
-export const resultCodec: Codec<EtcdResult> = union<EtcdResult>({
+const results: Codec<EtcdResult> = union<EtcdResult>({
   put: [2, put],
   deleteRange: [3, deleteRange],
   txn: [4, txn],
@@ -126,3 +130,18 @@ export const resultCodec: Codec<EtcdResult> = union<EtcdResult>({
   auth: [14, { revision: uint }],
   alarm: [15, { revision: uint, changed: option(alarmCodec) }],
 });
+
+/**
+ * The encoding in which results are stored. The pairs of a large one may be compacted by then, so a member that receives it
+ * within a snapshot reports an unknown outcome.
+ */
+export const resultCodec: Codec<EtcdResult> = {
+  write: (writer, result) => results.write(writer, isLarge(result) ? FAILURES.resultLost : result),
+  read: (reader) => results.read(reader),
+};
+
+function isLarge(result: EtcdResult | OpResult): boolean {
+  if (result.type === "txn") return result.responses.some(isLarge);
+  if (result.type === "range") return result.kvs instanceof Selection;
+  return result.type === "deleteRange" && result.prevKvs instanceof Selection;
+}

@@ -5,6 +5,8 @@ import { Slices } from "@quorate/consensus";
 
 import { FAILURES } from "./errors.ts";
 import { compact, grant, op, put, rangeOf, remove, revoke, run, txn } from "./requests.fixture.ts";
+import type { EtcdResult } from "./results.ts";
+import { listOf } from "./selection.ts";
 import { EtcdStore } from "./store.ts";
 
 const KEYS = 10_501;
@@ -18,6 +20,10 @@ function filled(): EtcdStore {
   );
   run(store, grant("a"), ...keys, ...keys.slice(0, 2000), compact(KEYS + 2000));
   return store;
+}
+
+function plain(result: EtcdResult): object {
+  return result.type === "deleteRange" ? { ...result, prevKvs: listOf(result.prevKvs) } : result;
 }
 
 const DELETIONS = {
@@ -34,7 +40,9 @@ for (const [name, command] of Object.entries(DELETIONS)) {
       store.range(rangeOf({ ...ALL, limit: 2 })),
       store.range(rangeOf({ ...ALL, countOnly: true })),
       store.range(rangeOf({ key: "k0" })),
-      store.changes({ from: revision, ...ALL, prevKv: false, maxEvents: 20_000 }),
+      Slices.finish(
+        Slices.begin(store.readTxn({ compare: [], success: [op.range("k1")], failure: [] })),
+      ),
     ];
     const before = view();
     const begun = store.applyInSlices(command);
@@ -49,7 +57,7 @@ for (const [name, command] of Object.entries(DELETIONS)) {
       store.sweep(1024);
     }
     assert.ok(slices >= 2);
-    assert.deepEqual(Slices.finish(begun), other.apply(command));
+    assert.deepEqual(plain(Slices.finish(begun)), plain(other.apply(command)));
     assert.deepEqual([store.revision, store.countOf(ALL)], [revision + 1, 0]);
     assert.equal(store.digest(), other.digest());
   });

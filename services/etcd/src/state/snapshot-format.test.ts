@@ -4,6 +4,7 @@ import { snapshotWithValues } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 import {
   compact,
+  eventsOf,
   grant,
   snapshotOf,
   listed,
@@ -73,8 +74,7 @@ test("a snapshot restores history and leases", () => {
   for (const revision of [0, 1500, 1777, 2000]) {
     assert.deepEqual(listed(copy, { revision }), listed(store, { revision }));
   }
-  const query = { from: 1500, key: "\0", rangeEnd: "\0", prevKv: true, maxEvents: 9999 };
-  assert.deepEqual(copy.changes(query), store.changes(query));
+  assert.deepEqual(eventsOf(copy, 1500), eventsOf(store, 1500));
 });
 
 test("a snapshot contains the state at its start, whatever changes while it is read", () => {

@@ -6,9 +6,10 @@
  * read. A rejected command changes nothing.
  */
 
-import { type Codec, decode, MalformedInput, Reader, text, uint } from "@quorate/kernel";
+import { type Codec, decode, MalformedInput, text, uint } from "@quorate/kernel";
 import {
   type Applied,
+  type Preview,
   RowSnapshotSink,
   RowSnapshotSource,
   Slices,
@@ -23,7 +24,7 @@ import type { HeldLock } from "@quorate/service";
 import type { BoltSource } from "../snapshot/bolt-reader.ts";
 import { DatabaseWriter, readDatabase } from "../snapshot/etcd-buckets.ts";
 import { type Binary, bytesOf } from "../wire/binary.ts";
-import { type RangeRequest, type TxnRequest } from "../wire/kv.ts";
+import { type KeyValue, type RangeRequest, type TxnRequest } from "../wire/kv.ts";
 import {
   readCompaction,
   readDeleteRange,
@@ -33,11 +34,10 @@ import {
   readTxn,
 } from "../wire/kv-codecs.ts";
 import { ALARM, alarmChangeCodec, type AlarmTable } from "./alarms.ts";
-import { Access, ANONYMOUS, type Caller } from "./auth/access.ts";
+import { Access, type Caller } from "./auth/access.ts";
 import { authChangeCodec } from "./auth/auth-changes.ts";
 import { type Accounts } from "./auth/auth-table.ts";
-import { refuseCommand } from "./auth/guard.ts";
-import { type ChangeQuery, type Changes, changesSince } from "./changes.ts";
+import { refuseCommand, splitCaller } from "./auth/guard.ts";
 import {
   checkDeleteRange,
   checkLeaseTtl,
@@ -47,7 +47,6 @@ import {
   isReadOnly,
 } from "./check.ts";
 import {
-  callerCodec,
   isAboutData,
   type LeaseExpiry,
   leaseExpiry,
@@ -56,20 +55,24 @@ import {
   versionOf,
 } from "./commands.ts";
 import { Sweeper } from "./compaction.ts";
-import { type Failure, FAILURES } from "./errors.ts";
+import { failing, type Failure, FAILURES } from "./errors.ts";
 import { hashInSteps, type HashResult } from "./hash.ts";
 import { KeyspaceReader, KeyspaceRows } from "./snapshot-format.ts";
 import { Keyspace } from "./keyspace.ts";
-import { keysOf, type Lease } from "./leases.ts";
+import { LeasePreview } from "./lease-preview.ts";
+import { type Lease } from "./leases.ts";
 import { isRangeLocked, isTxnLocked } from "./locked.ts";
 import { OperationCounts } from "./operation-counts.ts";
 import { deleteRange, put, refuseLease, refusePut, revoke } from "./operations.ts";
+import { Pin } from "./pin.ts";
 import { preparedCodec } from "./prepared.ts";
 import { endPrepared, prepare } from "./preparing.ts";
-import { committedRange, countNow, range, type RangeResult } from "./range.ts";
+import { checkRevision, range, type RangeResult } from "./range.ts";
 import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
+import { listOf, Room } from "./selection.ts";
 import { allocatedBytes, sizesOf, type StoreSizes } from "./sizes.ts";
 import { transact } from "./txn.ts";
+import { countNow, type KeyRange, View } from "./view.ts";
 import type { Pause } from "./walk.ts";
 
 /** The state of a lease. */
@@ -87,15 +90,9 @@ const SWEPT_PER_STEP = 1024;
 
 export class EtcdStore implements StateMachine<EtcdResult> {
   readonly results: Codec<EtcdResult> = resultCodec;
-  /**
-   * Called before history is compacted, so that watchers can receive it. Must not change the store.
-   */
-  beforeCompaction: (() => void) | undefined;
   readonly operations: OperationCounts = new OperationCounts();
   private keyspace: Keyspace = new Keyspace();
   private sweeper: Sweeper = new Sweeper();
-  /** Of the last command. */
-  private slices: Slices<EtcdResult> | undefined;
 
   /** Revision of the last change. */
   get revision(): number {
@@ -121,9 +118,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 
   applyInSlices(command: Uint8Array): Begun {
     try {
-      const begun = this.admit(command);
-      this.slices = begun instanceof Slices ? begun : undefined;
-      return begun;
+      return this.admit(command);
     } catch (error) {
       // Malformed bytes are detected before any change.
       if (!(error instanceof MalformedInput)) throw error;
@@ -131,39 +126,44 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     }
   }
 
-  // Reads for gateways.
+  preview(): Preview<EtcdResult> {
+    return new LeasePreview(this.keyspace);
+  }
+
+  // Reads for gateways. They see nothing of a command that is being applied in slices.
+
+  /** Keeps all that is readable now, for reads in steps and large results. It must be released. */
+  pin(): Pin {
+    return new Pin(this.keyspace);
+  }
 
   /** The number of keys in a range. */
-  countOf(range: Pick<RangeRequest, "key" | "rangeEnd">): number {
+  countOf(range: KeyRange): number {
     return range.rangeEnd === "" ? 1 : countNow(this.keyspace, range);
   }
 
-  /** Executes a range request that has passed {@link checkRange}. */
-  range(request: RangeRequest): RangeResult | Failure {
-    if (this.alarms.has(ALARM.corrupt)) return FAILURES.corrupt;
-    if (this.keyspace.changes > 0) return Slices.finish(Slices.begin(this.rangeInSteps(request)));
-    this.operations.add(0, 0, 1);
-    return checkRange(request) ?? range(this.keyspace, request);
+  /** Executes a range request and reads all its pairs, in one step. */
+  range(request: RangeRequest): RangeResult<readonly KeyValue[]> | Failure {
+    const result = Slices.finish(Slices.begin(this.rangeInSteps(request)));
+    return result.type === "error" ? result : { ...result, kvs: listOf(result.kvs) };
   }
 
-  /** As {@link range}, in steps of about a millisecond, between which commands may be applied. */
-  *rangeInSteps(request: RangeRequest): Generator<undefined, RangeResult | Failure> {
-    if (this.alarms.has(ALARM.corrupt)) return FAILURES.corrupt;
-    const result = checkRange(request) ?? (yield* committedRange(this.keyspace, request));
-    // An abandoned attempt does not count.
+  /** Opens a range request on the present state. If commands are applied before its last step, it needs a {@link pin}. */
+  rangeInSteps(request: RangeRequest): Work<RangeResult | Failure> {
+    if (this.alarms.has(ALARM.corrupt)) return failing(FAILURES.corrupt);
+    const view = new View(this.keyspace, this.revision);
     this.operations.add(0, 0, 1);
-    return result;
+    const refused = checkRange(request) ?? checkRevision(view, request.revision);
+    return refused === undefined ? range(view, request, new Room()) : failing(refused);
   }
 
-  /** Executes a read-only transaction ({@link isReadOnly}) without the log. */
-  readTxn(request: TxnRequest): TxnResult | Failure {
-    if (this.alarms.has(ALARM.corrupt)) return FAILURES.corrupt;
+  /** As {@link rangeInSteps}, for a read-only transaction ({@link isReadOnly}). */
+  readTxn(request: TxnRequest): Work<TxnResult | Failure> {
+    if (this.alarms.has(ALARM.corrupt)) return failing(FAILURES.corrupt);
     const refused = checkTxn(request, Infinity);
-    if (refused !== undefined) return refused;
-    if (!isReadOnly(request)) return FAILURES.malformed;
-    const result = Slices.finish(Slices.begin(transact(this.keyspace, request)));
-    if (result.type === "txn") this.operations.addTxn(request, result);
-    return result;
+    if (refused !== undefined || !isReadOnly(request))
+      return failing(refused ?? FAILURES.malformed);
+    return this.transact(request);
   }
 
   /** Whether a linearizable read has to wait until prepared transactions have ended. */
@@ -199,19 +199,13 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.prepared.list().map(({ tx }) => tx);
   }
 
-  /** The next batch of events for a watch. */
-  changes(query: ChangeQuery): Changes {
-    return changesSince(this.keyspace, query);
-  }
-
   lease(id: string): LeaseInfo | undefined {
     return this.keyspace.leases.get(id);
   }
 
-  /** Keys attached to a lease, in order. */
+  /** Keys attached to a lease, unordered. */
   leaseKeys(id: string): readonly Binary[] {
-    const lease = this.keyspace.leases.get(id);
-    return lease === undefined ? [] : keysOf(lease);
+    return [...(this.keyspace.leases.get(id)?.keys ?? [])];
   }
 
   /** All leases, unordered. */
@@ -272,7 +266,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
    */
   sweep(budget: number): boolean {
     this.sweeper.sweep(this.keyspace, budget);
-    return this.sweeper.idle || this.keyspace.pins > 0;
+    return this.sweeper.idle || this.keyspace.isPinned;
   }
 
   // Snapshots.
@@ -289,9 +283,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     this.replace((state as RowSnapshotSink<KeyspaceReader>).rows.keyspace); // `receive` has created it.
   }
 
-  /** Opens the present state as a database that etcd restores. */
+  /** Opens the present state as a database that etcd restores. No command may be unfinished. */
   database(): DatabaseWriter {
-    Slices.finish(this.slices);
     return new DatabaseWriter(this.keyspace);
   }
 
@@ -307,6 +300,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   private replace(keyspace: Keyspace): void {
+    for (const pin of this.keyspace.readers) pin.isLost = true;
     this.keyspace = keyspace;
     this.sweeper = new Sweeper();
     this.sweeper.restart();
@@ -318,13 +312,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 
   /** Executes a command if its user may request it. */
   private admit(command: Uint8Array): Begun {
-    let caller = ANONYMOUS;
-    let request = command;
-    if (command[0] === TAG.as) {
-      const reader = new Reader(command.subarray(1));
-      caller = callerCodec.read(reader);
-      request = reader.take(reader.left);
-    }
+    const [caller, request] = splitCaller(command);
     const { auth, alarms } = this.keyspace;
     if (alarms.has(ALARM.corrupt) && isAboutData(request)) return FAILURES.corrupt;
     if (!auth.enabled) return this.dispatch(request);
@@ -357,7 +345,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
         const refused = checkTxn(request, Infinity);
         if (refused !== undefined) return refused;
         if (isTxnLocked(keyspace.prepared, request)) return FAILURES.locked;
-        return Slices.begin(this.commit(transact(keyspace, request), request));
+        return Slices.begin(this.commit(this.transact(request)));
       }
       case TAG.compact:
         return this.compact(readCompaction(command, 1, command.length).revision);
@@ -385,10 +373,16 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     }
   }
 
+  private transact(request: TxnRequest): Work<TxnResult | Failure> {
+    return this.operations.ofTxn(
+      request,
+      transact(new View(this.keyspace, this.revision), request),
+    );
+  }
+
   /** Ends the revision after the work. */
-  private *commit(work: Work<EtcdResult>, txn?: TxnRequest): Work<EtcdResult> {
+  private *commit(work: Work<EtcdResult>): Work<EtcdResult> {
     const result = yield* work;
-    if (txn !== undefined && result.type === "txn") this.operations.addTxn(txn, result);
     this.keyspace.commit();
     return result;
   }
@@ -397,7 +391,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     const { keyspace } = this;
     if (revision <= keyspace.compactRevision) return FAILURES.compacted;
     if (revision > keyspace.revision) return FAILURES.futureRevision;
-    this.beforeCompaction?.();
     keyspace.compactRevision = revision;
     this.sweeper.restart();
     return { type: "compact", revision: keyspace.revision };

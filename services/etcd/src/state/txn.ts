@@ -17,6 +17,14 @@ import { type Keyspace } from "./keyspace.ts";
 import { deleteRange, put, refusePut } from "./operations.ts";
 import { checkRevision, range } from "./range.ts";
 import { type OpResult, type TxnResult } from "./results.ts";
+import { Room } from "./selection.ts";
+import { View } from "./view.ts";
+
+/** What the operations of a transaction pass on to the next one. */
+interface Progress {
+  view: View;
+  readonly room: Room;
+}
 
 /** The branches that a transaction takes. */
 interface Path {
@@ -35,26 +43,27 @@ interface Emptied {
   from: Binary | undefined;
 }
 
-/** Executes a transaction that has passed {@link checkTxn}, without a commit. */
-export function* transact(keyspace: Keyspace, request: TxnRequest): Work<TxnResult | Failure> {
-  const path = pathOf(keyspace, request);
-  const refused = refusePuts(keyspace, path, { from: undefined }) ?? refuseRanges(keyspace, path);
+/**
+ * Executes a transaction that has passed {@link checkTxn}, without a commit.
+ * @param before - The state before it. One that only reads sees nothing else, so commands may be applied between its steps.
+ */
+export function* transact(before: View, request: TxnRequest): Work<TxnResult | Failure> {
+  const path = yield* pathOf(before, request);
+  const refused =
+    refusePuts(before.keyspace, path, { from: undefined }) ?? refuseRanges(before, path);
   if (refused !== undefined) return refused;
-  const responses = yield* run(keyspace, path);
+  const progress = { view: before, room: new Room() };
+  const responses = yield* run(progress, path);
   const { succeeded } = path;
-  return { type: "txn", revision: keyspace.currentRevision, succeeded, responses };
+  return { type: "txn", revision: progress.view.revision, succeeded, responses };
 }
 
-function pathOf(keyspace: Keyspace, request: TxnRequest): Path {
+function* pathOf(view: View, request: TxnRequest): Work<Path> {
   let succeeded = true;
-  for (const condition of request.compare) {
-    if (holds(keyspace, condition)) continue;
-    succeeded = false;
-    break;
-  }
+  for (const condition of request.compare) succeeded &&= yield* holds(view, condition);
   const ops = succeeded ? request.success : request.failure;
   const nested: Path[] = [];
-  for (const op of ops) if (op.type === "txn") nested.push(pathOf(keyspace, op.txn));
+  for (const op of ops) if (op.type === "txn") nested.push(yield* pathOf(view, op.txn));
   return { succeeded, ops, nested };
 }
 
@@ -83,12 +92,12 @@ function refusePuts(keyspace: Keyspace, path: Path, emptied: Emptied): Failure |
   return undefined;
 }
 
-function refuseRanges(keyspace: Keyspace, path: Path): Failure | undefined {
+function refuseRanges(view: View, path: Path): Failure | undefined {
   let next = 0;
   for (const op of path.ops) {
     let refused: Failure | undefined;
-    if (op.type === "range") refused = refuseRange(keyspace, op.range.revision);
-    else if (op.type === "txn") refused = refuseRanges(keyspace, path.nested[next++]!);
+    if (op.type === "range") refused = refuseRange(view, op.range.revision);
+    else if (op.type === "txn") refused = refuseRanges(view, path.nested[next++]!);
     if (refused !== undefined) return refused;
   }
   return undefined;
@@ -98,26 +107,28 @@ function refuseRanges(keyspace: Keyspace, path: Path): Failure | undefined {
  * In a transaction, a negative revision does not stand for the current one, as it does in a single
  * request.
  */
-function refuseRange(keyspace: Keyspace, revision: number): Failure | undefined {
-  if (revision < 0 && revision < keyspace.compactRevision) return FAILURES.compacted;
-  return checkRevision(keyspace, revision);
+function refuseRange(view: View, revision: number): Failure | undefined {
+  if (revision < 0 && revision < view.keyspace.compactRevision) return FAILURES.compacted;
+  return checkRevision(view, revision);
 }
 
-function* run(keyspace: Keyspace, path: Path): Work<OpResult[]> {
+function* run(progress: Progress, path: Path): Work<OpResult[]> {
+  const { room } = progress;
+  const { keyspace } = progress.view;
   const responses: OpResult[] = [];
   let next = 0;
   for (const op of path.ops) {
     switch (op.type) {
-      case "range": {
-        const result = range(keyspace, op.range);
-        if (result.type === "range") responses.push(result);
+      case "range":
+        responses.push(yield* range(progress.view, op.range, room));
         break;
-      }
       case "put":
         responses.push(put(keyspace, op.put));
+        progress.view = View.now(keyspace);
         break;
       case "deleteRange":
-        responses.push(yield* deleteRange(keyspace, op.deleteRange));
+        responses.push(yield* deleteRange(keyspace, op.deleteRange, room));
+        progress.view = View.now(keyspace);
         break;
       case "txn": {
         const nested = path.nested[next++]!;
@@ -126,7 +137,7 @@ function* run(keyspace: Keyspace, path: Path): Work<OpResult[]> {
           type: "txn",
           revision: 0,
           succeeded,
-          responses: yield* run(keyspace, nested),
+          responses: yield* run(progress, nested),
         });
         break;
       }

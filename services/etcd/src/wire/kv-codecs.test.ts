@@ -6,7 +6,6 @@ import { bytesOf } from "./binary.ts";
 import { keyValueLength, readPut, readRange, readTxn, writeKeyValue } from "./kv-codecs.ts";
 import { headerMessage } from "./header.ts";
 import {
-  compactionResponseMessage,
   keyValueMessage,
   putRequestMessage,
   rangeRequestMessage,
@@ -14,13 +13,7 @@ import {
   txnRequestMessage,
   txnResponseMessage,
 } from "./kv-messages.ts";
-import {
-  writeCompactionResponse,
-  writeIdentity,
-  ResponseWriter,
-  writeRangeResponse,
-  writeTxnResponse,
-} from "./kv-responses.ts";
+import { writeIdentity, ResponseWriter, writeResponse } from "./kv-responses.ts";
 import { op, rangeMessage, txnBytes, versionIs } from "../state/requests.fixture.ts";
 
 const key = fc.uint8Array({ maxLength: 40 }).map((bytes) => String.fromCharCode(...bytes));
@@ -180,22 +173,18 @@ test("hand-written responses equal the described ones", () => {
     { response: { type: "responseDeleteRange", value: deletionMessage } },
   ] as const;
   const written = (write: (writer: ResponseWriter) => void): Buffer => {
-    const writer = new ResponseWriter(Infinity);
+    const writer = new ResponseWriter();
     write(writer);
     return Buffer.from(writer.view());
   };
   const identity = written((writer) => writeIdentity(writer, header.clusterId, header.memberId));
   const encoded = { identity, revision: header.revision, raftTerm: header.raftTerm };
   assert.deepEqual(
-    written((writer) => writeRangeResponse(writer, encoded, range)),
+    written((writer) => writeResponse(writer, encoded, range)),
     rangeResponseMessage.toBytes({ ...rangeMessage, header }),
   );
   assert.deepEqual(
-    written((writer) => writeTxnResponse(writer, encoded, txn)),
+    written((writer) => writeResponse(writer, encoded, txn)),
     txnResponseMessage.toBytes({ header, succeeded: true, responses }),
-  );
-  assert.deepEqual(
-    written((writer) => writeCompactionResponse(writer, encoded)),
-    compactionResponseMessage.toBytes({ header }),
   );
 });

@@ -229,13 +229,30 @@ export function readLeaseRevoke(
 
 /** Encoded length of a pair, without its own tag and length. */
 export function keyValueLength(kv: KeyValue): number {
-  let length = idLength(kv.lease);
-  if (kv.key !== "") length += 1 + varintLength(kv.key.length) + kv.key.length;
-  if (kv.createRevision !== 0) length += 1 + varintLength(kv.createRevision);
-  if (kv.modRevision !== 0) length += 1 + varintLength(kv.modRevision);
-  if (kv.version !== 0) length += 1 + varintLength(kv.version);
-  const { length: size } = kv.value;
-  return size === 0 ? length : length + 1 + varintLength(size) + size;
+  const { key, createRevision, modRevision, version, value, lease } = kv;
+  return pairLength(key.length, createRevision, modRevision, version, value.length, lease);
+}
+
+/** As {@link keyValueLength}, from the lengths of key and value. */
+export function pairLength(
+  keyLength: number,
+  createRevision: number,
+  modRevision: number,
+  version: number,
+  valueLength: number,
+  lease: string,
+): number {
+  let length = idLength(lease);
+  if (keyLength !== 0) length += fieldLength(keyLength);
+  if (createRevision !== 0) length += 1 + varintLength(createRevision);
+  if (modRevision !== 0) length += 1 + varintLength(modRevision);
+  if (version !== 0) length += 1 + varintLength(version);
+  return valueLength === 0 ? length : length + fieldLength(valueLength);
+}
+
+/** The length of a field with so many bytes of content. */
+export function fieldLength(length: number): number {
+  return 1 + varintLength(length) + length;
 }
 
 /** Writes a pair as the fields of mvccpb.KeyValue. */

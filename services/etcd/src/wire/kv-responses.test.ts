@@ -5,6 +5,7 @@ import { Writer } from "@quorate/kernel";
 import fc from "fast-check";
 
 import { type OpResult, type TxnResult } from "../state/results.ts";
+import { listOf } from "../state/selection.ts";
 import { bytesOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
 import {
@@ -14,13 +15,7 @@ import {
   txnResponseMessage,
   type TxnResponseMessage,
 } from "./kv-messages.ts";
-import {
-  ResponseTooLarge,
-  ResponseWriter,
-  writeIdentity,
-  writeRangeResponse,
-  writeTxnResponse,
-} from "./kv-responses.ts";
+import { ResponseWriter, writeIdentity, writeResponse } from "./kv-responses.ts";
 
 const revision = fc.integer({ min: 0, max: 2 ** 50 });
 const keyValue: fc.Arbitrary<KeyValue> = fc.record(
@@ -78,7 +73,7 @@ function opMessage(result: OpResult): ResponseOpMessage {
   const inner = { clusterId: "", memberId: "", raftTerm: 0, revision: result.revision };
   switch (result.type) {
     case "range": {
-      const value = { ...result, header: inner, kvs: result.kvs.map(described) };
+      const value = { ...result, header: inner, kvs: listOf(result.kvs).map(described) };
       return { response: { type: "responseRange", value } };
     }
     case "put": {
@@ -86,7 +81,7 @@ function opMessage(result: OpResult): ResponseOpMessage {
       return { response: { type: "responsePut", value: { header: inner, prevKv } } };
     }
     case "deleteRange": {
-      const prevKvs = result.prevKvs.map(described);
+      const prevKvs = listOf(result.prevKvs).map(described);
       const value = { header: inner, deleted: result.deleted, prevKvs };
       return { response: { type: "responseDeleteRange", value } };
     }
@@ -100,12 +95,12 @@ function txnMessage(result: TxnResult, head: TxnResponseMessage["header"]): TxnR
 }
 
 test("hand-written responses equal the described ones", () => {
-  const writer = new ResponseWriter(Infinity);
+  const writer = new ResponseWriter();
   fc.assert(
     fc.property(range, fc.array(op, { maxLength: 4 }), (result, responses) => {
       const encoded = { identity: identity.finish(), revision: result.revision, raftTerm: 7 };
       writer.length = 0;
-      writeRangeResponse(writer, encoded, result);
+      writeResponse(writer, encoded, result);
       const kvs = result.kvs.map(described);
       const { revision: at, more, count } = result;
       const expected = { header: { ...header, revision: at }, kvs, more, count };
@@ -115,7 +110,7 @@ test("hand-written responses equal the described ones", () => {
       );
       const txn: TxnResult = { type: "txn", revision: at, succeeded: true, responses };
       writer.length = 0;
-      writeTxnResponse(writer, encoded, txn);
+      writeResponse(writer, encoded, txn);
       assert.deepEqual(
         Buffer.from(writer.view()),
         Buffer.from(txnResponseMessage.toBytes(txnMessage(txn, { ...header, revision: at }))),
@@ -130,26 +125,9 @@ test("a response that ends exactly at the end of the writer's buffer is complete
   const encoded = { identity: identity.finish(), revision: 9, raftTerm: 7 };
   const expected = txnResponseMessage.toBytes(txnMessage(txn, { ...header, revision: 9 }));
   for (let before = 0; before < 300; before++) {
-    const writer = new ResponseWriter(Infinity);
+    const writer = new ResponseWriter();
     writer.raw(new Uint8Array(before));
-    writeTxnResponse(writer, encoded, txn);
+    writeResponse(writer, encoded, txn);
     assert.deepEqual(Buffer.from(writer.view().subarray(before)), Buffer.from(expected));
   }
-});
-
-test("a response that is too large is rejected before memory is allocated for it", () => {
-  const value = new Uint8Array(1000);
-  const kv = { key: "k", createRevision: 1, modRevision: 1, version: 1, value, lease: "" };
-  const range = { type: "range", revision: 1, kvs: [kv], more: false, count: 1 } as const;
-  const txn = (count: number, of: OpResult): TxnResult => {
-    const responses = Array.from({ length: count }, () => of);
-    return { type: "txn", revision: 1, succeeded: true, responses };
-  };
-  const header = { identity: new Uint8Array(0), revision: 1, raftTerm: 1 };
-  const writer = new ResponseWriter(100_000);
-  const { bytes } = writer;
-  assert.throws(() => writeTxnResponse(writer, header, txn(11, txn(10, range))), ResponseTooLarge);
-  assert.equal(writer.bytes, bytes);
-  writeTxnResponse(writer, header, txn(9, txn(10, range)));
-  assert.ok(writer.length > 90_000);
 });

@@ -5,14 +5,9 @@
 
 import { Writer } from "@quorate/kernel";
 import { type RangeResult } from "../state/range.ts";
-import {
-  type DeleteRangeResult,
-  type OpResult,
-  type PutResult,
-  type TxnResult,
-} from "../state/results.ts";
-import { type KeyValue } from "./kv.ts";
-import { writeKeyValueField } from "./kv-codecs.ts";
+import { type DeleteRangeResult, type OpResult, type TxnResult } from "../state/results.ts";
+import { type KeyValues, Selection } from "../state/selection.ts";
+import { fieldLength, keyValueLength, writeKeyValueField } from "./kv-codecs.ts";
 import { varintLength, writeBool, writeId, writeInt, writeVarint } from "./proto.ts";
 
 /** A header with its constant parts already encoded. */
@@ -24,22 +19,21 @@ export interface EncodedHeader {
 }
 
 const HEADER = 0x0a;
-/** Keys that are written in one step. */
-const STEP_KEYS = 256;
+/** Pairs are left out of a response that has reached this length. */
+const WRITTEN_BYTES = 1 << 20;
 
-export class ResponseTooLarge extends Error {
-  override readonly name = "ResponseTooLarge";
+/** Pairs that belong at a position of a response, as fields with a tag. */
+interface Gap {
+  at: number;
+  readonly tag: number;
+  readonly kvs: KeyValues;
 }
 
-/** Writes a response of limited size, since a larger one would block the node for too long. */
+/** Writes a response without its long lists of pairs, which the sender inserts. */
 export class ResponseWriter extends Writer {
-  readonly limit: number;
-
-  /** @param limit - Maximum length in bytes. */
-  constructor(limit: number) {
-    super();
-    this.limit = limit;
-  }
+  readonly gaps: Gap[] = [];
+  /** Length of all that belongs into the gaps. */
+  gapBytes = 0;
 }
 
 /** The fields of a ResponseHeader that identify the cluster and the member. */
@@ -48,81 +42,14 @@ export function writeIdentity(writer: Writer, clusterId: string, memberId: strin
   writeId(writer, 0x10, memberId);
 }
 
-export function writeRangeResponse(
+/** Writes a RangeResponse, PutResponse, DeleteRangeResponse or TxnResponse. */
+export function writeResponse(
   writer: ResponseWriter,
   header: EncodedHeader,
-  result: RangeResult,
+  result: OpResult,
 ): void {
-  makeRoom(writer, result);
   writeHeader(writer, header);
-  writeRange(writer, result);
-}
-
-/** As {@link writeRangeResponse}, for many keys. */
-export function* writeRangeInSteps(
-  writer: ResponseWriter,
-  header: EncodedHeader,
-  result: RangeResult,
-): Generator<undefined, void> {
-  makeRoom(writer, result);
-  writeHeader(writer, header);
-  const { kvs } = result;
-  for (let at = 0; at < kvs.length; at += STEP_KEYS) {
-    writeKeyValues(writer, 0x12, kvs.slice(at, at + STEP_KEYS));
-    yield;
-  }
-  writeRange(writer, { ...result, kvs: [] });
-}
-
-export function writePutResponse(writer: Writer, header: EncodedHeader, result: PutResult): void {
-  writeHeader(writer, header);
-  if (result.prevKv !== undefined) writeKeyValueField(writer, 0x12, result.prevKv);
-}
-
-export function writeDeleteRangeResponse(
-  writer: ResponseWriter,
-  header: EncodedHeader,
-  result: DeleteRangeResult,
-): void {
-  makeRoom(writer, result);
-  writeHeader(writer, header);
-  writeDeleteRange(writer, result);
-}
-
-export function writeTxnResponse(
-  writer: ResponseWriter,
-  header: EncodedHeader,
-  result: TxnResult,
-): void {
-  makeRoom(writer, result);
-  writeHeader(writer, header);
-  writeTxn(writer, result);
-}
-
-export function writeCompactionResponse(writer: Writer, header: EncodedHeader): void {
-  writeHeader(writer, header);
-}
-
-/**
- * Allocates the memory for all values at once, which takes a fraction of the time of growing step by
- * step. A response that is too large is rejected before any memory is allocated.
- * @throws ResponseTooLarge
- */
-function makeRoom(writer: ResponseWriter, result: OpResult): void {
-  const bytes = valueBytes(result);
-  if (bytes > writer.limit) throw new ResponseTooLarge();
-  writer.reserve(bytes);
-}
-
-function valueBytes(result: OpResult): number {
-  let bytes = 0;
-  if (result.type === "txn") for (const each of result.responses) bytes += valueBytes(each);
-  else if (result.type === "put") bytes += result.prevKv?.value.length ?? 0;
-  else {
-    const kvs = result.type === "range" ? result.kvs : result.prevKvs;
-    for (const { value } of kvs) bytes += value.length;
-  }
-  return bytes;
+  writeOp(writer, result);
 }
 
 /** Writes field 1 of every response. */
@@ -156,25 +83,27 @@ function writeDeleteRange(writer: ResponseWriter, { deleted, prevKvs }: DeleteRa
   writeKeyValues(writer, 0x1a, prevKvs);
 }
 
-/** @throws ResponseTooLarge */
-function writeKeyValues(writer: ResponseWriter, tag: number, kvs: readonly KeyValue[]): void {
-  for (const kv of kvs) {
-    writeKeyValueField(writer, tag, kv);
-    if (writer.length > writer.limit) throw new ResponseTooLarge();
-  }
+function writeKeyValues(writer: ResponseWriter, tag: number, kvs: KeyValues): void {
+  if (kvs instanceof Selection) writer.gapBytes += kvs.byteLength;
+  else if (writer.length < WRITTEN_BYTES || kvs.length === 0) {
+    for (const kv of kvs) writeKeyValueField(writer, tag, kv);
+    return;
+  } else for (const kv of kvs) writer.gapBytes += fieldLength(keyValueLength(kv));
+  writer.gaps.push({ at: writer.length, tag, kvs });
 }
 
 function writeTxn(writer: ResponseWriter, { succeeded, responses }: TxnResult): void {
   writeBool(writer, 0x10, succeeded);
   for (const response of responses) {
     writer.byte(0x1a);
+    const { gapBytes } = writer;
     const outer = beginMessage(writer);
     writer.byte(tagOf(response));
     const inner = beginMessage(writer);
     writeInnerHeader(writer, response.revision);
     writeOp(writer, response);
-    endMessage(writer, inner);
-    endMessage(writer, outer);
+    endMessage(writer, inner, gapBytes);
+    endMessage(writer, outer, gapBytes);
   }
 }
 
@@ -196,7 +125,7 @@ function writeOp(writer: ResponseWriter, response: OpResult): void {
     case "range":
       return writeRange(writer, response);
     case "put":
-      if (response.prevKv !== undefined) writeKeyValueField(writer, 0x12, response.prevKv);
+      if (response.prevKv !== undefined) writeKeyValues(writer, 0x12, [response.prevKv]);
       return;
     case "deleteRange":
       return writeDeleteRange(writer, response);
@@ -211,13 +140,17 @@ function beginMessage(writer: Writer): number {
   return writer.length;
 }
 
-/** Fills in the length in place, without growing the buffer. */
-function endMessage(writer: Writer, start: number): void {
-  const length = writer.length - start;
+/**
+ * Fills in the length in place.
+ * @param gapBytes - Those of the writer at the start of the message.
+ */
+function endMessage(writer: ResponseWriter, start: number, gapBytes: number): void {
+  const length = writer.length - start + writer.gapBytes - gapBytes;
   const extra = varintLength(length) - 1;
   writer.reserve(extra);
-  const { bytes } = writer;
-  if (extra > 0) bytes.copyWithin(start + extra, start, start + length);
+  const { bytes, gaps } = writer;
+  if (extra > 0) bytes.copyWithin(start + extra, start, writer.length);
+  for (let i = gaps.length - 1; i >= 0 && gaps[i]!.at > start; i--) gaps[i]!.at += extra;
   let at = start - 1;
   let rest = length;
   while (rest >= 0x80) {

@@ -8,7 +8,7 @@ import { type KeyValue } from "./kv.ts";
 import { type KeyValueMessage } from "./kv-messages.ts";
 import { writeIdentity } from "./kv-responses.ts";
 import { watchResponse } from "./watch-messages.ts";
-import { eventLength, writeWatchEvents } from "./watch-responses.ts";
+import { eventLength, writeEvent, writeWatchHead } from "./watch-responses.ts";
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeInteger().map(Math.abs));
 const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map((n) => (n === 0n ? "" : n.toString(16)));
@@ -34,14 +34,15 @@ function plain(kv: KeyValue | KeyValueMessage | undefined): object | undefined {
 
 test("hand-written event messages are decoded by the description", () => {
   const watchId = fc.integer({ min: -5, max: 1e9 });
-  const batch = fc.record({ watchId, prevKv: fc.boolean(), events: fc.array(event) });
+  const batch = fc.record({ watchId, events: fc.array(event) });
   fc.assert(
     fc.property(batch, fc.boolean(), number, id, (events, fragment, revision, member) => {
       const identity = new Writer();
       writeIdentity(identity, "abc", member);
       const writer = new Writer();
       const header = { identity: identity.finish(), revision, raftTerm: 7 };
-      writeWatchEvents(writer, header, events, 0, events.events.length, fragment);
+      writeWatchHead(writer, header, events.watchId, fragment);
+      for (const each of events.events) writeEvent(writer, each);
       const read = watchResponse.decode(writer.finish());
       assert.deepEqual(read.header, { clusterId: "abc", memberId: member, revision, raftTerm: 7 });
       assert.deepEqual(
@@ -53,7 +54,7 @@ test("hand-written event messages are decoded by the description", () => {
         events.events.map(({ type, kv, prevKv }) => [
           type === "put" ? 0 : 1,
           plain(kv),
-          events.prevKv ? plain(prevKv) : undefined,
+          plain(prevKv),
         ]),
       );
     }),
@@ -62,16 +63,12 @@ test("hand-written event messages are decoded by the description", () => {
 
 test("the computed length of an event is its encoded length", () => {
   fc.assert(
-    fc.property(event, fc.boolean(), (one, prevKv) => {
-      const lengths = [0, 1].map((count) => {
-        const writer = new Writer();
-        const header = { identity: new Uint8Array(0), revision: 1, raftTerm: 1 };
-        writeWatchEvents(writer, header, { watchId: 1, prevKv, events: [one] }, 0, count, false);
-        return writer.length;
-      });
-      const length = eventLength(one, prevKv);
+    fc.property(event, (one) => {
+      const writer = new Writer();
+      writeEvent(writer, one);
+      const length = eventLength(one);
       const prefix = length < 128 ? 2 : length < 16_384 ? 3 : 4;
-      assert.equal(lengths[1]! - lengths[0]!, length + prefix);
+      assert.equal(writer.length, length + prefix);
     }),
   );
 });

@@ -10,6 +10,7 @@ import { requestCommand } from "../../state/commands.ts";
 import { FAILURES } from "../../state/errors.ts";
 import { type RangeResult } from "../../state/range.ts";
 import { type EtcdResult, type PutResult, type TxnResult } from "../../state/results.ts";
+import { listOf } from "../../state/selection.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { type Binary, binaryOf, bytesOf, prefixEnd } from "../../wire/binary.ts";
 import { COMPARE_TARGET, type KeyValue, SORT_ORDER, SORT_TARGET } from "../../wire/kv.ts";
@@ -239,5 +240,5 @@ function createdAt(key: Uint8Array, revision: number) {
 function createdBy({ succeeded, revision, responses }: TxnResult): number {
   if (succeeded) return revision;
   const [, read] = responses as readonly [PutResult, RangeResult];
-  return read.kvs[0]!.createRevision;
+  return listOf(read.kvs)[0]!.createRevision;
 }

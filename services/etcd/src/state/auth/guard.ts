@@ -3,12 +3,12 @@
  * A command of a client begins with its user; those that members propose themselves have none.
  */
 
-import { decode, text, Writer } from "@quorate/kernel";
+import { decode, Reader, text, Writer } from "@quorate/kernel";
 
 import { readDeleteRange, readLeaseRevoke, readPut, readTxn } from "../../wire/kv-codecs.ts";
 import { callerCodec, TAG } from "../commands.ts";
 import { type Failure, FAILURES } from "../errors.ts";
-import { type Access, type Caller } from "./access.ts";
+import { type Access, ANONYMOUS, type Caller } from "./access.ts";
 
 /** A command with the user that requests it. */
 export function commandOf(caller: Caller, command: Uint8Array): Uint8Array {
@@ -18,6 +18,13 @@ export function commandOf(caller: Caller, command: Uint8Array): Uint8Array {
   callerCodec.write(writer, caller);
   writer.raw(command);
   return writer.finish();
+}
+
+/** The reverse of {@link commandOf}. @throws MalformedInput */
+export function splitCaller(command: Uint8Array): readonly [Caller, Uint8Array] {
+  if (command[0] !== TAG.as) return [ANONYMOUS, command];
+  const reader = new Reader(command.subarray(1));
+  return [callerCodec.read(reader), reader.take(reader.left)];
 }
 
 /** Why a command is rejected while authentication is enabled. */

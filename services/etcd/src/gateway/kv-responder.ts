@@ -1,0 +1,73 @@
+/** Sends the results of the KV service: small ones at once, large ones in parts. */
+
+import type { Work } from "@quorate/consensus";
+import { type ServerCall, Status } from "@quorate/grpc";
+
+import type { Failure } from "../state/errors.ts";
+import type { OpResult } from "../state/results.ts";
+import { Selection } from "../state/selection.ts";
+import type { EtcdStore } from "../state/store.ts";
+import { writeKeyValueField } from "../wire/kv-codecs.ts";
+import { ResponseWriter, writeResponse } from "../wire/kv-responses.ts";
+import { fail } from "./calls.ts";
+import type { Headers } from "./headers.ts";
+import { beginMessage, type Responder, sendPages, type Steps } from "./responder.ts";
+
+export class KvResponder {
+  private readonly store: EtcdStore;
+  private readonly headers: Headers;
+  private readonly responder: Responder;
+  /** Reused for all small responses, since the bytes are copied when sent. */
+  private writer = new ResponseWriter();
+
+  constructor(store: EtcdStore, headers: Headers, responder: Responder) {
+    this.store = store;
+    this.headers = headers;
+    this.responder = responder;
+  }
+
+  /** Responds with a result of the present state. */
+  respond(call: ServerCall, result: OpResult | Failure): void {
+    const rest = this.begin(call, result);
+    if (rest !== undefined) this.responder.start(call, this.store.pin(), rest);
+  }
+
+  /**
+   * Responds with the result of a read that has just been opened.
+   * @param isShort - It examines few keys, so it need not take turns with long ones.
+   */
+  read(call: ServerCall, work: Work<OpResult | Failure>, isShort: boolean): void {
+    const first = isShort || !this.responder.isBusy ? work.next() : undefined;
+    if (first?.done === true) this.respond(call, first.value);
+    else this.responder.start(call, this.store.pin(), this.finishRead(call, work));
+  }
+
+  private *finishRead(call: ServerCall, work: Work<OpResult | Failure>): Steps {
+    const rest = this.begin(call, yield* work);
+    if (rest !== undefined) yield* rest;
+  }
+
+  /** Sends a small response, or returns the steps that send a large one. */
+  private begin(call: ServerCall, result: OpResult | Failure): Steps | undefined {
+    if (result.type === "error") return void fail(call, result);
+    const { writer } = this;
+    writer.length = 0;
+    writeResponse(writer, this.headers.encodedAt(result.revision), result);
+    if (writer.gaps.length === 0) return void call.respond(writer.bytes, 0, writer.length);
+    this.writer = new ResponseWriter();
+    return sendInParts(call, writer);
+  }
+}
+
+function* sendInParts(call: ServerCall, response: ResponseWriter): Steps {
+  if (!beginMessage(call, response.length + response.gapBytes)) return;
+  let sent = 0;
+  for (const { at, tag, kvs } of response.gaps) {
+    call.sendPart(response.bytes.subarray(sent, at));
+    sent = at;
+    const pages = kvs instanceof Selection ? kvs.pages() : [kvs];
+    yield* sendPages(call, pages, (writer, kv) => writeKeyValueField(writer, tag, kv));
+  }
+  call.sendPart(response.bytes.subarray(sent, response.length));
+  call.finish(Status.ok);
+}

@@ -1,0 +1,167 @@
+/**
+ * Runs the responses that take many steps: long reads, and messages that are sent in parts. All of them share a few
+ * milliseconds of each turn, so heartbeats and other clients do not wait. A response continues only while its client
+ * reads, so each needs the memory of a part.
+ */
+
+import { type ServerCall, Status } from "@quorate/grpc";
+import { Writer } from "@quorate/kernel";
+import type { Clock } from "@quorate/service";
+
+import type { Pin } from "../state/pin.ts";
+import type { Pages } from "../state/selection.ts";
+import { isPause, type Pause } from "../state/walk.ts";
+
+/** Pauses after about a millisecond of work, or to wait for a promise that never rejects. */
+export type Steps = Generator<Pause, void>;
+
+interface Response {
+  readonly call: ServerCall;
+  readonly pin: Pin;
+  readonly steps: Steps;
+  readonly onEnd: (() => void) | undefined;
+  /** The handler of the call before this response. */
+  readonly onDrain: (() => void) | undefined;
+  steppedAt: number;
+}
+
+const ROUND_MS = 5;
+/** Bytes that may wait for the client of a response. */
+const UNSENT_BYTES = 256 << 10;
+const CHECK_MS = 1000;
+/** Time for which a client that reads nothing may keep compacted history in the store. */
+const STALLED_MS = 60_000;
+/** The largest message that etcd sends. */
+const MESSAGE_BYTES = 2 ** 31 - 1;
+const REPLACED = "etcdserver: the state of this member was replaced";
+
+export class Responder {
+  private readonly clock: Clock;
+  private readonly onError: (error: unknown) => void;
+  private readonly responses = new Set<Response>();
+  /** Those that can continue, in the order of their turns. */
+  private readonly ready = new Set<Response>();
+  private cancelRound: (() => void) | undefined;
+  private stopChecking: (() => void) | undefined;
+
+  /** @param onError - Receives errors that have ended a call. */
+  constructor(clock: Clock, onError: (error: unknown) => void) {
+    this.clock = clock;
+    this.onError = onError;
+  }
+
+  /** Whether responses wait for their turn. */
+  get isBusy(): boolean {
+    return this.ready.size > 0;
+  }
+
+  /**
+   * Runs the steps from the next round on, until the last one or the end of the call. Then it releases the pin.
+   * @param onEnd - Called after that.
+   */
+  start(call: ServerCall, pin: Pin, steps: Steps, onEnd?: () => void): void {
+    const { onDrain } = call;
+    const response = { call, pin, steps, onEnd, onDrain, steppedAt: this.clock.now() };
+    this.responses.add(response);
+    this.stopChecking ??= this.clock.every(CHECK_MS, () => this.check());
+    this.wake(response);
+  }
+
+  close(message: string): void {
+    for (const response of this.responses) this.abort(response, message);
+    this.cancelRound?.();
+  }
+
+  private wake(response: Response): void {
+    if (!this.responses.has(response)) return;
+    response.call.onDrain = undefined;
+    this.ready.add(response);
+    this.cancelRound ??= this.clock.soon(() => this.round());
+  }
+
+  private round(): void {
+    const end = this.clock.now() + ROUND_MS;
+    for (const response of this.ready) {
+      this.ready.delete(response);
+      try {
+        this.step(response);
+      } catch (error) {
+        this.onError(error);
+        this.abort(response, "etcdserver: the response could not be sent");
+      }
+      if (this.clock.now() > end) break;
+    }
+    this.cancelRound = this.isBusy ? this.clock.soon(() => this.round()) : undefined;
+  }
+
+  private step(response: Response): void {
+    const { call, pin } = response;
+    const wake = (): void => this.wake(response);
+    if (call.done || pin.isLost) return this.abort(response, REPLACED);
+    if (call.writableBytes() > UNSENT_BYTES) return void (call.onDrain = wake);
+    if (call.isBackedUp) return call.whenRoom(wake);
+    response.steppedAt = this.clock.now();
+    const { done, value } = response.steps.next();
+    if (done === true) this.end(response);
+    else if (value === undefined) wake();
+    else void value.then(wake);
+  }
+
+  /** Ends responses that wait in vain. */
+  private check(): void {
+    for (const response of this.responses) {
+      const { call, pin, steppedAt } = response;
+      if (call.done || pin.isLost) this.abort(response, REPLACED);
+      else if (pin.isInTheWay && this.clock.now() - steppedAt > STALLED_MS) {
+        this.abort(response, "etcdserver: the client does not read its response");
+      }
+    }
+  }
+
+  /** The message is not sent if the call has ended already. */
+  private abort(response: Response, message: string): void {
+    response.call.finish(Status.unavailable, message);
+    this.end(response);
+  }
+
+  private end(response: Response): void {
+    if (!this.responses.delete(response)) return;
+    this.ready.delete(response);
+    response.pin.release();
+    response.call.onDrain = response.onDrain;
+    if (this.responses.size === 0) {
+      this.stopChecking?.();
+      this.stopChecking = undefined;
+    }
+    response.onEnd?.();
+  }
+}
+
+/** Begins a message in parts. Returns false, and ends the call, if it is too large for gRPC. */
+export function beginMessage(call: ServerCall, length: number): boolean {
+  if (length <= MESSAGE_BYTES) call.beginMessage(length);
+  else {
+    const reason = `grpc: trying to send message larger than max (${length} vs. ${MESSAGE_BYTES})`;
+    call.finish(Status.resourceExhausted, reason);
+  }
+  return !call.done;
+}
+
+/** Reused for all parts, since the bytes are copied when sent. */
+const writer = new Writer();
+
+/** Sends each page as a part of the message that has begun. */
+export function* sendPages<T>(
+  call: ServerCall,
+  pages: Pages<T>,
+  write: (writer: Writer, item: T) => void,
+): Steps {
+  for (const page of pages) {
+    if (!isPause(page)) {
+      writer.length = 0;
+      for (const item of page) write(writer, item);
+      call.sendPart(writer.view());
+    }
+    yield isPause(page) ? page : undefined;
+  }
+}

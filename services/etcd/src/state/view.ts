@@ -1,0 +1,134 @@
+/**
+ * The keys as they were at one moment: after a revision, or within the command that follows it. Later changes do not
+ * affect a view, so it can be read in steps, and more than once. If commands are applied in between, it needs a `Pin`.
+ */
+
+import type { Work } from "@quorate/consensus";
+
+import { type Binary, endOf } from "../wire/binary.ts";
+import type { Keyspace } from "./keyspace.ts";
+import { isPut, type Place } from "./log.ts";
+import { STEP_KEYS } from "./sort.ts";
+
+/** As in requests: `rangeEnd` is "" for one key, and "\0" for no end. */
+export interface KeyRange {
+  readonly key: Binary;
+  readonly rangeEnd: Binary;
+}
+
+/** Items in order, with `undefined` wherever the reader should pause. */
+export type Stepwise<T> = Iterable<T | undefined>;
+
+/** Most readers need few keys, so the first scan of the tree is short. */
+const FIRST_KEYS = 16;
+
+export class View {
+  readonly keyspace: Keyspace;
+  /** The last complete revision. */
+  private readonly complete: number;
+  /** The number of changes of the next revision. */
+  private readonly changes: number;
+
+  constructor(keyspace: Keyspace, revision: number, changes: number = 0) {
+    this.keyspace = keyspace;
+    this.complete = revision;
+    this.changes = changes;
+  }
+
+  /** With the changes that the current command has made so far. */
+  static now(keyspace: Keyspace): View {
+    return new View(keyspace, keyspace.revision, keyspace.changes);
+  }
+
+  /** The revision of the last change. */
+  get revision(): number {
+    return this.changes > 0 ? this.complete + 1 : this.complete;
+  }
+
+  /** The put of a key, if the key exists. */
+  get(key: Binary): Place | undefined {
+    const newest = this.keyspace.newest(key);
+    return newest && this.putOf(newest);
+  }
+
+  /** The puts of the keys that exist in a range, in the order of the keys. */
+  walk({ key, rangeEnd }: KeyRange): Stepwise<Place> {
+    if (rangeEnd !== "") return this.scan(key, endOf(rangeEnd));
+    const put = this.get(key);
+    return put === undefined ? [] : [put];
+  }
+
+  /** The number of keys in a range. The tree has it for the present, and later changes are usually fewer than keys. */
+  *count(range: KeyRange): Work<number> {
+    const { keyspace } = this;
+    const now = View.now(keyspace);
+    let count = countNow(keyspace, range);
+    if (now.complete === this.complete && now.changes === this.changes) return count;
+    if (now.complete - this.complete + now.changes > count) return yield* this.countAll(range);
+    const end = limitOf(range);
+    for (const place of keyspace.log.from(this.complete + 1)) {
+      if (!now.contains(place)) break;
+      const version = place.segment.versionAt(place.slot);
+      const isCounted = version <= 1 && !this.contains(place) && isWithin(place, range.key, end);
+      if (isCounted) count += version === 0 ? 1 : -1;
+      if (keyspace.spend(1)) yield;
+    }
+    return count;
+  }
+
+  private *scan(key: Binary, end: Binary | undefined): Stepwise<Place> {
+    let from: Binary | undefined = key;
+    for (let most = FIRST_KEYS; from !== undefined; most = Math.min(4 * most, STEP_KEYS)) {
+      const places: Place[] = [];
+      let next: Binary | undefined;
+      let keys = 0;
+      this.keyspace.tree.scan(from, end, (newest) => {
+        if (keys++ === most) next = newest.segment.keyAt(newest.slot);
+        const place = next === undefined ? this.putOf(newest) : undefined;
+        if (place !== undefined) places.push(place);
+        return next === undefined;
+      });
+      from = next;
+      if (this.keyspace.spend(keys)) yield undefined;
+      for (const place of places) yield place;
+    }
+  }
+
+  private *countAll(range: KeyRange): Work<number> {
+    let count = 0;
+    for (const place of this.walk(range)) {
+      if (place === undefined) yield;
+      else count++;
+    }
+    return count;
+  }
+
+  private contains({ segment, slot }: Place): boolean {
+    const mod = segment.modAt(slot);
+    return mod === this.complete + 1 ? segment.subAt(slot) < this.changes : mod <= this.complete;
+  }
+
+  private putOf(newest: Place): Place | undefined {
+    const { log } = this.keyspace;
+    let place = log.newestAt(newest, this.revision);
+    while (place !== undefined && !this.contains(place)) place = log.before(place);
+    return place !== undefined && isPut(place) ? place : undefined;
+  }
+}
+
+/** The number of keys in a range, with the changes of the current command. */
+export function countNow({ tree }: Keyspace, range: KeyRange): number {
+  const end = limitOf(range);
+  return Math.max(0, (end === undefined ? tree.live : tree.rank(end)) - tree.rank(range.key));
+}
+
+/** The first key after a range; undefined if there is none. */
+export function limitOf({ key, rangeEnd }: KeyRange): Binary | undefined {
+  return rangeEnd === "" ? `${key}\0` : endOf(rangeEnd);
+}
+
+/** Whether the key of a change is at least `key`, and less than `end`. */
+export function isWithin({ segment, slot }: Place, key: Binary, end: Binary | undefined): boolean {
+  if (segment.compareKey(slot, key) < 0) return false;
+  return end === undefined || segment.compareKey(slot, end) < 0;
+}
