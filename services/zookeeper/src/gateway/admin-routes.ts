@@ -4,13 +4,13 @@
  */
 
 import type { IncomingMessage } from "node:http";
-import { buffer } from "node:stream/consumers";
 
 import { type HttpResponse, json, type Route } from "@quorate/http";
 import { MalformedInput } from "@quorate/kernel";
 import type { OperatorDenial } from "@quorate/net";
 
 import { readSnapshotFile } from "../migration/snapshot-file.ts";
+import { Spool } from "../migration/spool.ts";
 import { SUPER } from "../state/acl.ts";
 import { adminCommands } from "./admin-commands.ts";
 import { authenticate } from "./credentials.ts";
@@ -90,13 +90,16 @@ async function restore(server: ZooKeeperServer, request: IncomingMessage): Promi
   if (!isAdministrator(server, request)) return REFUSED;
   if (!server.isMember) return NO_MEMBER;
   const command = "restore";
+  const spool = new Spool(server.dataDir);
   try {
-    const tree = await readSnapshotFile(await buffer(request));
+    const tree = await readSnapshotFile(request, spool);
     const zxid = await server.restore(tree.records(), tree.zxid);
     return json(200, { command, last_zxid: zxid, error: null });
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     return json(400, { command, error: error.message });
+  } finally {
+    spool.close();
   }
 }
 

@@ -94,6 +94,11 @@ export class ZooKeeperServer {
     await listening;
   }
 
+  /** Also has the temporary files of imports. */
+  get dataDir(): string {
+    return this.settings.dataDir;
+  }
+
   /** The size of the tree, and its quotas. */
   size(): StateSize {
     return this.tree.quota.size();

@@ -9,8 +9,11 @@ import type { FullRecord, Lifetime } from "../state/data-tree.ts";
 import { nameOf, parentOf, ROOT } from "../state/paths.ts";
 import { COUNTS, formatUsage, limitedBy, QUOTA_ROOT, type Usage } from "../state/quotas.ts";
 
+/** Large data may be in a file. */
+export type ImportedData = string | undefined | { readonly length: number; read(): string };
+
 export interface ImportedNode {
-  data: string | undefined;
+  data: ImportedData;
   acl: Acl;
   czxid: number;
   mzxid: number;
@@ -63,7 +66,8 @@ export class ImportedTree {
     for (const [path, node] of this.nodes) {
       if (node.lifetime?.type === "ephemeral") continue;
       const usage = isCounts(path) ? usages.get(limitedBy(path)) : undefined;
-      const data = usage === undefined ? node.data : formatUsage(usage);
+      const own = typeof node.data === "object" ? node.data.read() : node.data;
+      const data = usage === undefined ? own : formatUsage(usage);
       const { acl, lifetime, czxid, mzxid, pzxid, ctime, mtime } = node;
       const longs = [czxid, mzxid, pzxid, ctime, mtime];
       const ints = [node.version, node.aversion, node.created];

@@ -6,12 +6,10 @@
  * A server can be configured without either. Each of them ends with a checksum, too.
  */
 
-import { setImmediate as nextTurn } from "node:timers/promises";
-
 import { Values } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 
-import { JuteReader } from "../wire/reader.ts";
+import type { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import { type Acl, OPEN_ACL, Permission } from "../state/acl.ts";
 import type { FullRecord, Lifetime } from "../state/data-tree.ts";
@@ -19,7 +17,9 @@ import { inMatchingForm } from "../state/ip-addresses.ts";
 import { contentOf } from "../state/node-data.ts";
 import { ROOT } from "../state/paths.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
+import { ChunkedInput } from "./chunked-input.ts";
 import { ImportedTree } from "./imported-tree.ts";
+import type { Spool } from "./spool.ts";
 
 /** "ZKSN" */
 const MAGIC = 0x5a4b534e;
@@ -30,7 +30,7 @@ const OPEN_LIST = -1;
 const CONTAINER = 0x8000_0000 | 0;
 const TTL = 0xff00_0000 | 0;
 const TWO_32 = 0x1_0000_0000;
-/** Approximate bytes that are read or written in one turn of the event loop, so that heartbeats are not delayed. */
+/** Approximate bytes that are written in one turn of the event loop, so that heartbeats are not delayed. */
 const PIECE_BYTES = 1 << 20;
 const PIECE_READS = 16;
 /** A checksum of all bytes before it, and the text `/`. */
@@ -41,54 +41,64 @@ const DIGEST_VERSION = 2;
 
 /**
  * Reads a snapshot file, in several turns of the event loop.
+ * @param spool - Takes large data. Without it, all data is in memory.
  * @throws MalformedInput
  */
-export async function readSnapshotFile(bytes: Uint8Array): Promise<ImportedTree> {
-  const input = new JuteReader(bytes);
-  if (input.int() !== MAGIC) throw new MalformedInput("this is not a snapshot of ZooKeeper");
-  if (input.int() !== VERSION) throw new MalformedInput("the snapshot has an unknown version");
-  input.long();
+export async function readSnapshotFile(
+  file: Uint8Array | AsyncIterable<Uint8Array>,
+  spool?: Spool,
+): Promise<ImportedTree> {
+  const input = new ChunkedInput(file);
+  const int = (): Promise<number> => input.read((record) => record.int());
+  const long = (): Promise<number> => input.read((record) => record.long());
+  if ((await int()) !== MAGIC) throw new MalformedInput("this is not a snapshot of ZooKeeper");
+  if ((await int()) !== VERSION) throw new MalformedInput("the snapshot has an unknown version");
+  await long();
   // Sessions, each with an id and a timeout.
-  for (let left = input.int(); left > 0; left--) {
-    input.long();
-    input.int();
-  }
+  for (let left = await int(); left > 0; left--) await long().then(int);
   const lists = new Map<number, Acl>([[OPEN_LIST, OPEN_ACL]]);
-  for (let left = input.int(); left > 0; left--) lists.set(input.long(), readAcl(input));
+  for (let left = await int(); left > 0; left--) lists.set(await long(), await input.read(readAcl));
   const tree = new ImportedTree();
-  let [checksum, checked] = [ADLER_START, 0];
-  for (let path = input.text(); path !== ROOT; path = input.text()) {
-    const data = input.binary();
-    const acl = lists.get(input.long());
+  for (
+    let next = await input.read(readNode);
+    next !== undefined;
+    next = await input.read(readNode)
+  ) {
+    const { path, data, list, fields } = next;
+    const acl = lists.get(list);
     if (acl === undefined) throw new MalformedInput(`${path} has an unknown access control list`);
-    const [czxid, mzxid, ctime, mtime] = [input.long(), input.long(), input.long(), input.long()];
-    const [version, created, aversion] = [input.int(), input.int(), input.int()];
-    const lifetime = readLifetime(input);
-    const pzxid = input.long();
-    const times = { czxid, mzxid, pzxid, ctime, mtime };
-    tree.nodes.set(path || ROOT, { data, acl, lifetime, ...times, version, aversion, created });
-    tree.zxid = Math.max(tree.zxid, mzxid, pzxid);
-    if (input.offset - checked < PIECE_BYTES) continue;
-    checksum = adler32(bytes.subarray(checked, input.offset), checksum);
-    checked = input.offset;
-    await nextTurn();
+    tree.nodes.set(path || ROOT, { data: spool?.keep(data) ?? data, acl, ...fields });
+    tree.zxid = Math.max(tree.zxid, fields.mzxid, fields.pzxid);
   }
-  checksum = adler32(bytes.subarray(checked, input.offset), checksum);
-  checked = input.offset;
-  checkSeal(input, checksum);
-  if (input.left === DIGEST_BYTES + ZXID_BYTES) input.offset += DIGEST_BYTES;
-  if (input.left === ZXID_BYTES) {
-    tree.zxid = Math.max(tree.zxid, input.long());
-    checkSeal(input, adler32(bytes.subarray(checked, input.offset), checksum));
+  await checkSeal(input);
+  if ((await input.left()) === DIGEST_BYTES + ZXID_BYTES) {
+    await input.read((record) => (record.offset += DIGEST_BYTES));
+  }
+  if ((await input.left()) === ZXID_BYTES) {
+    tree.zxid = Math.max(tree.zxid, await long());
+    await checkSeal(input);
   }
   return tree;
 }
 
-function checkSeal(input: JuteReader, checksum: number): void {
-  if (input.long() !== checksum) {
+/** Undefined at the end of the nodes. */
+function readNode(input: JuteReader) {
+  const path = input.text();
+  if (path === ROOT) return undefined;
+  const [data, list] = [input.binary(), input.long()];
+  const [czxid, mzxid, ctime, mtime] = [input.long(), input.long(), input.long(), input.long()];
+  const [version, created, aversion] = [input.int(), input.int(), input.int()];
+  const [lifetime, pzxid] = [readLifetime(input), input.long()];
+  const times = { czxid, mzxid, pzxid, ctime, mtime };
+  return { path, data, list, fields: { lifetime, ...times, version, aversion, created } };
+}
+
+async function checkSeal(input: ChunkedInput): Promise<void> {
+  const checksum = input.checksum();
+  if ((await input.read((record) => record.long())) !== checksum) {
     throw new MalformedInput("the snapshot is damaged: its checksum differs");
   }
-  input.skip();
+  await input.read((record) => record.skip());
 }
 
 /**

@@ -1,0 +1,73 @@
+/** Reads the records of a long file while it arrives, with little of it in memory. */
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { MalformedInput } from "@quorate/kernel";
+
+import { JuteReader } from "../wire/reader.ts";
+import { ADLER_START, adler32 } from "./adler32.ts";
+
+/** Approximate bytes that are read in one turn of the event loop, so that heartbeats are not delayed. */
+const TURN_BYTES = 1 << 20;
+/** No valid record is longer. */
+const RECORD_BYTES = 64 << 20;
+
+export class ChunkedInput {
+  private readonly chunks: Iterator<Uint8Array> | AsyncIterator<Uint8Array>;
+  private bytes: Uint8Array = new Uint8Array(0);
+  private offset = 0;
+  /** Adler-32 of the file before {@link bytes}. */
+  private before = ADLER_START;
+
+  constructor(file: Uint8Array | AsyncIterable<Uint8Array>) {
+    this.chunks = file instanceof Uint8Array ? chunksOf(file) : file[Symbol.asyncIterator]();
+  }
+
+  /** Adler-32 of all bytes that were read. */
+  checksum(): number {
+    return adler32(this.bytes.subarray(0, this.offset), this.before);
+  }
+
+  /** Reads the next record. `parse` is called again if it has failed and more bytes arrive. @throws MalformedInput */
+  async read<T>(parse: (input: JuteReader) => T): Promise<T> {
+    for (;;) {
+      const input = new JuteReader(this.bytes, this.offset);
+      try {
+        const record = parse(input);
+        this.offset = input.offset;
+        return record;
+      } catch (error) {
+        if (!(error instanceof MalformedInput) || !(await this.fill())) throw error;
+      }
+    }
+  }
+
+  /** The number of unread bytes, if the file ends soon; otherwise at least a megabyte. */
+  async left(): Promise<number> {
+    await this.fill();
+    return this.bytes.length - this.offset;
+  }
+
+  /** Returns whether there were more bytes. */
+  private async fill(): Promise<boolean> {
+    const rest = this.bytes.subarray(this.offset);
+    if (rest.length > RECORD_BYTES) return false;
+    const parts = [rest];
+    // At least doubles the bytes, so that a long record is parsed only a few times.
+    for (let wanted = Math.max(TURN_BYTES, rest.length); wanted > 0;) {
+      const next = await this.chunks.next();
+      if (next.done === true) break;
+      parts.push(next.value);
+      wanted -= next.value.length;
+    }
+    this.before = this.checksum();
+    this.bytes = Buffer.concat(parts);
+    this.offset = 0;
+    await nextTurn();
+    return parts.length > 1;
+  }
+}
+
+function* chunksOf(file: Uint8Array): Iterator<Uint8Array> {
+  for (let at = 0; at < file.length; at += TURN_BYTES) yield file.subarray(at, at + TURN_BYTES);
+}
