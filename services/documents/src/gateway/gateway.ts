@@ -21,7 +21,7 @@ export interface GatewayOptions
   readonly group: CallableGroup<DocumentResult> &
     Pick<
       Group<DocumentResult>,
-      "listen" | "status" | "nowMs" | "quotaBytes" | "memoryQuotaBytes" | "fault"
+      "listen" | "status" | "nowMs" | "quotaBytes" | "memoryQuotaBytes" | "fault" | "checkpoint"
     >;
   readonly documents: DocumentStore;
   /** Maximum size of all documents with their versions. */
@@ -39,6 +39,8 @@ const LEADERLESS_TICKS = 2;
 const IDLE_MS = 30_000;
 /** Time for that in one step. */
 const UNLOADING_MS = 10;
+/** A restart may read this many bytes of idle documents from the log, or as many as their list has. */
+const REREAD_BYTES = 8 << 20;
 
 export class DocumentGateway {
   /** For operators. */
@@ -52,6 +54,8 @@ export class DocumentGateway {
   private nodes = 1;
   /** Number of successive ticks without a leader. */
   private leaderless = 0;
+  /** Bytes that the state had written to the disk when this gateway last asked for a checkpoint. */
+  private checkpointedBytes = 0;
   private cancelUnloading: (() => void) | undefined;
 
   constructor(options: GatewayOptions) {
@@ -66,6 +70,7 @@ export class DocumentGateway {
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
       if (type !== "restored") return;
+      this.checkpointedBytes = 0;
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
     });
     this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];
@@ -126,8 +131,12 @@ export class DocumentGateway {
     const { documents, group, clock } = this.options;
     const beforeMs = group.nowMs - IDLE_MS;
     const deadline = clock.now() + UNLOADING_MS;
+    let changedBytes = 0;
     for (const document of documents.openDocuments()) {
-      if (document.changedMs >= beforeMs) continue;
+      if (document.changedMs >= beforeMs) {
+        changedBytes += document.size;
+        continue;
+      }
       if (this.rooms.isOpen(document.name)) documents.store(document);
       else documents.close(document);
       if (clock.now() <= deadline) continue;
@@ -135,5 +144,17 @@ export class DocumentGateway {
       this.cancelUnloading = clock.after(10 * UNLOADING_MS, () => this.unload());
       return;
     }
+    if (changedBytes < REREAD_BYTES) this.shortenLog();
+  }
+
+  /** Without further edits no checkpoint would become due, and the log would keep the documents that are on disk by now. */
+  private shortenLog(): void {
+    const { documents, group } = this.options;
+    const { appendedBytes } = documents.values;
+    const leastBytes = Math.max(REREAD_BYTES, documents.memoryBytes);
+    if (appendedBytes - this.checkpointedBytes < leastBytes) return;
+    this.checkpointedBytes = appendedBytes;
+    // A failure only leaves the log as it is.
+    group.checkpoint().catch(() => {});
   }
 }

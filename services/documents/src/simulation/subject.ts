@@ -12,7 +12,7 @@ import { DocumentsWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "documents",
-  version: 1,
+  version: 2,
   summary: "shared documents: edits, acknowledgements, tokens and restores",
   engine: "raft",
   parameters: {

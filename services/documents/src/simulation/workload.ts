@@ -1,12 +1,12 @@
 /** Users that edit one document through any node, and operators that keep and restore its versions. */
 
+import { ValueLost } from "@quorate/consensus";
 import { type Doc, load } from "@quorate/crdt/document";
-import { encode, type NodeId, Random } from "@quorate/kernel";
+import { encode, invariant, type NodeId, Random } from "@quorate/kernel";
 import {
   type GatewayHost,
   type Link,
   type LinkHandler,
-  rethrow,
   type ServiceWorkload,
 } from "@quorate/simulation";
 
@@ -30,6 +30,8 @@ const DENIED: Permission = { type: "denied", reason: "the token is not valid" };
 const FIRST_RANDOM_ID = 1000;
 /** Maximum time between two actions of a burst. */
 const BURST_MS = 60;
+/** One in this many operations closes the document on a node, as a pause or a lack of memory would. */
+const CLOSE_EVERY = 23;
 
 export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Down> {
   private readonly run: Run;
@@ -84,7 +86,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
       // The clients have no awareness states.
       tell: () => {},
       onOutcome: () => {},
-      onError: rethrow,
+      onError: rethrowUnlessLost,
     });
     this.bug?.inGateway?.(gateway);
     const { onUpdate } = machine;
@@ -96,8 +98,9 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     return (link) => this.accept(host, gateway, link);
   }
 
-  operate(_op: number, random: Random, node: NodeId): void {
+  operate(op: number, random: Random, node: NodeId): void {
     const { run, editors, core } = this;
+    if (op % CLOSE_EVERY === 0) this.close(node);
     if (core !== undefined || run.now < this.nextMs) return;
     if (this.nextMs === 0) {
       for (const [i, each] of editors.entries()) each.connect(run.nodes[i % run.nodes.length]!);
@@ -119,6 +122,13 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
       editor.connect(node);
     if (random.chance(1, 8)) editor.paste(random);
     for (let edits = random.below(3); edits >= 0; edits--) editor.edit(random);
+  }
+
+  stepped({ machine }: Host): void {
+    const document = machine.documents.get(NAME)!;
+    const refs = new Set(document.versions.map(({ content }) => content.ref));
+    if (document.isStored) refs.add(document.store().ref);
+    invariant(refs.size === machine.values.count, "each value belongs to a document or a version");
   }
 
   /** Eventual delivery: clients that stay connected get all updates without a new sync. */
@@ -145,8 +155,13 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     const { run, editors, core = [] } = this;
     return [
       ...editors.map(({ name, doc }) => [name, doc] as const),
-      ...core.map((node) => [node, run.host(node)?.machine.read(NAME)] as const),
+      ...core.map((node) => [node, unlessLost(() => run.host(node)?.machine.read(NAME))] as const),
     ];
+  }
+
+  private close(node: NodeId): void {
+    const machine = this.run.host(node)?.machine;
+    machine?.close(machine.documents.get(NAME)!);
   }
 
   private ask(node: NodeId, request: Up): void {
@@ -176,10 +191,11 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     const version = versions[choice % versions.length];
     if (version === undefined) return;
     const letters = (): string => lettersOf(machine.read(NAME));
-    const end = this.checker.onRestore(
-      lettersOf(load(machine.readVersion(version), { client: 0 })),
-      letters(),
-    );
+    const end = unlessLost(() => {
+      const kept = load(machine.readVersion(version), { client: 0 });
+      return this.checker.onRestore(lettersOf(kept), letters());
+    });
+    if (end === undefined) return;
     this.restores.get(node)!.push(end);
     gateway.administration.beginRestore(NAME, version.timeMs, ({ type }) => {
       if (type !== "done") return end(undefined);
@@ -187,5 +203,19 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
       this.run.mark(isOnly ? "version-restored" : "restores-overlap");
       end(isOnly ? letters() : undefined);
     });
+  }
+}
+
+/** The replica fetches a state with a lost value again. */
+function rethrowUnlessLost(error: unknown): void {
+  if (!(error instanceof ValueLost)) throw error;
+}
+
+function unlessLost<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    rethrowUnlessLost(error);
+    return undefined;
   }
 }
