@@ -74,7 +74,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   await up.exited;
 });
 
-test("a backup contains the acknowledged writes of each replicated service", async (t) => {
+test("a backup and a recovery keep the writes of each replicated service, also those on disk", async (t) => {
   const directory = temporaryDirectory(t);
   const serve = async (name: string, ...flags: readonly string[]) => {
     const place = ["--name", "n1", "--data-dir", path.join(directory, name), "--port-base", "0"];
@@ -90,18 +90,20 @@ test("a backup contains the acknowledged writes of each replicated service", asy
     ];
     const transactions = new Transactions({ endpoints: [http] });
     t.after(() => transactions.close());
-    return { stores, transactions, at: ["--endpoints", http] };
+    return { node, http, stores, transactions, at: ["--endpoints", http] };
   };
+  const valueOf = (index: number): string => `in store ${index}`.repeat(100);
   const old = await serve("old", "--services", "all", "--keyspaces", "orders");
   for (const [index, address] of old.stores.entries()) {
     await using q = connect(address);
-    await q.put("saved", `in store ${index}`);
+    await q.put("saved", valueOf(index));
   }
   const order = ({ transactions }: typeof old) =>
     transactions.run((tx) => tx.keyspace("orders").put("7", "lamp"), { key: "order 7" });
   const { tx } = await order(old);
   const notes = ["notes", "--text", "text"];
   await run(["documents", "import", ...notes, ...old.at], { input: "saved" });
+  await ask("documents", "keep", "notes", "first", ...old.at);
 
   const file = path.join(directory, "backup");
   const saved = await ask("backup", file, ...old.at, "--json");
@@ -115,13 +117,28 @@ test("a backup contains the acknowledged writes of each replicated service", asy
   );
   await ask("restore", file, "--data-dir", path.join(directory, "new"), "--name", "n1", "--force");
 
-  const restored = await serve("new");
-  for (const [index, address] of restored.stores.entries()) {
-    await using q = connect(address);
-    assert.equal(await q.get("saved"), `in store ${index}`);
-  }
-  assert.equal((await order(restored)).tx, tx, "the ledger has the idempotency key");
-  assert.match((await ask("documents", "export", ...notes, ...restored.at)).stdout, /^saved/);
+  const check = async (): Promise<Running> => {
+    const restored = await serve("new");
+    for (const [index, address] of restored.stores.entries()) {
+      await using q = connect(address);
+      assert.equal(await q.get("saved"), valueOf(index));
+    }
+    assert.equal((await order(restored)).tx, tx, "the ledger has the idempotency key");
+    assert.match((await ask("documents", "export", ...notes, ...restored.at)).stdout, /^saved/);
+    await until("the values are in files", async () => {
+      const metrics = await (await fetch(`http://${restored.http}/metrics`)).text();
+      return ["documents", "etcd", "zookeeper"].every((group) => {
+        return new RegExp(`^quorate_state_file_bytes{group="${group}"} [1-9]`, "m").test(metrics);
+      });
+    });
+    return restored.node;
+  };
+  const node = await check();
+  node.child.kill("SIGKILL");
+  await node.exited;
+  const recovered = await ask("recover", "--data-dir", path.join(directory, "new"), "--as", "n1");
+  assert.equal(recovered.status, 0, recovered.stderr);
+  await check();
 });
 
 test("a damaged or incomplete backup is rejected before anything is written", async (t) => {
