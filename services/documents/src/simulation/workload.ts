@@ -1,12 +1,12 @@
 /** Users that edit one document through any node, and operators that keep and restore its versions. */
 
-import { ValueLost } from "@quorate/consensus";
 import { type Doc, load } from "@quorate/crdt/document";
 import { encode, invariant, type NodeId, Random } from "@quorate/kernel";
 import {
   type GatewayHost,
   type Link,
   type LinkHandler,
+  rethrow,
   type ServiceWorkload,
 } from "@quorate/simulation";
 
@@ -86,7 +86,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
       // The clients have no awareness states.
       tell: () => {},
       onOutcome: () => {},
-      onError: rethrowUnlessLost,
+      onError: rethrow,
     });
     this.bug?.inGateway?.(gateway);
     const { onUpdate } = machine;
@@ -206,16 +206,12 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   }
 }
 
-/** The replica fetches a state with a lost value again. */
-function rethrowUnlessLost(error: unknown): void {
-  if (!(error instanceof ValueLost)) throw error;
-}
-
+/** Undefined if the disk has lost a value: the replica then fetches the state. */
 function unlessLost<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
-    rethrowUnlessLost(error);
+    rethrow(error);
     return undefined;
   }
 }

@@ -1,5 +1,6 @@
-import { testService } from "@quorate/simulation/testing";
+import { testDamagedValues, testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
 testService(subject, 100, { "snapshot-keeps-connections": 48, "timeout-keeps-later-writes": 91 });
+testDamagedValues(subject, 10);
