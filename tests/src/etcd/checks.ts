@@ -73,13 +73,13 @@ export async function agree(cluster: Cluster): Promise<void> {
 }
 
 /** Calls the method by its gRPC name, since the client's own method is broken ("hashKV is not a function"). */
-async function hashKv(client: Etcd3, revision: string): Promise<number> {
+export async function hashKv(client: Etcd3, revision: string, timeoutMs = 60_000): Promise<number> {
   // The private function through which the client makes all calls.
   const { client: calls } = client.maintenance as unknown as {
     readonly client: ICallable<unknown>;
   };
   // A hash reads the whole history, so it takes longer than other calls.
-  const options = { deadline: Date.now() + 60_000 };
+  const options = { deadline: Date.now() + timeoutMs };
   const { hash } = (await calls.exec("Maintenance", "hashKv", { revision }, options)) as {
     readonly hash: number;
   };

@@ -1,0 +1,83 @@
+/**
+ * One member with a gigabyte of values of 10 kB, and one with a million values of 100 bytes, beside etcd 3.5. Requests of
+ * 10 kB fill it, and then overwrite twice as many random keys, with eight compactions. It is killed and restarted, and a
+ * second member joins. Memory is anonymous memory, without mapped files.
+ *
+ *     npm run bench -w bench -- large-state [--beside DIR] [--peer none]
+ *
+ * `QUORATE_BENCH_MB` is the size of the large values, and `QUORATE_BENCH_KEYS` the number of the small ones; 0 omits them.
+ * With `--beside`, the peer is Quorate in another built checkout.
+ */
+
+import { readFileSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { anonymousMegabytes, MemoryPeak } from "@quorate/testkit/anonymous-memory";
+
+import { OTHER_CHECKOUT } from "../beside.ts";
+import { cpuSeconds } from "../clusters.ts";
+import { report } from "../report.ts";
+import { etcdServer, quorateServer, type Server } from "./members.ts";
+import { type Shape, Work } from "./work.ts";
+
+const SHAPES: readonly Shape[] = [
+  { keys: Number(process.env["QUORATE_BENCH_MB"] ?? 1000) * 100, valueBytes: 10_000 },
+  { keys: Number(process.env["QUORATE_BENCH_KEYS"] ?? 1_000_000), valueBytes: 100 },
+];
+const COMPACTIONS = 8;
+const SETTLE_MS = 30_000;
+
+type Figures = Readonly<Record<string, number>>;
+
+async function measure(server: Server, shape: Shape): Promise<Figures> {
+  const work = new Work(server.endpoints[0], shape);
+  const first = server.launch();
+  const peak = new MemoryPeak(() => [first.pid]);
+  await work.served(server.endpoints[0]);
+  await work.fill();
+  const filled = cpuSeconds([first.pid]);
+  for (let i = 0; i < COMPACTIONS; i++) await work.overwrite((2 * shape.keys) / COMPACTIONS);
+  await pause(SETTLE_MS);
+  peak.stop();
+  const figures = {
+    "memory, peak MB": peak.megabytes,
+    "memory, settled MB": anonymousMegabytes(first.pid),
+    "bytes written per byte put": writtenBytes(first.pid) / (3 * shape.keys * shape.valueBytes),
+    "overwrites, CPU s": cpuSeconds([first.pid]) - filled,
+  };
+  await first.killed();
+  const again = server.launch();
+  await work.served(server.endpoints[0]);
+  const restart = cpuSeconds([again.pid]);
+  const added = await server.join();
+  await work.served(server.endpoints[1]);
+  const join = cpuSeconds([again.pid, added.pid]) - restart;
+  return { ...figures, "restart, CPU s": restart, "new member, CPU s of both": join };
+}
+
+/** In calls of the process, whatever reaches the disk. */
+function writtenBytes(pid: number): number {
+  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))![1]);
+}
+
+async function figuresOf(server: Server, shape: Shape): Promise<Figures> {
+  try {
+    return await measure(server, shape);
+  } finally {
+    await server.stop();
+  }
+}
+
+const isAlone = process.argv.join(" ").includes("--peer none");
+const startPeer = OTHER_CHECKOUT === undefined ? etcdServer : () => quorateServer(OTHER_CHECKOUT);
+for (const shape of SHAPES.filter(({ keys }) => keys > 0)) {
+  const ours = await figuresOf(quorateServer(), shape);
+  const theirs = isAlone ? undefined : await figuresOf(startPeer(), shape);
+  const rows = Object.entries(ours).map(([measurement, value]) => {
+    const other = theirs?.[measurement];
+    const row = { measurement, quorate: Number(value.toPrecision(3)) };
+    if (other === undefined) return row;
+    return Object.assign(row, { peer: Number(other.toPrecision(3)), ratio: (value / other).toFixed(2) });
+  });
+  report(`${shape.keys} keys with values of ${shape.valueBytes} bytes`, rows);
+}
