@@ -147,3 +147,13 @@ test("one checkpoint answers all waiting requests, and the others are rejected",
   assert.equal(refused.length + made.length, CROWD);
   assert.deepEqual(refused[0], { type: "checkpointRefused", waiting: made.length });
 });
+
+test("a short log that takes longer to replay than the state to read causes a checkpoint", () => {
+  const checkpoints = new Checkpoints();
+  const machine = { sizeBytes: 1000, replayBytes: 5000 };
+  checkpoints.offered({ length: 1000 } as StateSource, machine);
+  checkpoints.logged(100);
+  assert.equal(checkpoints.isDue(100, { ...machine, replayBytes: 5900 }), false);
+  assert.equal(checkpoints.isDue(100, { ...machine, replayBytes: 6100 }), true);
+  assert.equal(checkpoints.isDue(200, { ...machine, replayBytes: 6100 }), false);
+});

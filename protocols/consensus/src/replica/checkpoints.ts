@@ -25,7 +25,7 @@ const KEPT_ENTRIES = 10_000;
 /** Log in memory that a single member drops at once. */
 const ALONE_BYTES = 1 << 20;
 
-type Sized = Pick<StateMachine<unknown>, "sizeBytes" | "values">;
+type Sized = Pick<StateMachine<unknown>, "sizeBytes" | "replayBytes" | "values">;
 
 export class Checkpoints {
   /** Bytes of entries applied since the last checkpoint. */
@@ -37,7 +37,8 @@ export class Checkpoints {
   private keptEntries = 0;
   /** The state in the last checkpoint, for its size. */
   private lastState: StateSource | undefined;
-  /** The state machine's own estimate of its size at that time. */
+  /** The state machine's `replayBytes` and `sizeBytes` at that time. */
+  private lastReplayBytes = 0;
   private lastSizeBytes = 0;
   /** Bytes that the state had appended to its values when the last checkpoint began. */
   private appendedBytes = 0;
@@ -88,12 +89,14 @@ export class Checkpoints {
   }
 
   /**
-   * A checkpoint is due when the log has grown to the size of the state, on the disk or in memory.
+   * A checkpoint is due when the log has grown to the size of the state, on the disk or in memory, or takes as long to
+   * replay as the state to read.
    *
    * @param minBytes - Minimum size of the log for a checkpoint.
    */
   isDue(minBytes: number, machine: Sized = {}): boolean {
     if (this.requests.length > 0) return true;
+    if (this.loggedBytes >= minBytes && this.isSlowToReplay(machine)) return true;
     const lastBytes = this.lastState?.length ?? 0;
     // Small commands may replace large values, which only a checkpoint frees.
     const appendedBytes = (machine.values?.appendedBytes ?? 0) - this.appendedBytes;
@@ -102,6 +105,10 @@ export class Checkpoints {
     // If the state has grown with the log, a checkpoint would be as large as what it replaces.
     const grownBytes = (machine.sizeBytes ?? 0) - this.lastSizeBytes;
     return this.hasLogged(minBytes, Math.min(lastBytes + grownBytes, MAX_LOG_FACTOR * lastBytes));
+  }
+
+  private isSlowToReplay({ replayBytes = 0, sizeBytes = Infinity }: Sized): boolean {
+    return replayBytes - this.lastReplayBytes > Math.max(sizeBytes, this.lastState?.length ?? 0);
   }
 
   private hasLogged(minBytes: number, bytes: number): boolean {
@@ -123,6 +130,7 @@ export class Checkpoints {
   offered(state: StateSource, machine: Sized = {}): void {
     this.lastState = state;
     this.lastSizeBytes = machine.sizeBytes ?? 0;
+    this.lastReplayBytes = machine.replayBytes ?? 0;
   }
 }
 

@@ -39,6 +39,12 @@ export interface StateMachine<Result> {
   readonly sizeBytes?: number;
 
   /**
+   * For a machine that reads its snapshot much faster than its log: the work of all commands so far, as bytes of a snapshot
+   * that take as long to read. A checkpoint is due when this has grown by {@link sizeBytes}, so that restarts stay short.
+   */
+  readonly replayBytes?: number;
+
+  /**
    * The latest cluster version that this release supports. Default 1. A release that changes the result of a command, the
    * rows of a snapshot or the digest does so by a new command, which needs the next version.
    */

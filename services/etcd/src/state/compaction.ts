@@ -87,8 +87,8 @@ export class Sweeper {
     const before = log.segments[this.next - 1];
     const isCompacted = segment.modAt(segment.count - 1) < compactRevision;
     if (before !== undefined && isCompacted && fits(before, kept)) {
-      log.replace(this.next - 1, 2, segmentOf([...placesOf(before), ...kept]));
-    } else log.replace(this.next++, 1, segmentOf(kept));
+      log.replace(this.next - 1, 2, segmentOf([...placesOf(before), ...kept], compactRevision));
+    } else log.replace(this.next++, 1, segmentOf(kept, compactRevision));
   }
 }
 
@@ -109,9 +109,9 @@ function fits(before: Segment, places: readonly Place[]): boolean {
 }
 
 /** Copies changes into a segment of exactly their size: buffers that grow would leave several times as much garbage. */
-function segmentOf(places: readonly Place[]): Segment {
+function segmentOf(places: readonly Place[], compactRevision: number): Segment {
   const copy = new Segment(places[0]!.segment.first, places.length, byteLengthOf(places));
-  for (const { segment, slot } of places) copy.adopt(segment, slot);
+  for (const { segment, slot } of places) copy.adopt(segment, slot, compactRevision);
   return copy;
 }
 

@@ -26,6 +26,7 @@ export const columnsCodec: Codec<Columns> = struct<Columns>({
   revisions: float64s,
   numbers: arrayCodec(Uint32Array),
   history: option(float64s),
+  ancestry: option(float64s),
   stored: option(float64s),
   leases: list(struct({ slot: uintBelow(SEGMENT_SLOTS), id: text })),
   bytes: arrayCodec(Uint8Array),

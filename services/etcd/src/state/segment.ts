@@ -4,7 +4,7 @@
  *
  * One JavaScript object and one `Uint8Array` per change would take about 250 bytes and slow down the garbage collector.
  * The first change to a key takes 24 bytes besides key and value. As soon as one key in the segment has an earlier or a
- * later change, each slot has 48 bytes for the history of its key.
+ * later change, each slot has 24 bytes for the history of its key, and until a compaction 24 more for pointers into it.
  *
  * A change is identified by its *sequence number*, which is never reused. In a dense segment the
  * slot follows from this number. After a compaction has removed changes, `sequences` lists the
@@ -33,13 +33,16 @@ const END = 2;
 const HASH = 3;
 
 /** Columns of `history`. */
-const HISTORY = 6;
+const HISTORY = 3;
 const CREATE = 0;
 const VERSION = 1;
-const PREVIOUS = 2;
-const JUMP = 3;
-const DEPTH = 4;
-const UNTIL = 5;
+const UNTIL = 2;
+
+/** Columns of `ancestry`. */
+const ANCESTRY = 3;
+const PREVIOUS = 0;
+const JUMP = 1;
+const DEPTH = 2;
 
 /** Columns of `stored`. */
 const STORED = 2;
@@ -53,6 +56,7 @@ export interface Columns {
   readonly revisions: Float64Array;
   readonly numbers: Uint32Array;
   readonly history: Float64Array | undefined;
+  readonly ancestry: Float64Array | undefined;
   readonly stored: Float64Array | undefined;
   readonly leases: readonly { readonly slot: number; readonly id: string }[];
   readonly bytes: Uint8Array;
@@ -99,6 +103,8 @@ export class Segment {
   private numbers: Uint32Array;
   /** `undefined` while each slot has the only change to its key, which is a put. */
   private history: Float64Array | undefined;
+  /** `undefined` while no slot has an earlier change that is readable. */
+  private ancestry: Float64Array | undefined;
   /** `undefined` while no slot has a large value. */
   private stored: Float64Array | undefined;
   /** The key and the small value of each slot, one after the other. */
@@ -118,7 +124,8 @@ export class Segment {
    * @throws MalformedInput if they do not fit together.
    */
   static of(columns: Columns): Segment {
-    const { first, sequences, revisions, numbers, history, stored, leases, bytes } = columns;
+    const { first, sequences, revisions, numbers, history, ancestry, stored, leases, bytes } =
+      columns;
     const count = revisions.length;
     const fits = (column: { length: number } | undefined, width: number): boolean =>
       column === undefined || column.length === count * width;
@@ -130,6 +137,7 @@ export class Segment {
       fits(sequences, 1) &&
         fits(numbers, NUMBERS) &&
         fits(history, HISTORY) &&
+        fits(ancestry, ANCESTRY) &&
         fits(stored, STORED),
       "the columns of a segment have one length",
     );
@@ -139,6 +147,7 @@ export class Segment {
     segment.revisions = revisions;
     segment.numbers = numbers;
     segment.history = history;
+    segment.ancestry = ancestry;
     segment.stored = stored;
     segment.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     for (const { slot, id } of leases) segment.leases[slot] = id;
@@ -166,6 +175,7 @@ export class Segment {
       revisions: this.revisions.subarray(0, count),
       numbers: this.numbers.subarray(0, count * NUMBERS),
       history,
+      ancestry: this.ancestry?.subarray(0, count * ANCESTRY),
       stored: this.stored?.subarray(0, count * STORED),
       leases: this.leases.flatMap((id, slot) => (slot < count ? [{ slot, id }] : [])),
       bytes: this.bytes.subarray(0, this.startOf(count)),
@@ -214,15 +224,15 @@ export class Segment {
 
   /** Sequence number of the key's previous change; 0 if there is none. */
   previousAt(slot: number): number {
-    return this.history === undefined ? 0 : this.history[slot * HISTORY + PREVIOUS]!;
+    return this.ancestry === undefined ? 0 : this.ancestry[slot * ANCESTRY + PREVIOUS]!;
   }
 
   jumpAt(slot: number): number {
-    return this.history === undefined ? 0 : this.history[slot * HISTORY + JUMP]!;
+    return this.ancestry === undefined ? 0 : this.ancestry[slot * ANCESTRY + JUMP]!;
   }
 
   depthAt(slot: number): number {
-    return this.history === undefined ? 0 : this.history[slot * HISTORY + DEPTH]!;
+    return this.ancestry === undefined ? 0 : this.ancestry[slot * ANCESTRY + DEPTH]!;
   }
 
   /** Whether a slot, which is at or before `revision`, is the newest such change to its key. */
@@ -307,8 +317,13 @@ export class Segment {
 
   /** Memory used in bytes. */
   get footprint(): number {
-    const { bytes, revisions, numbers, history, stored, leases } = this;
-    const wide = revisions.length + (history?.length ?? 0) + (stored?.length ?? 0) + leases.length;
+    const { bytes, revisions, numbers, history, ancestry, stored, leases } = this;
+    const wide =
+      revisions.length +
+      (history?.length ?? 0) +
+      (ancestry?.length ?? 0) +
+      (stored?.length ?? 0) +
+      leases.length;
     return bytes.length + 8 * wide + 4 * numbers.length;
   }
 
@@ -340,15 +355,13 @@ export class Segment {
     numbers[row + KEY_END] = keyEnd;
     numbers[row + END] = end;
     numbers[row + HASH] = hash;
-    if (this.history !== undefined || create !== revision || version !== 1 || ancestry) {
+    if (this.history !== undefined || create !== revision || version !== 1) {
       const history = this.openHistory();
       const at = slot * HISTORY;
       history[at + CREATE] = create;
       history[at + VERSION] = version;
-      history[at + PREVIOUS] = ancestry?.previous ?? 0;
-      history[at + JUMP] = ancestry?.jump ?? 0;
-      history[at + DEPTH] = ancestry?.depth ?? 0;
     }
+    if (ancestry !== undefined) this.link(slot, ancestry.previous, ancestry.jump, ancestry.depth);
     this.tally(slot);
     if (lease !== "") this.leases[slot] = lease;
     this.count = slot + 1;
@@ -356,7 +369,7 @@ export class Segment {
   }
 
   /** Copies a slot of an older segment with its sequence number. This segment must have room for it. */
-  adopt(from: Segment, slot: number): void {
+  adopt(from: Segment, slot: number, compactRevision: number): void {
     const start = this.byteLength;
     const [fromStart, fromEnd] = [from.startOf(slot), from.startOf(slot + 1)];
     const at = this.count;
@@ -370,6 +383,9 @@ export class Segment {
       const kept = from.history.subarray(slot * HISTORY, (slot + 1) * HISTORY);
       this.openHistory().set(kept, at * HISTORY);
     } else if (this.history !== undefined) this.startHistory(this.history, at);
+    if (from.modAt(slot) > compactRevision && from.previousAt(slot) !== 0) {
+      this.link(at, from.previousAt(slot), from.jumpAt(slot), from.depthAt(slot));
+    }
     const lease = from.leaseAt(slot);
     if (lease !== "") this.leases[at] = lease;
     this.sequences ??= [];
@@ -384,6 +400,13 @@ export class Segment {
     const { byteLength, count } = this;
     if (byteLength < this.bytes.length * 0.9) this.bytes = copyOf(this.bytes, byteLength);
     if (count < this.revisions.length * 0.9) this.resize(count);
+  }
+
+  private link(slot: number, previous: number, jump: number, depth: number): void {
+    this.ancestry ??= new Float64Array(this.revisions.length * ANCESTRY);
+    this.ancestry[slot * ANCESTRY + PREVIOUS] = previous;
+    this.ancestry[slot * ANCESTRY + JUMP] = jump;
+    this.ancestry[slot * ANCESTRY + DEPTH] = depth;
   }
 
   private store(slot: number, ref: ValueRef, length: number): void {
@@ -410,6 +433,7 @@ export class Segment {
   private resize(slots: number): void {
     this.revisions = resized(this.revisions, new Float64Array(slots));
     this.numbers = resized(this.numbers, new Uint32Array(slots * NUMBERS));
+    this.ancestry &&= resized(this.ancestry, new Float64Array(slots * ANCESTRY));
     this.stored &&= resized(this.stored, new Float64Array(slots * STORED));
     this.history &&= resized(this.history, new Float64Array(slots * HISTORY));
   }

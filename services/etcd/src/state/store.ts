@@ -87,6 +87,8 @@ export interface LeaseInfo {
 type Begun = EtcdResult | Slices<EtcdResult>;
 
 const SWEPT_PER_STEP = 1024;
+/** A put takes as long as reading this many bytes of a snapshot. */
+const PUT_COST = 800;
 
 export class EtcdStore implements StateMachine<EtcdResult> {
   readonly results: Codec<EtcdResult> = resultCodec;
@@ -244,6 +246,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     if (isThorough) this.sweeper.restart(true);
     while (!this.sweep(SWEPT_PER_STEP)) yield;
     return this.sweeper.idle;
+  }
+
+  get replayBytes(): number {
+    return this.operations.put * PUT_COST;
   }
 
   get sizeBytes(): number {
