@@ -32,7 +32,7 @@ const QUOTAS = [
 
 async function gauge(cluster: Cluster, name: NodeName, metric: string): Promise<number> {
   const text = await (await fetch(`http://${cluster.http(name)}/metrics`)).text();
-  return Number(new RegExp(`^quorate_state_${metric}{group="etcd"} (.*)$`, "m").exec(text)?.[1]);
+  return Number(new RegExp(`^quorate_${metric}{group="etcd"} (.*)$`, "m").exec(text)?.[1]);
 }
 
 /** Replaces the leader by `n4`, and returns the members. */
@@ -134,8 +134,8 @@ test(
         await small.stop();
         t.diagnostic(await small.check(members.map((name) => cluster.etcd(name))));
         for (const name of members) {
-          assert.ok((await gauge(cluster, name, "file_bytes")) > STATE_BYTES);
-          assert.ok((await gauge(cluster, name, "memory_bytes")) < STATE_BYTES / 10);
+          assert.ok((await gauge(cluster, name, "values_disk_bytes")) > STATE_BYTES);
+          assert.ok((await gauge(cluster, name, "state_memory_bytes")) < STATE_BYTES / 10);
         }
         assert.ok(peak.megabytes < MEMORY_MB, `${peak.megabytes} MB`);
       } finally {
@@ -162,7 +162,7 @@ test("the space of compacted values is reused, and defragmentation returns it", 
           await large.fill();
           await compact();
         }
-        const reused = await gauge(cluster, "n1", "file_bytes");
+        const reused = await gauge(cluster, "n1", "values_disk_bytes");
         assert.ok(reused < (rounds * keys * VALUE_BYTES) / 2, `${reused} bytes`);
         await client.kv.deleteRange({
           key: Buffer.from("large/1"),
@@ -172,7 +172,7 @@ test("the space of compacted values is reused, and defragmentation returns it", 
         await client.maintenance.defragment(options());
         const { dbSize } = await client.maintenance.status();
         assert.ok(Number(dbSize) < 1e6, `${dbSize} bytes`);
-        assert.ok((await gauge(cluster, "n1", "file_bytes")) < 1e6);
+        assert.ok((await gauge(cluster, "n1", "values_disk_bytes")) < 1e6);
         await cluster.kill("n1");
         await cluster.start("n1");
         const value = await until(

@@ -13,7 +13,6 @@ const GAUGES: readonly (readonly [string, string, (size: StateSize) => number])[
     "Size of the state in memory at which writes are rejected.",
     (size) => size.maxMemoryBytes ?? size.maxBytes,
   ],
-  ["file_bytes", "Size of the file of values, with its free space.", (size) => size.fileBytes ?? 0],
 ];
 
 /** @param sizes - By the name of the group. */
