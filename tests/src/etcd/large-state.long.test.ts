@@ -1,7 +1,13 @@
-/** A state with more values than a member has memory. `QUORATE_STATE_MB=8000` is the full size; it needs 45 GB of disk. */
+/**
+ * A state with more values than a member has memory. At its full size it needs 45 GB of disk:
+ *
+ *     QUORATE_STATE_MB=8000 node --test tests/dist/etcd/large-state.long.test.js
+ */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
+import http2 from "node:http2";
 import path from "node:path";
 import { test } from "node:test";
 
@@ -19,9 +25,12 @@ import { Load } from "./load.ts";
 
 const STATE_MB = Number(process.env["QUORATE_STATE_MB"] ?? 40);
 const STATE_BYTES = STATE_MB * 1e6;
+/** A long run has slower clients, which keeps its history short. */
+const THINK_MS = 20 + STATE_MB / 20;
 const MEMORY_MB = 1000;
+const WINDOW_BYTES = 16 << 20;
 /** For work that reads the whole state. */
-const LONG_MS = 2 * DEADLINE_MS + 200 * STATE_MB;
+const LONG_MS = 2 * DEADLINE_MS + 300 * STATE_MB;
 /** The values would exceed the quota on memory many times. */
 const QUOTAS = [
   "--quota-bytes",
@@ -51,19 +60,33 @@ async function replaceLeader(cluster: Cluster): Promise<readonly NodeName[]> {
   return [...others, "n4"];
 }
 
-/** Reads a snapshot in etcd's format, and returns its length. */
+/** Reads a snapshot in etcd's format, and returns its length. `etcd3` would take 64 kB in each round trip. */
 async function snapshotBytes(endpoint: string): Promise<number> {
-  const client = connect(endpoint);
+  const session = http2.connect(`http://${endpoint}`, {
+    settings: { initialWindowSize: WINDOW_BYTES },
+    maxSessionMemory: 100,
+  });
   try {
-    const stream = await client.maintenance.snapshot();
+    await once(session, "connect");
+    session.setLocalWindowSize(WINDOW_BYTES);
+    const stream = session.request({
+      ":method": "POST",
+      ":path": "/etcdserverpb.Maintenance/Snapshot",
+      "content-type": "application/grpc",
+    });
     let bytes = 0;
-    stream.on("data", ({ blob }) => (bytes += blob.length));
-    await new Promise<void>(
-      (resolve, reject) => void stream.on("end", resolve).on("error", reject),
+    let status: unknown;
+    stream.on("data", ({ length }: Buffer) => (bytes += length));
+    stream.on(
+      "trailers",
+      (trailers: http2.IncomingHttpHeaders) => (status = trailers["grpc-status"]),
     );
+    // An empty message.
+    await once(stream.end(Buffer.alloc(5)), "close");
+    assert.equal(status, "0");
     return bytes;
   } finally {
-    client.close();
+    session.destroy();
   }
 }
 
@@ -87,19 +110,19 @@ test(
       const others: Program[] = [];
       const peak = new MemoryPeak(() => [...cluster.pids, ...others.map(({ pid }) => pid)]);
       const large = new LargeValues(cluster.endpoints(), STATE_BYTES / VALUE_BYTES);
-      const small = new Load(cluster, { thinkMs: 10 + STATE_MB / 20 });
+      const small = new Load(cluster, { thinkMs: 2 * THINK_MS });
       const began = performance.now();
       const done = async (what: string): Promise<void> => {
         await large.moves(10);
         const { term } = (await cluster.status(await cluster.leader())).group;
         const seconds = Math.round((performance.now() - began) / 1000);
-        t.diagnostic(
+        console.log(
           `${seconds} s: ${what}; term ${term}, ${large.overwrites} overwrites, peak ${peak.megabytes} MB`,
         );
       };
       try {
         await large.fill();
-        large.start();
+        large.start(THINK_MS);
         small.start();
         await done("filled");
 

@@ -12,7 +12,6 @@ export const VALUE_BYTES = 10_000;
 const KEYS_PER_TXN = 100;
 const TXNS_AT_ONCE = 4;
 const CALL_MS = 120_000;
-const THINK_MS = 20;
 /** A prime, so that the client visits keys all over the file. */
 const STRIDE = 7919;
 
@@ -48,8 +47,9 @@ export class LargeValues {
     await Promise.all(Array.from({ length: TXNS_AT_ONCE }, work));
   }
 
-  start(): void {
-    this.loop = this.work();
+  /** @param thinkMs - Pause after each overwrite. */
+  start(thinkMs: number): void {
+    this.loop = this.work(thinkMs);
     // `moves` and `stop` report it.
     this.loop.catch(() => {});
   }
@@ -72,7 +72,7 @@ export class LargeValues {
     }
   }
 
-  private async work(): Promise<void> {
+  private async work(thinkMs: number): Promise<void> {
     while (!this.isStopped) {
       // An attempt with an unknown outcome may take effect late, so a key has no third value.
       const key = (this.overwrites * STRIDE) % this.keys;
@@ -84,7 +84,7 @@ export class LargeValues {
         assert.ok(kvs[0]?.value.equals(pair.value), `key ${each} has its last value`);
       }
       this.overwrites++;
-      await pause(THINK_MS);
+      await pause(thinkMs);
     }
   }
 
