@@ -47,3 +47,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a certificate of {{ $labels.instance }} for {{ $labels.use }} expires soon; quorate doctor names it"
+      - alert: QuorateQuotaNearlyUsed
+        expr: quorate_state_bytes > 0.8 * quorate_state_quota_bytes or quorate_state_memory_bytes > 0.8 * quorate_state_memory_quota_bytes
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }} on {{ $labels.instance }} has used 80 % of a quota; quorate doctor shows which"

@@ -136,5 +136,5 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            # Four times the quota of 2 GiB, and the log.
+            # Four times the quota of 2 GiB, plus 512 MiB.
             storage: 10Gi

@@ -42,7 +42,7 @@ etcd:
     quorate: get the latest leader
   - case: space after a compaction
     original: needs `defrag` and `alarm disarm`
-    quorate: is free; sizes are those in memory
+    quorate: is free at once; `defrag` only shrinks the file, while the member serves
   - case: quota
     original: one member's alarm stops all
     quorate: each member checks its own size

@@ -187,6 +187,12 @@ export class Keyspace {
     };
   }
 
+  /** @throws ValueLost */
+  valueAt({ segment, slot }: Place): Uint8Array {
+    const ref = segment.refAt(slot);
+    return ref === 0 ? segment.smallValueAt(slot) : this.values.read(ref);
+  }
+
   /** A checksum of the replicated state, equal on all replicas. */
   digest(): number {
     let hash = mix(this.liveHash, this.revision);
@@ -204,11 +210,6 @@ export class Keyspace {
   forget(key: Binary): void {
     this.tree.remove(key);
     this.keys.remove(this.keys.find(key)!);
-  }
-
-  private valueAt({ segment, slot }: Place): Uint8Array {
-    const ref = segment.refAt(slot);
-    return ref === 0 ? segment.smallValueAt(slot) : this.values.read(ref);
   }
 
   private newestOf(id: KeyId | undefined): Place | undefined {

@@ -1,7 +1,17 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 
-import { compact, listed, put, remove, restored, run, snapshotOf } from "./requests.fixture.ts";
+import { SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
+import {
+  compact,
+  rangeOf,
+  listed,
+  put,
+  remove,
+  restored,
+  run,
+  snapshotOf,
+} from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 import { isPause } from "./walk.ts";
 
@@ -93,4 +103,19 @@ test("a hash keeps the values that are compacted while it runs", () => {
   assert.deepEqual(step.value, expected);
   store.sweep(Infinity);
   assert.equal(store.values.count, 0);
+});
+
+test("a range reads no value to find its pairs, and few in a step to sort them by value", () => {
+  const store = filled(300);
+  const all = { key: "k", rangeEnd: "l" };
+  assert.equal(mostReads(store, store.rangeInSteps(rangeOf(all))), 0);
+  const byValue = {
+    ...all,
+    limit: 2,
+    sortOrder: SORT_ORDER.descend,
+    sortTarget: SORT_TARGET.value,
+  };
+  const most = mostReads(store, store.rangeInSteps(rangeOf(byValue)));
+  assert.ok(most > 0 && most <= 20, `${most} values`);
+  assert.deepEqual(listed(store, byValue), [`k9=9${LARGE}`, `k99=99${LARGE}`]);
 });

@@ -90,12 +90,7 @@ function passes(request: RangeRequest, { segment, slot }: Place): boolean {
   return minCreateRevision === 0 || create >= minCreateRevision;
 }
 
-/** A put, with its value if that decides the order. */
-interface Sortable extends Place {
-  readonly value?: Uint8Array;
-}
-
-type Order = (a: Sortable, b: Sortable) => number;
+type Order = (a: Place, b: Place) => number;
 
 /** The first `most` puts in the requested order. Equal ones stay in key order. */
 function* sorted(
@@ -106,22 +101,23 @@ function* sorted(
 ): Work<readonly Place[]> {
   // With a sort target but no order and no filter, etcd sorts only the keys that it would return unsorted, and one more.
   const fetched = request.sortOrder === SORT_ORDER.none && !filters(request) ? most : Infinity;
-  const isByValue = request.sortTarget === SORT_TARGET.value;
-  const all: Sortable[] = [];
+  const all: Place[] = [];
   for (const place of places) {
-    if (place === undefined || (isByValue && keyspace.spendOnValue(place))) yield;
-    if (place === undefined) continue;
-    all.push(isByValue ? { ...place, value: keyspace.keyValueAt(place).value } : place);
-    if (all.length === fetched) break;
+    if (place === undefined) yield;
+    else if (all.push(place) === fetched) break;
   }
   const isDescending = request.sortOrder === SORT_ORDER.descend;
-  const ascending = orderOf(request.sortTarget);
+  const ascending = orderOf(keyspace, request.sortTarget);
   if (ascending === undefined) return (isDescending ? all.toReversed() : all).slice(0, most);
   const order: Order = isDescending ? (a, b) => ascending(b, a) : ascending;
-  return (yield* sortInSteps(all, order)).slice(0, most);
+  // Values are read for each comparison, since all of them may not fit into memory.
+  const spend = (a: Place, b: Place): boolean =>
+    keyspace.spendOnValue(a) || keyspace.spendOnValue(b);
+  const mustPause = request.sortTarget === SORT_TARGET.value ? spend : undefined;
+  return (yield* sortInSteps(all, order, mustPause)).slice(0, most);
 }
 
-function orderOf(target: number): Order | undefined {
+function orderOf(keyspace: Keyspace, target: number): Order | undefined {
   switch (target) {
     case SORT_TARGET.version:
       return (a, b) => a.segment.versionAt(a.slot) - b.segment.versionAt(b.slot);
@@ -130,7 +126,7 @@ function orderOf(target: number): Order | undefined {
     case SORT_TARGET.mod:
       return (a, b) => a.segment.modAt(a.slot) - b.segment.modAt(b.slot);
     case SORT_TARGET.value:
-      return (a, b) => Buffer.compare(a.value!, b.value!);
+      return (a, b) => Buffer.compare(keyspace.valueAt(a), keyspace.valueAt(b));
     default:
       return undefined;
   }

@@ -3,30 +3,41 @@
 /** The number of keys that one step examines or changes. */
 export const STEP_KEYS = 1000;
 
+/** @param mustPause - For an order that may take long: it is asked before each comparison. */
 export function* sortInSteps<T>(
   items: readonly T[],
   order: (a: T, b: T) => number,
+  mustPause?: (a: T, b: T) => boolean,
 ): Generator<undefined, T[]> {
   let runs: T[][] = [];
-  for (let at = 0; at < items.length; at += STEP_KEYS) {
-    if (at > 0) yield;
-    runs.push(items.slice(at, at + STEP_KEYS).toSorted(order));
+  const runLength = mustPause === undefined ? STEP_KEYS : 1;
+  for (let at = 0; at < items.length; at += runLength) {
+    if (at > 0 && at % STEP_KEYS === 0) yield;
+    runs.push(items.slice(at, at + runLength).toSorted(order));
   }
   while (runs.length > 1) {
     const merged: T[][] = [];
     for (let at = 0; at < runs.length; at += 2) {
       const other = runs[at + 1];
-      merged.push(other === undefined ? runs[at]! : yield* merge(runs[at]!, other, order));
+      merged.push(
+        other === undefined ? runs[at]! : yield* merge(runs[at]!, other, order, mustPause),
+      );
     }
     runs = merged;
   }
   return runs[0] ?? [];
 }
 
-function* merge<T>(a: T[], b: T[], order: (a: T, b: T) => number): Generator<undefined, T[]> {
+function* merge<T>(
+  a: T[],
+  b: T[],
+  order: (a: T, b: T) => number,
+  mustPause?: (a: T, b: T) => boolean,
+): Generator<undefined, T[]> {
   const all: T[] = [];
   let [i, j] = [0, 0];
   while (i < a.length && j < b.length) {
+    if (mustPause?.(a[i]!, b[j]!) === true) yield;
     all.push(order(b[j]!, a[i]!) < 0 ? b[j++]! : a[i++]!);
     // A comparison is much cheaper than a change.
     if (all.length % (16 * STEP_KEYS) === 0) yield;
