@@ -5,6 +5,9 @@ import { ownKey, SHARED_KEY } from "./protocol.ts";
 export class FleetChecker {
   /** A sentence for each loss. */
   readonly losses: string[] = [];
+  private onFailed!: () => void;
+  /** Resolves at the first loss of a client. */
+  readonly failed: Promise<void> = new Promise((resolve) => (this.onFailed = resolve));
   private readonly reportsEachVersion: boolean;
   /** For each client, the latest version that it has of each of its keys. */
   private readonly seen: readonly Map<string, number>[];
@@ -32,6 +35,7 @@ export class FleetChecker {
 
   onLoss(client: number, what: string): void {
     this.losses.push(`client ${client}: ${what}`);
+    this.onFailed();
   }
 
   /** The first client that lacks an acknowledged change, as a sentence. */

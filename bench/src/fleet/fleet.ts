@@ -91,7 +91,7 @@ export class Fleet {
   private async phase(name: string, work: () => Promise<void>): Promise<void> {
     if (this.checker.losses.length > 0) return;
     const [began, cpuBefore] = [performance.now(), this.cpuSeconds()];
-    await within(`the phase "${name}" ends`, work(), PHASE_MS);
+    await within(`the phase "${name}" ends`, Promise.race([work(), this.checker.failed]), PHASE_MS);
     this.phases.push({
       name,
       seconds: (performance.now() - began) / 1000,
