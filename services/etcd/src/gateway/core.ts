@@ -19,6 +19,7 @@ import { LeaseService } from "./leases.ts";
 import { ElectionService } from "./locks/election-service.ts";
 import { LockService } from "./locks/lock-service.ts";
 import { Queue } from "./locks/queue.ts";
+import { RenewalBatches } from "./renewal-batches.ts";
 import { Responder } from "./responder.ts";
 import { type WatchLimits, WatchService } from "./watch.ts";
 
@@ -89,7 +90,7 @@ export class GatewayCore {
     const queue = new Queue(store, watches.hub, calls, capacity);
     const shared = { ...limits, store, calls, headers, capacity, responder };
     new KvService(shared).register(gate);
-    new LeaseService({ ...shared, expiry: this.leases }).register(gate);
+    new LeaseService({ ...shared, expiry: this.leases }).register(gate, new RenewalBatches(clock));
     new LockService(store, queue, calls, headers).register(gate);
     new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);
     watches.register(gate);

@@ -29,6 +29,7 @@ import { type Capacity } from "./capacity.ts";
 import { type Headers } from "./headers.ts";
 import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
 import { beginMessage, type Responder, type Steps } from "./responder.ts";
+import { type RenewalBatches } from "./renewal-batches.ts";
 
 /** While a stream has so many pending renewals, or bytes of unread responses, its requests are not read. */
 const MOST_RENEWALS = 1000;
@@ -68,13 +69,13 @@ export class LeaseService {
     this.leastTtl = leastTtl;
   }
 
-  register(gate: LeaderGate): void {
+  register(gate: LeaderGate, renewals: RenewalBatches): void {
     const path = (method: string): string => `/etcdserverpb.Lease/${method}`;
     gate.unary(path("LeaseGrant"), (call, message) => this.grant(call, message));
     gate.unary(path("LeaseRevoke"), (call, message) => this.revoke(call, message));
     gate.unary(path("LeaseTimeToLive"), (call, message) => this.timeToLive(call, message));
     gate.unary(path("LeaseLeases"), (call) => this.leases(call));
-    gate.stream(path("LeaseKeepAlive"), (call) => this.keepAlive(call));
+    gate.stream(path("LeaseKeepAlive"), (call) => this.keepAlive(call, renewals));
   }
 
   private grant(call: ServerCall, message: Buffer): void {
@@ -109,7 +110,8 @@ export class LeaseService {
    * Renews leases until the client ends the stream. A renewal that takes too
    * long ends the stream, so that the client tries another member.
    */
-  private keepAlive(call: ServerCall): StreamHandler {
+  private keepAlive(call: ServerCall, renewals: RenewalBatches): StreamHandler {
+    const inBatch = renewals.forStream();
     let waiting = 0;
     let ended = false;
     call.sendHeaders();
@@ -129,8 +131,10 @@ export class LeaseService {
         const { id } = leaseKeepAliveRequest.decode(message);
         waiting++;
         pace();
-        this.calls.execute(call, keepAliveCommand(id), (result) => {
-          if (result.type === "leaseKeepAlive") onRenewed(id, result.revision, result.ttl);
+        inBatch(() => {
+          this.calls.execute(call, keepAliveCommand(id), (result) => {
+            if (result.type === "leaseKeepAlive") onRenewed(id, result.revision, result.ttl);
+          });
         });
       },
       onEnd: () => {
