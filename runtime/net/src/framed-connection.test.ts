@@ -149,6 +149,17 @@ test("nothing is read from a client that does not read its responses, and its ev
   await port.close();
 });
 
+test("offered messages beyond the limit take from a shared budget, and return to it when they are sent", async () => {
+  const overflow = new SharedBudget(4000);
+  const { port, client, connection } = await serve(() => {}, { unsentBytes: 500, overflow });
+  const offered = Array.from({ length: 4 }, () => connection.offer(new Uint8Array(1000)));
+  assert.deepEqual([offered, overflow.used], [[true, true, true, false], 2000]);
+  await read(client, 3000);
+  assert.equal(overflow.used, 0);
+  client.destroy();
+  await port.close();
+});
+
 test("malformed input and errors of handlers close only their own connection", async () => {
   const cases: readonly (readonly [Uint8Array, string])[] = [
     [Buffer.from("GET / HTTP/1.1\r\n\r\n"), "a message of 1195725856 bytes"],

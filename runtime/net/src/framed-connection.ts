@@ -44,6 +44,8 @@ export interface FramedOptions<Frame> {
   readonly inFlight?: number;
   /** Unsent bytes beyond which the client counts as slow. Default 4 MiB. */
   readonly unsentBytes?: number;
+  /** Memory for offered messages beyond `unsentBytes`. Default: none. */
+  readonly overflow?: SharedBudget;
   /** Time for a message to arrive completely after its first byte. Default 30 s. */
   readonly frameMs?: number;
   /** Memory for incomplete messages longer than 64 KiB. Default: 256 MiB for all connections without this option. */
@@ -79,6 +81,8 @@ export class FramedConnection<Frame> {
   private readonly incomplete: SharedBudget;
   /** Bytes taken from `incomplete`. */
   private held = 0;
+  /** Bytes taken from the budget `overflow`. */
+  private overflowed = 0;
   /** Arrival time of the first byte of the incomplete message. */
   private incompleteSince: number | undefined;
   private stallTimer: NodeJS.Timeout | undefined;
@@ -120,8 +124,11 @@ export class FramedConnection<Frame> {
   /** Sends a message, such as an event, unless the client is slow. Returns false if it was dropped. */
   offer(bytes: Uint8Array): boolean {
     if (this.unsentBytes > this.unsentLimit) {
-      this.dropped++;
-      return false;
+      if (this.options.overflow?.take(bytes.length, this.overflowed) !== true) {
+        this.dropped++;
+        return false;
+      }
+      this.overflowed += bytes.length;
     }
     this.send(bytes);
     return true;
@@ -253,8 +260,16 @@ export class FramedConnection<Frame> {
   }
 
   private readonly onWritten = (): void => {
+    this.limitOverflow(this.unsentBytes);
     if (this.isPaused) this.deliver();
   };
+
+  /** Returns all but `bytes` to the budget `overflow`. */
+  private limitOverflow(bytes: number): void {
+    if (this.overflowed <= bytes) return;
+    this.options.overflow?.give(this.overflowed - bytes);
+    this.overflowed = bytes;
+  }
 
   private end(): void {
     const { socket } = this.connection;
@@ -278,6 +293,7 @@ export class FramedConnection<Frame> {
     clearTimeout(this.stallTimer);
     this.incomplete.give(this.held);
     this.held = 0;
+    this.limitOverflow(0);
     this.options.onClose?.();
   }
 }
