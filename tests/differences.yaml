@@ -30,7 +30,7 @@ etcd:
     quorate: is cancelled
   - case: renewal of a lease
     original: is forwarded to the leader
-    quorate: waits for the disks of a quorum
+    quorate: waits for the disks of a quorum, and up to 100 ms for others if its stream renews periodically
   - case: leases after an election
     original: have their full time again, unless checkpoints are enabled
     quorate: expire up to two seconds later
@@ -114,10 +114,10 @@ zookeeper:
     original: the later one replaces the earlier one; in 3.9 both stay
     source: "3.8.0 and 3.9.6, measured; ZOOKEEPER-4466"
     quorate: both stay
-  - case: an enforced byte quota is exceeded, and data shrinks but stays above it
-    original: refused
-    source: "3.8.0, measured"
-    quorate: accepted
+  - case: the parts of a `multi` together exceed an enforced quota
+    original: accepted, since each part is checked against the usage before the first
+    source: "3.9.4, `ZooKeeperServer.java`"
+    quorate: refused (-125)
   - case: Java's client with a chroot reconnects while it watches the configuration
     original: reports that `/zookeeper/config` was deleted
     source: "3.8.0, measured"
@@ -125,7 +125,7 @@ zookeeper:
   - case: the counter in zxids is full after 4.3 billion writes
     original: forces an election
     source: since 3.5.0, ZOOKEEPER-1277
-    quorate: has 53 bits; the upper half does not change with the leader
+    quorate: begins the next epoch under the same leader
   - case: "`sync` on a deposed leader"
     original: may be answered before the leader notices
     source: "3.9.5, `Leader.java`"
@@ -174,11 +174,25 @@ zookeeper:
     original: "`Mode: leader`, with `standaloneEnabled=false`"
     source: "3.9.6, measured"
     quorate: "`Mode: standalone`; servers can be added again"
-  - case: a client watches a malformed path
-    original: registers a watch that never fires
-    quorate: registers none; `addWatch` is rejected (-8)
+  - case: an access control list has an address in an unusual form
+    original: keeps its text; accepts leading zeros in IPv4
+    source: "3.9.4, `IPAuthenticationProvider.java`"
+    quorate: stores an IPv6 address in its shortest or its full form; rejects such zeros (-114)
+  - case: a string has a character beyond U+FFFF
+    original: returns and stores it in an encoding that it cannot read, so a user with such a name loses its nodes at a restart
+    source: 3.9.4 and 3.8.0, measured
+    quorate: keeps it
+    matches: '\["sync","~/😀"\]'
+  - case: monitoring asks for figures of ZooKeeper's queues, caches, handshakes or JVM
+    original: has them, and the extremes of `fsynctime` and `snapshottime`
     source: 3.9.4, measured
-    matches: '"(addWatch|checkWatches|removeWatches)","/a/(/b|\.)?"'
+    quorate: omits them; `commit_count` grows on followers, too
+    matches: 'zabstate\.\w+\.(empty|wildcard|\w*reachable)\w*: Quorate undefined|envi\.(java\.|node\.version)|server_stats\.(fsync_threshold|non_mtls)\w+: Quorate undefined'
+  - case: the settings in `conf` and `icfg`
+    original: directories end with `version-2`; `icfg` is null in an ensemble
+    source: 3.9.4, measured
+    quorate: directories are those of `zoo.cfg`; `initLimit`, `syncLimit` and `electionAlg` are omitted, since they have no effect
+    matches: 'conf\.data\w*[dD]ir: .*/version-2"|conf\.(\w+Limit|electionAlg): Quorate undefined|icfg.*original null'
 ethereum:
   - case: the proof of a slot in empty storage
     original: has the node `0x80`

@@ -17,9 +17,18 @@ export interface EnsembleOptions {
   readonly apache?: "3.8" | "3.9";
   /** Default: three. They are numbered from 1, and a single one is standalone. */
   readonly size?: number;
+  /** Whether each server has an AdminServer. Default false. */
+  readonly hasAdmin?: boolean;
 }
 
 const APACHE_MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+const DEBIAN_JARS = "/usr/share/java";
+/** The libraries of the AdminServer. */
+const ADMIN_JARS = [
+  ...["http", "io", "security", "server", "servlet", "util"].map((part) => `jetty9-${part}`),
+  ...["annotations", "core", "databind"].map((part) => `jackson-${part}`),
+  "servlet-api",
+].map((name) => `${DEBIAN_JARS}/${name}.jar`);
 /** While Apache ZooKeeper starts, it leaves some connections open after its answer to a four-letter word. */
 const APACHE_ANSWER_MS = 1000;
 
@@ -32,12 +41,14 @@ export class Ensemble extends Servers<number> {
   /** The servers that found the ensemble. */
   readonly ids: readonly number[];
   private readonly apache: EnsembleOptions["apache"];
+  private readonly hasAdmin: boolean;
   private network: Network<number> | undefined;
 
   /** Starts no server. */
-  constructor({ apache, size = 3 }: EnsembleOptions = {}) {
+  constructor({ apache, size = 3, hasAdmin = false }: EnsembleOptions = {}) {
     super();
     this.apache = apache;
+    this.hasAdmin = hasAdmin;
     this.ids = Array.from({ length: size }, (_, index) => index + 1);
   }
 
@@ -48,6 +59,10 @@ export class Ensemble extends Servers<number> {
 
   port(id: number): number {
     return 2180 + id;
+  }
+
+  adminPort(id: number): number {
+    return 8080 + id;
   }
 
   /** @param settings - Further lines of each zoo.cfg. */
@@ -89,7 +104,9 @@ export class Ensemble extends Servers<number> {
       `dataDir=${dataDir}`,
       `clientPort=${this.port(id)}`,
       `clientPortAddress=${this.host}`,
-      "admin.enableServer=false",
+      ...(this.hasAdmin
+        ? [`admin.serverAddress=${this.host}`, `admin.serverPort=${this.adminPort(id)}`]
+        : ["admin.enableServer=false"]),
       ...(this.apache === undefined
         ? [`quorate.engine=${process.env["QUORATE_TEST_ENGINE"] ?? "zab"}`]
         : ["initLimit=10", "syncLimit=5"]),
@@ -185,8 +202,9 @@ export class Ensemble extends Servers<number> {
 /** What starts a server, before the path of its zoo.cfg. */
 function commandOf(apache: EnsembleOptions["apache"]): readonly string[] {
   if (apache === undefined) return [process.execPath, COMMAND, "zookeeper"];
-  const jars = apache === "3.8" ? "/usr/share/java/*" : peerFile("zookeeper", "jars/*");
-  return ["java", "-cp", jars, APACHE_MAIN];
+  const jars =
+    apache === "3.8" ? [`${DEBIAN_JARS}/*`] : [peerFile("zookeeper", "jars/*"), ...ADMIN_JARS];
+  return ["java", "-cp", jars.join(":"), APACHE_MAIN];
 }
 
 function peerPort(id: number): number {

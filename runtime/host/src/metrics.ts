@@ -112,6 +112,8 @@ export class NodeMetrics {
   private transport: Transport | undefined;
   private readonly notes: Counter<"group" | "type">;
   private readonly sampled = new SampledMetrics(this.registry);
+  /** Snapshots that this node has sent to others, of all groups. */
+  sentSnapshots = 0;
 
   constructor() {
     const { registry } = this;
@@ -143,6 +145,7 @@ export class NodeMetrics {
   /** Counts a protocol's note. */
   noted(group: string, type: string): void {
     this.notes.inc({ group, type });
+    if (type === "snapshotSent") this.sentSnapshots++;
   }
 
   observeLog({ statistics }: Wal): void {

@@ -38,7 +38,7 @@ import { readZooConfig } from "./compat/zoo-config.ts";
 import { CLOSE, Read, RECONFIG } from "./gateway/opcodes.ts";
 import { WORDS } from "./gateway/words.ts";
 import { Code } from "./state/errors.ts";
-import { Op } from "./state/operations.ts";
+import { Op } from "./state/requests.ts";
 
 const REQUEST_RULES: Rules = {
   // Events of watches are checked when they fire.

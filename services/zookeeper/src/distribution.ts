@@ -20,6 +20,14 @@ export class Range {
     if (value > this.highest) this.highest = value;
   }
 
+  reset(): void {
+    this.count = 0;
+    this.sum = 0;
+    this.last = 0;
+    this.lowest = Infinity;
+    this.highest = 0;
+  }
+
   get min(): number {
     return this.count === 0 ? 0 : this.lowest;
   }

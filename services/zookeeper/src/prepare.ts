@@ -104,6 +104,7 @@ function settingsOn(
       serverId: serverId(node.name) ?? 0,
     },
     log: () => node.metrics.log,
+    sentSnapshots: () => node.metrics.sentSnapshots,
     links: () => node.metrics.traffic?.links,
     isMember: () => ensemble.isMember,
     reconfigure: (change, by) => ensemble.reconfigure(change, by),

@@ -54,8 +54,8 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     ...oneOf(["off", "on"]),
   },
   zookeeperContainerMs: time("time until an empty container node is deleted", 86_400_000),
-  zookeeperMaxConnections: limit("connections of all ZooKeeper clients", 10_000),
-  zookeeperMaxConnectionsPerAddress: limit("ZooKeeper connections from one address", 5000),
+  zookeeperMaxConnections: limit("connections of all ZooKeeper clients", 0),
+  zookeeperMaxConnectionsPerAddress: limit("ZooKeeper connections from one address", 0),
   zookeeperMaxOutstanding: limit("requests of all ZooKeeper clients that wait for the log", 1000),
   zookeeperMaxPacketBytes: {
     argument: "<bytes>",

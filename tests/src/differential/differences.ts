@@ -17,3 +17,10 @@ interface Difference {
 export const DIFFERENCES: Readonly<Record<string, readonly Difference[]>> = parse(
   readFileSync(new URL("../../differences.yaml", import.meta.url), "utf8"),
 );
+
+/** Patterns for the mismatches of a service that are known. */
+export function knownMismatches(service: string): readonly RegExp[] {
+  return DIFFERENCES[service]!.flatMap(({ matches }) =>
+    matches === undefined ? [] : new RegExp(matches),
+  );
+}

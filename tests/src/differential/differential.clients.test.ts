@@ -9,7 +9,7 @@ import { EtcdCluster } from "@quorate/testkit/peers/etcd";
 import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
-import { DIFFERENCES } from "./differences.ts";
+import { knownMismatches } from "./differences.ts";
 import { compareSeed, type Protocol } from "./driver.ts";
 import { etcd } from "./etcd.ts";
 import { ethereum } from "./ethereum.ts";
@@ -25,9 +25,7 @@ async function compare<Request>(
   ours: string,
   ...originals: readonly string[]
 ): Promise<void> {
-  const known = DIFFERENCES[service]!.flatMap(({ matches }) =>
-    matches === undefined ? [] : new RegExp(matches),
-  );
+  const known = knownMismatches(service);
   const reports: string[] = [];
   for (let seed = 1; seed <= SEEDS && reports.length < REPORTS; seed++) {
     const report = await compareSeed({ protocol, ours, originals, known }, seed);
@@ -48,7 +46,7 @@ test(`${SEEDS} random cases have the answers of ZooKeeper 3.9`, async (t) => {
   const [ours, original] = [new Ensemble({ size: 1 }), new Ensemble({ size: 1, apache: "3.9" })];
   for (const server of [ours, original]) {
     atEnd(t, () => server.stop());
-    await server.start();
+    await server.start("extendedTypesEnabled=true", "enforceQuota=true");
   }
   await compare("zookeeper", zookeeper, ours.servers, original.servers);
 });

@@ -62,7 +62,12 @@ async function firstMismatch<Request>(
     .find((text) => !known.some((pattern) => pattern.test(text)));
 }
 
-function mismatches(path: string, own: unknown, theirs: readonly unknown[]): readonly string[] {
+/** A line for each field of `own` that differs from the value on which `theirs` agree. */
+export function mismatches(
+  path: string,
+  own: unknown,
+  theirs: readonly unknown[],
+): readonly string[] {
   if (isObject(own) && theirs.every(isObject)) {
     const keys = new Set([own, ...theirs].flatMap(Object.keys));
     return [...keys].flatMap((key) =>

@@ -5,68 +5,50 @@
 
 import { randomUUID } from "node:crypto";
 
+import { within } from "@quorate/testkit/wait";
 import * as zk from "@quorate/zookeeper/client";
 
-import type { Dice } from "./dice.ts";
 import { pipeline, type Protocol } from "./driver.ts";
+import { type Call, Calls, type Field, LOGIN, OPS, ROOT } from "./zookeeper-calls.ts";
 
-/** Names of the operations with their numbers on the wire. */
-const OPS = {
-  create: 1,
-  delete: 2,
-  exists: 3,
-  getData: 4,
-  setData: 5,
-  getAcl: 6,
-  setAcl: 7,
-  getChildren: 8,
-  sync: 9,
-  getChildren2: 12,
-  check: 13,
-  multi: 14,
-  create2: 15,
-  checkWatches: 17,
-  removeWatches: 18,
-  getEphemerals: 103,
-  getAllChildrenNumber: 104,
-  addWatch: 106,
-};
+/** Calls that are not pipelined. The last two end the connection. */
+const ALONE = new Set(["close", "setAcl", "unknown", "check"]);
 
-/** Calls that are not pipelined. */
-const ALONE = new Set(["close", "setAcl"]);
-
-/** The fields of the record after its path. `permissions` stands for an access control list. */
-type Field = string | number | boolean | { readonly permissions: number };
-type Single = readonly [keyof typeof OPS, path: string, ...Field[]];
-type Call = Single | readonly ["multi", readonly Single[]] | readonly ["close"];
 type Request = readonly [session: number, Call];
 type Body = zk.Reply["body"];
 
 export const zookeeper: Protocol<Request> = {
   generate(dice) {
+    const theme = dice.pick("ordinary", "paths", "access", "modes", "watches", "quotas");
+    const calls = new Calls(dice, theme);
     let session = 0;
-    return dice.list(20, 60, () => {
-      if (dice.below(5) === 0) session = 1 - session;
-      return [session, call(dice)];
+    return [...calls.first(), ...dice.list(20, 60, () => calls.next())].map((call) => {
+      // ZooKeeper checks quotas against the writes that are committed, so these are not pipelined.
+      if (theme === "quotas" || dice.below(5) === 0) session = 1 - session;
+      return [session, call];
     });
   },
 
   async play(endpoint, requests) {
     const root = `/${randomUUID()}`;
-    const sessions = [await open(endpoint), await open(endpoint)];
+    const sessions = [await open(endpoint, 0), await open(endpoint, 1)];
     const { zxid } = await sessions[0]!.connection.request(zk.create(root));
     const zxids = new Map([[zxid, -1]]);
     const overlaps = ([a, [x]]: Request, [b, [y]]: Request) =>
       a === b && !ALONE.has(x) && !ALONE.has(y);
     const answers = await pipeline(requests, overlaps, async ([session, call], index) => {
-      const { connection, events } = sessions[session]!;
+      const { connection, events, key, closed } = sessions[session]!;
       if (call[0] === "close") {
         await connection.endSession();
-        sessions[session] = await open(endpoint);
+        sessions[session] = await open(endpoint, session);
         return "closed";
       }
       const { code, zxid, body } = await connection.request(encode(root, call));
       if (!zxids.has(zxid)) zxids.set(zxid, index);
+      if (code === zk.Code.unimplemented) {
+        await within("the server closes the connection", closed);
+        sessions[session] = await open(endpoint, session, key);
+      }
       return {
         code,
         events: events.splice(0).toSorted(),
@@ -74,82 +56,53 @@ export const zookeeper: Protocol<Request> = {
       };
     });
     for (const { connection } of sessions) await connection.endSession();
-    return JSON.parse(JSON.stringify(answers).replaceAll(root, ""), (name, value) => {
-      if (name.endsWith("zxid")) return zxids.get(value) ?? "end of a session";
+    return JSON.parse(JSON.stringify(answers).replaceAll(root, ROOT), (name, value) => {
+      if (name.endsWith("zxid")) return value === 0 ? 0 : (zxids.get(value) ?? "end of a session");
       return /time$|Owner$/.test(name) ? value !== 0 : value;
     });
   },
 };
 
-function call(dice: Dice): Call {
-  if (dice.below(40) === 0) return ["close"];
-  const rare = dice.pick<Call[]>(
-    [dice.pick("getAcl", "sync", "getEphemerals", "getAllChildrenNumber"), path(dice)],
-    [dice.pick("checkWatches", "removeWatches"), path(dice), 1 + dice.below(5)],
-    ["addWatch", path(dice), dice.below(2)],
-    ["setAcl", path(dice), { permissions: dice.below(32) }, version(dice)],
-  );
-  const read: Call = [
-    dice.pick("exists", "getData", "getChildren", "getChildren2"),
-    path(dice),
-    dice.pick(true, false),
-  ];
-  const part = (): Single =>
-    dice.below(4) === 0 ? ["check", path(dice), version(dice)] : write(dice);
-  return dice.pick<Call[]>(write(dice), write(dice), write(dice), read, read, rare, [
-    "multi",
-    dice.list(0, 3, part),
-  ]);
-}
-
-function write(dice: Dice): Single {
-  const data = dice.pick("", "x", "yy");
-  const permissions = dice.below(8) === 0 ? dice.below(32) : 31;
-  const flags = dice.pick(0, 0, 0, 0, 1, 2, 3);
-  const create: Single = [dice.pick("create", "create2"), path(dice), data, { permissions }, flags];
-  return dice.pick<Single[]>(
-    create,
-    create,
-    ["setData", path(dice), data, version(dice)],
-    ["delete", path(dice), version(dice)],
-  );
-}
-
-function path(dice: Dice): string {
-  if (dice.below(30) === 0) return dice.pick("/a/", "/a//b", "/a/.");
-  return dice.pick("/a", "/a", "/a", "/b", "/a/b", "/a/c", "/a/b/c");
-}
-
-function version(dice: Dice): number {
-  return dice.pick(-1, -1, 0, 1);
-}
-
-async function open(endpoint: string) {
+async function open(endpoint: string, number: number, session?: zk.SessionKey) {
   const events: string[] = [];
-  const { connection } = await zk.ClientConnection.open(endpoint, {
+  let onClose!: () => void;
+  const closed = new Promise<void>((resolve) => (onClose = resolve));
+  const { connection, session: key } = await zk.ClientConnection.open(endpoint, {
+    session,
+    login: number === 1 ? LOGIN : undefined,
     sessionMs: 30_000,
     timeoutMs: 30_000,
     lastZxid: 0,
     // Replies arrive through promises, so events take the same queue.
     onEvent: (path, type) => queueMicrotask(() => events.push(`${type} ${path}`)),
-    onClose: () => {},
+    onClose,
   });
-  return { connection, events };
+  return { connection, events, key, closed };
 }
 
-function encode(
-  root: string,
-  [name, path, ...fields]: Exclude<Call, readonly ["close"]>,
-): zk.Operation {
-  if (typeof path !== "string") return zk.multi(...path.map((part) => encode(root, part)));
+function encode(root: string, call: Exclude<Call, readonly ["close"]>): zk.Operation {
+  const [name, ...fields] = call;
+  if (call[0] === "multi" || call[0] === "multiRead") {
+    return { ...zk.multi(...call[1].map((part) => encode(root, part))), op: OPS[name] };
+  }
+  const rooted = (text: string): string => text.replace(ROOT, root);
   return zk.operation(OPS[name], (out) => {
-    for (const field of [root + path, ...fields]) {
-      if (typeof field === "string") out.text(field);
+    // Only the two calls above have others.
+    for (const field of fields as Field[]) {
+      if (field === null) out.binary(undefined);
+      else if (typeof field === "string") out.text(rooted(field));
       else if (typeof field === "number") out.int(field);
       else if (typeof field === "boolean") out.boolean(field);
-      else zk.writeAcl(out, [{ ...field, scheme: "world", id: "anyone" }]);
+      else if ("long" in field) out.long(field.long);
+      else if ("paths" in field) out.vector(field.paths, (_, path) => out.text(rooted(path)));
+      else zk.writeAcl(out, field.acl.map(aclEntry));
     }
   });
+}
+
+function aclEntry(text: string) {
+  const [, permissions, scheme, id] = /^(\S+) (\w*):(.*)/.exec(text)!;
+  return { permissions: Number(permissions), scheme: scheme!, id: id! };
 }
 
 function result(op: number, body: Body): unknown {
@@ -158,6 +111,8 @@ function result(op: number, body: Body): unknown {
     case OPS.sync:
       return body.text();
     case OPS.create2:
+    case OPS.createContainer:
+    case OPS.createTtl:
       return [body.text(), zk.readStat(body)];
     case OPS.exists:
     case OPS.setData:
@@ -174,7 +129,10 @@ function result(op: number, body: Body): unknown {
       return [zk.readChildren(body).toSorted(), zk.readStat(body)];
     case OPS.getAllChildrenNumber:
       return body.int();
+    case OPS.whoAmI:
+      return body.vector(() => `${body.text()}:${body.text()}`).toSorted();
     case OPS.multi:
+    case OPS.multiRead:
       return [...parts(body)];
     default:
       return "done";
@@ -185,6 +143,6 @@ function* parts(body: Body): Generator {
   for (;;) {
     const [op, isDone] = [body.int(), body.boolean(), body.int()];
     if (isDone) return;
-    yield op === -1 ? body.int() : result(op, body);
+    yield op === -1 ? body.int() : [op, result(op, body)];
   }
 }

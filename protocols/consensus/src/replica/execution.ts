@@ -276,20 +276,20 @@ export class Execution<R> {
 
   /** Runs a command or its next slice. Returns undefined if that has lost a value. */
   private step(
-    { slices }: Running<R>,
+    { slices, entry }: Running<R>,
     item: Item,
     offset: number,
   ): Outcome<R> | Slices<R> | undefined {
     try {
       slices?.step();
-      return slices ?? this.begin(item, offset);
+      return slices ?? this.begin(item, offset, entry);
     } catch (error) {
       if (error instanceof ValueLost && this.machine.values?.damage !== "") return undefined;
       throw error;
     }
   }
 
-  private begin(item: Item, offset: number): Outcome<R> | Slices<R> {
+  private begin(item: Item, offset: number, { term }: Entry): Outcome<R> | Slices<R> {
     const { session, sequence, command } = item;
     const { machine, state } = this;
     if (session === OPEN_SESSION) {
@@ -302,7 +302,7 @@ export class Execution<R> {
       if (admission.type === "repeated") return admission.results?.[0] ?? { type: "sessionLost" };
       if (admission.type !== "next") return { type: "sessionLost" };
     }
-    const at = { index: this.applied, timeMs: state.timeMs };
+    const at = { index: this.applied, timeMs: state.timeMs, term };
     const begun =
       machine.applyInSlices === undefined
         ? machine.apply(command, at)

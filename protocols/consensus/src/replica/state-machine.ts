@@ -19,6 +19,8 @@ export interface Applied {
   readonly index: number;
   /** Milliseconds since 1970 by the clock of the proposing node. Never decreases from one command to the next. */
   readonly timeMs: number;
+  /** Term of the log entry, which differs for each leader. Absent for a command that is applied without a log. */
+  readonly term?: number;
 }
 
 export interface StateMachine<Result> {

@@ -3,7 +3,7 @@
 import { Read } from "../gateway/opcodes.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import { type Acl, OPEN_ACL } from "../state/acl.ts";
-import { Op } from "../state/operations.ts";
+import { Op } from "../state/requests.ts";
 
 /** For use alone, or in {@link multi}. */
 export interface Operation {
@@ -24,6 +24,7 @@ interface CreateOptions {
 export const EPHEMERAL = 1;
 /** The server appends a number to the path. */
 export const SEQUENTIAL = 2;
+const CONTAINER = 4;
 
 export function operation(op: number, write: (out: JuteWriter) => void): Operation {
   const out = new JuteWriter();
@@ -35,7 +36,8 @@ export function create(
   path: string,
   { data = "", acl = OPEN_ACL, flags = 0, ttlMs }: CreateOptions = {},
 ): Operation {
-  return operation(ttlMs === undefined ? Op.create2 : Op.createTtl, (out) => {
+  const op = flags === CONTAINER ? Op.createContainer : Op.create2;
+  return operation(ttlMs === undefined ? op : Op.createTtl, (out) => {
     out.text(path);
     out.binary(data ?? undefined);
     writeAcl(out, acl);

@@ -8,7 +8,7 @@ import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import { SUPER } from "../state/acl.ts";
 import { inMatchingForm } from "../state/ip-addresses.ts";
-import { contentOf, Op } from "../state/operations.ts";
+import { contentOf, Op } from "../state/requests.ts";
 
 /** @param record - The well-formed record of an operation `op`. It is returned itself if all its ids are correct. */
 export function withCorrectIds(op: number, record: Uint8Array): Uint8Array {

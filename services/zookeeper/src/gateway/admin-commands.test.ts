@@ -17,8 +17,9 @@ function run({ view }: Pick<Served["server"], "view">, name: string, query: stri
 }
 
 test("every command of the AdminServer answers with its usual name and without an error", async (t) => {
-  const { server, port } = await serve(t);
+  const { server, port, group } = await serve(t);
   await RawClient.connect(t, port);
+  group.report({ voters: ["n1", "n2"] });
   for (const { names } of adminCommands) {
     const { command, error } = run(server, names.at(-1)!, "traceMask=306");
     assert.deepEqual([command, error], [names[0], null]);

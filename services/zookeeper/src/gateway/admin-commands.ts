@@ -8,8 +8,9 @@ import { type Address, formatAddress } from "@quorate/net";
 import { type ConfiguredServer, serversIn } from "../ensemble/configured-servers.ts";
 import { serverId } from "../ensemble/member-names.ts";
 import type { Range } from "../distribution.ts";
+import { EPOCH } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
-import { stats } from "./stats.ts";
+import { resetStats, stats } from "./stats.ts";
 import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
 import { byPath, bySession, environment, lastOperation, NOT_SERVING } from "./words.ts";
 
@@ -29,14 +30,22 @@ export interface AdminCommand {
 /** The fields of the reply; `error` if the command has failed. */
 type Run = (view: ServerView, parameters: URLSearchParams) => Readonly<Record<string, unknown>>;
 
-const TWO_32 = 2 ** 32;
+/** The command `configuration` has fewer than the word `conf`. */
+const SETTINGS = [
+  "client_port",
+  "data_dir",
+  "data_log_dir",
+  "tick_time",
+  "max_client_cnxns",
+  "min_session_timeout",
+  "max_session_timeout",
+  "server_id",
+  "client_port_listen_backlog",
+];
 
 const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
-  [["configuration", "conf", "config"], ({ configuration }) => inSnakeCase(configuration)],
-  [
-    ["connections", "cons"],
-    (view) => connections(view, (client) => connectionDetails(client, view)),
-  ],
+  [["configuration", "conf", "config"], settings],
+  [["connections", "cons"], (view) => connections(view, connectionDetails)],
   [
     ["connection_stat_reset", "crst"],
     ({ clients }) => {
@@ -93,13 +102,13 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [["stats", "stat"], (view) => ({ ...serverStats(view), ...connections(view, connectionOf) })],
   [
     ["stat_reset", "srst"],
-    ({ traffic }) => {
-      traffic.reset();
+    (view) => {
+      resetStats(view);
       return {};
     },
   ],
   [["system_properties", "sysp"], () => environment()],
-  [["voting_view"], ({ store }) => ({ current_config: votingView(store.configuration) })],
+  [["voting_view"], (view) => ({ current_config: votingView(view) })],
   [
     ["watches", "wchc"],
     ({ watches }) => ({ session_id_to_watched_paths: Object.fromEntries(bySession(watches)) }),
@@ -140,18 +149,20 @@ export const adminCommands: readonly AdminCommand[] = COMMANDS.map(([names, run]
   },
 }));
 
-function inSnakeCase(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  const renamed = Object.entries(fields).map(([key, value]) => {
-    return [key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value];
-  });
-  return Object.fromEntries(renamed) as Readonly<Record<string, unknown>>;
+function settings({ configuration }: ServerView): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(SETTINGS.map((key) => [key, configuration[inCamelCase(key)]]));
 }
 
-function dump({ store: { sessions, tree } }: ServerView): Readonly<Record<string, unknown>> {
+function inCamelCase(name: string): string {
+  return name.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function dump(view: ServerView): Readonly<Record<string, unknown>> {
+  const { sessions, tree } = view.store;
   const expiries: Record<number, number[]> = {};
   const owners: Record<number, readonly string[]> = {};
   for (const { id, renewedMs, timeoutMs } of sessions.all()) {
-    (expiries[renewedMs + timeoutMs] ??= []).push(id);
+    if (isLeader(view)) (expiries[renewedMs + timeoutMs] ??= []).push(id);
     const paths = tree.ephemeralsOf(id);
     if (paths.length > 0) owners[id] = paths;
   }
@@ -159,13 +170,20 @@ function dump({ store: { sessions, tree } }: ServerView): Readonly<Record<string
 }
 
 /** The server with this name in `/zookeeper/config`, which a cluster without a `zoo.cfg` does not have. */
-function configured({ store }: ServerView, name = ""): ConfiguredServer | undefined {
-  const id = serverId(name);
-  return serversIn(store.configuration).find((server) => server.id === id);
+function configured(view: ServerView, name = ""): ConfiguredServer | undefined {
+  return serversOf(view).find(({ id }) => id === serverId(name));
+}
+
+/** As in ZooKeeper, this server has its address for clients, even if its line names none. */
+function serversOf({ store, name, clientAddress }: ServerView): readonly ConfiguredServer[] {
+  const complete = (server: ConfiguredServer): ConfiguredServer =>
+    server.id === serverId(name) ? { ...server, client: server.client ?? clientAddress } : server;
+  return serversIn(store.configuration).map(complete);
 }
 
 function leader(view: ServerView): Readonly<Record<string, unknown>> {
   const found = configured(view, view.role.leader);
+  if (view.role.mode === "standalone") return { error: "server is not initialized" };
   const place = found && { leader_id: found.id, leader_ip: found.host };
   return { is_leader: isLeader(view), ...place };
 }
@@ -187,8 +205,8 @@ function setTraceMask(
   return { tracemask: mask };
 }
 
-function votingView(configuration: string): Readonly<Record<number, unknown>> {
-  const voters = serversIn(configuration).filter(({ isObserver }) => !isObserver);
+function votingView(view: ServerView): Readonly<Record<number, unknown>> {
+  const voters = serversOf(view).filter(({ isObserver }) => !isObserver);
   return Object.fromEntries(
     voters.map(({ id, host, peerPort, electionPort, client }) => [
       id,
@@ -222,8 +240,8 @@ function zabState(view: ServerView): Readonly<Record<string, unknown>> {
     client_address: client === undefined ? null : formatAddress(client),
     voting: !isObserver,
     last_zxid: `0x${store.zxid.toString(16)}`,
-    zab_epoch: Math.floor(store.zxid / TWO_32),
-    zab_counter: store.zxid % TWO_32,
+    zab_epoch: Math.floor(store.zxid / EPOCH),
+    zab_counter: store.zxid % EPOCH,
     zabstate: role.leader === undefined ? "election" : "broadcast",
   };
 }
@@ -271,34 +289,35 @@ function connections(
   };
 }
 
-function connectionOf({ from, queued, traffic }: Connection): Readonly<Record<string, unknown>> {
+function connectionOf({
+  from,
+  queued,
+  traffic,
+  isReading,
+}: Connection): Readonly<Record<string, unknown>> {
   return {
     remote_socket_address: from,
-    // In Java's numbers: the server reads from the connection.
-    interest_ops: 1,
+    interest_ops: Number(isReading),
     outstanding_requests: queued,
     packets_received: traffic.received,
     packets_sent: traffic.sent,
   };
 }
 
-function connectionDetails(
-  client: Connection,
-  { store }: ServerView,
-): Readonly<Record<string, unknown>> {
-  const { session, timeoutMs, connectedAtMs, last, traffic } = client;
+function connectionDetails(client: Connection): Readonly<Record<string, unknown>> {
+  const { session, timeoutMs, connectedAtMs, traffic } = client;
   return {
     ...connectionOf(client),
     session_id: session,
     last_operation: lastOperation(client),
     established: connectedAtMs,
     session_timeout: timeoutMs,
-    last_cxid: last?.xid ?? 0,
-    last_zxid: store.zxid,
-    last_response_time: last === undefined ? 0 : Math.round(performance.timeOrigin + last.at),
+    last_cxid: traffic.lastXid,
+    last_zxid: traffic.lastZxid,
+    last_response_time: Math.round(traffic.lastAt),
     last_latency: Math.round(traffic.latency.last),
     min_latency: Math.round(traffic.latency.min),
-    avg_latency: round(traffic.latency.average),
+    avg_latency: Math.round(traffic.latency.average),
     max_latency: Math.round(traffic.latency.max),
   };
 }

@@ -14,7 +14,7 @@ import {
 } from "../state/commands.ts";
 import type { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import { contentOf, Op } from "../state/operations.ts";
+import { contentOf, Op } from "../state/requests.ts";
 import type { StoreResult } from "../state/results.ts";
 import { CLOSE_SESSION, CONFIG_NODE } from "../state/store.ts";
 import { withCorrectIds } from "./acl-ids.ts";
@@ -26,11 +26,11 @@ import {
   type SessionSettings,
 } from "./handshake.ts";
 import type { Identification } from "./identification.ts";
-import { AUTH_XID, CLOSE, NOTIFICATION_XID, PING_XID, Read, RECONFIG } from "./opcodes.ts";
+import { AUTH_XID, CLOSE, NOTIFICATION_XID, OPEN, PING_XID, Read, RECONFIG } from "./opcodes.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
 import { type PendingRequest, RequestOrder } from "./request-order.ts";
 import { Reads } from "./reads.ts";
-import { type ServerTraffic, Traffic } from "./traffic.ts";
+import { ConnectionTraffic, LENGTH_BYTES, type ServerTraffic } from "./traffic.ts";
 import { writeOutcome, writeParts } from "./replies.ts";
 
 /** The connection that sends the replies. */
@@ -62,12 +62,11 @@ export interface ConnectionSettings extends SessionSettings {
 
 const WRITES: ReadonlySet<number> = new Set(Object.values(Op).filter((op) => op !== Op.check));
 const out = new JuteWriter();
-const LENGTH_BYTES = 4;
 
 export class Connection {
   /** 0 until the handshake is over. */
   session = 0;
-  readonly traffic: Traffic = new Traffic();
+  readonly traffic: ConnectionTraffic;
   /** Milliseconds since 1970. */
   readonly connectedAtMs: number = Date.now();
   /** `host:port` of the client. */
@@ -79,8 +78,6 @@ export class Connection {
   timeoutMs = 0;
   /** The server had no leader when the client connected, so the connection can only read. */
   private isReadOnly = false;
-  /** Type and xid of the request that was answered last, and the monotonic time of its reply. */
-  last: { readonly type: number; readonly xid: number; readonly at: number } | undefined;
   connection = 0;
   /** The session is local. */
   isLocal = false;
@@ -110,6 +107,7 @@ export class Connection {
     this.reads = new Reads(tree.store, tree.watches);
     this.order = new RequestOrder(tree, this);
     this.total = total;
+    this.traffic = new ConnectionTraffic(total);
     this.outlet = outlet;
     this.from = outlet.from;
     this.identification = identification;
@@ -120,6 +118,11 @@ export class Connection {
     return this.identification.identities;
   }
 
+  /** False between the first packet and its reply. */
+  get isReading(): boolean {
+    return this.session !== 0 || this.traffic.received === 0;
+  }
+
   /** Requests that wait for their replies. */
   get queued(): number {
     return this.order.size;
@@ -128,11 +131,16 @@ export class Connection {
   /** The first packet opens a session or resumes one. */
   connect(packet: Uint8Array, done: () => void): void {
     const handshake = readHandshake(packet);
+    const since = this.tree.clock.now();
+    this.traffic.onReceived(packet.length);
     this.total.handshakes++;
     if (handshake.session !== 0) this.total.resumptions++;
     openSession(this.tree, this.settings, handshake, (opened) => {
       if (opened === undefined || this.isClosed || this.tree.hasFault) this.outlet.close();
-      else this.onConnected(opened, handshake.isModern);
+      else {
+        this.onConnected(opened, handshake.isModern);
+        if (handshake.session === 0) this.measure(OPEN, 0, since, "updates");
+      }
       for (const request of this.early.splice(0)) {
         if (this.session === 0 || this.isClosed) request.done();
         else this.request(request.packet, request.done);
@@ -150,12 +158,13 @@ export class Connection {
     out.binary(session?.password ?? NO_PASSWORD);
     if (isModern) out.boolean(this.isReadOnly);
     out.endPacket(start);
-    this.send();
+    this.traffic.onSent();
+    this.outlet.send(out.take());
     if (session === undefined) return this.outlet.close();
     this.session = session.id;
     this.connection = session.connection;
     this.timeoutMs = session.timeoutMs;
-    this.renewedAt = this.tree.clock.now();
+    this.activeAt = this.renewedAt = this.tree.clock.now();
     this.isLocal = this.tree.local.has(session.id);
     this.identify();
     this.tree.attach(this);
@@ -167,9 +176,7 @@ export class Connection {
       this.early.push({ packet, done });
       return;
     }
-    this.traffic.received++;
-    this.total.received++;
-    this.total.receivedBytes += packet.length;
+    this.traffic.onReceived(packet.length);
     const record = new JuteReader(packet);
     const xid = record.int();
     const type = record.int();
@@ -181,6 +188,7 @@ export class Connection {
     }
     if (type === Read.ping) {
       this.reply(PING_XID, this.tree.store.finishedZxid, Code.ok);
+      this.measure(type, xid, this.activeAt, "reads");
       return done();
     }
     if (type === Read.auth) {
@@ -239,13 +247,18 @@ export class Connection {
         result.parts === undefined ? result.code : Code.ok,
         result,
       );
+    const isRead = result === undefined || type === Read.sync;
+    this.measure(type, xid, since, isRead ? "reads" : "updates");
     if (type === CLOSE) this.outlet.close();
-    const now = this.tree.clock.now();
-    const ms = now - since;
-    this.last = { type, xid, at: now };
-    this.traffic.latency.observe(ms);
-    this.total.latency.observe(ms);
-    (result === undefined ? this.total.reads : this.total.updates).observe(ms);
+  }
+
+  /** Counts a four-letter word as a packet. */
+  answerWord(answer: () => string | undefined): void {
+    this.traffic.onReceived(0);
+    const text = answer();
+    if (text !== undefined) this.outlet.send(Buffer.from(text));
+    this.traffic.onSent();
+    this.outlet.close();
   }
 
   notify(type: EventType, path: string, zxid: number): void {
@@ -258,6 +271,7 @@ export class Connection {
     events.int(SYNC_CONNECTED);
     events.text(path);
     events.endPacket(start);
+    this.traffic.onEvent(events.length - LENGTH_BYTES);
     // A client cannot detect a missing event, so its connection is closed. When it reconnects, it requests all changes
     // since its last zxid.
     if (!this.outlet.offer(events.take())) this.outlet.destroy();
@@ -314,9 +328,15 @@ export class Connection {
   }
 
   private synchronize(request: PendingRequest): void {
-    const path = request.record.text();
+    const path = textOf(request.record);
+    if (path === undefined) {
+      request.result = { zxid: this.tree.store.zxid, code: Code.marshalling };
+      return this.order.read(request);
+    }
     this.order.barrier(request);
+    this.total.pendingSyncs++;
     this.tree.synchronize((isCurrent) => {
+      this.total.pendingSyncs--;
       if (!isCurrent) return this.abort();
       // The reply contains the path, like that to a create request.
       request.result = { zxid: this.tree.store.zxid, code: Code.ok, op: Op.create, path };
@@ -350,7 +370,7 @@ export class Connection {
     if (result?.parts !== undefined) writeParts(out, result);
     else if (result !== undefined && code === Code.ok) writeOutcome(out, result);
     out.endPacket(start);
-    this.send();
+    this.send(xid === PING_XID);
   }
 
   private read(xid: number, type: number, record: JuteReader): void {
@@ -370,14 +390,20 @@ export class Connection {
     }
     out.endPacket(start);
     this.send();
+    // As in ZooKeeper, a request of an unknown type ends the connection.
+    if (code === Code.unimplemented) this.outlet.close();
   }
 
-  private send(): void {
-    this.traffic.sent++;
-    this.total.sent++;
-    this.total.sentBytes += out.length;
-    this.total.replySizes.observe(out.length - LENGTH_BYTES);
+  private send(isPing = false): void {
+    this.traffic.onReply(out.length - LENGTH_BYTES, isPing);
     this.outlet.send(out.take());
+  }
+
+  /** Records the reply to a request that arrived at `since`. */
+  private measure(type: number, xid: number, since: number, kind: "reads" | "updates"): void {
+    const { store, clock } = this.tree;
+    this.traffic.onAnswered(type, xid, store.finishedZxid, clock.now());
+    this.traffic.observe(kind, this.traffic.lastAt - since);
   }
 
   /** Undefined if the disk has lost the data: the client must ask another server. */
@@ -430,6 +456,16 @@ export class Connection {
     const session = this.isLocal ? LOCAL_SESSION : this.session;
     const { enforcesQuotas } = this.settings;
     this.origin = encodeOrigin({ session, connection, enforcesQuotas, identities });
+  }
+}
+
+/** Undefined if the record does not begin with a string. */
+function textOf(record: JuteReader): string | undefined {
+  try {
+    return record.text();
+  } catch (error) {
+    if (error instanceof MalformedInput) return undefined;
+    throw error;
   }
 }
 

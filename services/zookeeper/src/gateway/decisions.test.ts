@@ -172,16 +172,16 @@ decision("a client adds a persistent and a recursive watch on the same path", as
   assert.deepEqual(types, [created, childrenChanged, created, childrenChanged]);
 });
 
-decision("an enforced byte quota is exceeded, and data shrinks but stays above it", () => {
+decision("the parts of a `multi` together exceed an enforced quota", () => {
   const client = new TestClient();
-  client.do(create("/q", { data: "x".repeat(10) }));
+  client.do(create("/q"));
   client.do(create("/zookeeper/quota/q"));
-  const limits = "count=-1,bytes=-1=;byteHardLimit=5;countHardLimit=-1";
+  const limits = "count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=2";
   client.do(create("/zookeeper/quota/q/zookeeper_limits", { data: limits }));
   client.do(create("/zookeeper/quota/q/zookeeper_stats"));
   client.enforcesQuotas = true;
-  assert.equal(client.do(setData("/q", "x".repeat(11))).code, Code.quotaExceeded);
-  assert.equal(client.do(setData("/q", "x".repeat(8))).code, Code.ok);
+  assert.equal(client.do(multi(create("/q/a"), create("/q/b"))).code, Code.quotaExceeded);
+  assert.equal(client.do(multi(create("/q/a"))).code, Code.ok);
 });
 
 decision("Java's client with a chroot reconnects while it watches the configuration", async (t) => {
@@ -304,9 +304,32 @@ decision("`reconfig` leaves a single server", async (t) => {
   assert.match(await answerTo((await serve(t)).port, "srvr"), /^Mode: standalone$/m);
 });
 
-decision("a client watches a malformed path", async (t) => {
+decision("an access control list has an address in an unusual form", async (t) => {
+  const { port, store } = await serve(t);
+  const client = await RawClient.connect(t, port);
+  const only = (id: string) => ({ acl: [{ permissions: Permission.all, scheme: "ip", id }] });
+  assert.equal((await ask(client, create("/a", only("010.0.0.1")))).code, Code.invalidAcl);
+  await ask(client, create("/a", only("0::01")));
+  assert.equal(store.tree.aclAt(store.tree.find("/a")!)[0]!.id, "0:0:0:0:0:0:0:1");
+});
+
+decision("a string has a character beyond U+FFFF", async (t) => {
   const client = await RawClient.connect(t, (await serve(t)).port);
-  assert.equal((await client.request(Read.addWatch, persistent("/a/"))).code, Code.badArguments);
+  assert.equal((await ask(client, sync("/😀"))).body.text(), "/😀");
+});
+
+decision(
+  "monitoring asks for figures of ZooKeeper's queues, caches, handshakes or JVM",
+  async (t) => {
+    const { port } = await serve(t);
+    assert.doesNotMatch(await answerTo(port, "mntr"), /processor|cache|jvm/);
+    assert.doesNotMatch(await answerTo(port, "envi"), /^java/m);
+  },
+);
+
+decision("the settings in `conf` and `icfg`", async (t) => {
+  const { port } = await serve(t, { dataDir: "/missing" });
+  assert.match(await answerTo(port, "conf"), /^dataDir=\/missing$/m);
 });
 
 decision("`getEphemerals` with a prefix", async (t) => {

@@ -1,11 +1,11 @@
 /** Counts the elections of a server, and measures their durations and the time that it has been leader. */
 
 import type { TreeGroup } from "./replicated-tree.ts";
-import { Distribution } from "../distribution.ts";
+import { Range } from "../distribution.ts";
 
 export class Elections {
   /** Milliseconds without a leader, of each election that has ended. */
-  readonly durations: Distribution = new Distribution();
+  readonly durations: Range = new Range();
   /** Elections that have begun. */
   begun = 1;
   private leadingSince: number | undefined;

@@ -7,7 +7,7 @@ import { MalformedInput, Random } from "@quorate/kernel";
 
 import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
-import { contentOf, Op } from "../state/operations.ts";
+import { contentOf, Op } from "../state/requests.ts";
 import {
   check,
   create,

@@ -45,6 +45,10 @@ export class Gateway {
     this.tree = new ReplicatedTree(group, store, settings);
     this.reaper = new Reaper(settings.containerMs);
     this.expiry = new Expiry(sessionsOf(store), group, settings.clock);
+    group.listen(({ type }) => {
+      const isElected = type === "role" && group.isLeader;
+      if (isElected) group.submit(encodeServerCommand({ type: "lead" }), () => {});
+    });
   }
 
   /** Call it once the group runs, before the first connection. */

@@ -26,7 +26,7 @@ test("mntr and Prometheus report the same stats under ZooKeeper's names", async 
   for (const [name, value] of [
     ["znode_count", 6],
     ["num_alive_connections", 1],
-    ["packets_received", 2],
+    ["packets_received", 3],
     ["connection_request_count", 1],
   ] as const) {
     assert.equal(keys.get(name), value);
@@ -34,7 +34,7 @@ test("mntr and Prometheus report the same stats under ZooKeeper's names", async 
   }
   assert.deepEqual([keys.get("avg_fsynctime"), keys.get("cnt_fsynctime")], [2.5, 4]);
   assert.match(text, /^fsynctime_sum 10$/m);
-  assert.deepEqual([keys.get("cnt_readlatency"), keys.get("cnt_updatelatency")], [1, 1]);
+  assert.deepEqual([keys.get("cnt_readlatency"), keys.get("cnt_updatelatency")], [1, 2]);
   assert.match(text, /^updatelatency\{quantile="0\.99"\} \d/m);
   assert.equal(keys.get("max_node_created_watch_count"), 1);
   // Stats of a leader, which a standalone server is not.

@@ -21,6 +21,7 @@ export const Read = {
   whoAmI: 107,
 } as const;
 
+export const OPEN = -10;
 export const CLOSE = -11;
 export const RECONFIG = 16;
 

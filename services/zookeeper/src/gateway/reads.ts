@@ -11,8 +11,8 @@ import { type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { type DataTree, EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
 import { Int, Long } from "../state/node-table.ts";
-import { readMultiHeader } from "../state/operations.ts";
-import { isValidPath, ROOT } from "../state/paths.ts";
+import { readMultiHeader } from "../state/requests.ts";
+import { ROOT } from "../state/paths.ts";
 import { CONFIG_NODE, type ZooKeeperStore } from "../state/store.ts";
 import { isListed } from "./identification.ts";
 import { Read } from "./opcodes.ts";
@@ -28,6 +28,11 @@ const WATCH_TYPES: readonly (readonly WatchKind[] | undefined)[] = [
   ["persistent"],
   ["recursive"],
 ];
+
+interface PathRequest {
+  readonly path: string;
+  readonly watch: boolean;
+}
 
 export class Reads {
   private readonly store: ZooKeeperStore;
@@ -63,14 +68,14 @@ export class Reads {
   answer(type: number, record: JuteReader, out: JuteWriter, reader: Watcher): Code {
     switch (type) {
       case Read.exists:
-        return this.exists(record, out, reader);
+        return this.exists(readPath(record), out, reader);
       case Read.getData:
-        return this.getData(record, out, reader);
+        return this.getData(readPath(record), out, reader);
       case Read.getAcl:
         return this.getAcl(record, out, reader);
       case Read.getChildren:
       case Read.getChildren2:
-        return this.getChildren(type, record, out, reader);
+        return this.getChildren(type, readPath(record), out, reader);
       case Read.getAllChildrenNumber:
         return this.getAllChildrenNumber(record, out, reader);
       case Read.getEphemerals:
@@ -93,11 +98,9 @@ export class Reads {
     }
   }
 
-  private exists(record: JuteReader, out: JuteWriter, reader: Watcher): Code {
-    const path = record.text();
-    const watch = record.boolean();
-    if (!isValidPath(path)) return Code.noNode;
-    const row = this.tree.find(path);
+  private exists({ path, watch }: PathRequest, out: JuteWriter, reader: Watcher): Code {
+    if (path.includes("\0")) return Code.badArguments;
+    const row = this.find(path);
     if (row !== undefined && !this.allowed(row, reader)) return Code.noAuth;
     // A watch on a missing node is registered, too: it fires when the node is created.
     if (watch) this.watches.add("data", path, reader);
@@ -106,10 +109,8 @@ export class Reads {
     return Code.ok;
   }
 
-  private getData(record: JuteReader, out: JuteWriter, reader: Watcher): Code {
-    const path = record.text() || ROOT;
-    const watch = record.boolean();
-    const row = this.tree.find(path);
+  private getData({ path, watch }: PathRequest, out: JuteWriter, reader: Watcher): Code {
+    const row = this.find(path);
     if (row === undefined) return Code.noNode;
     if (!this.allowed(row, reader)) return Code.noAuth;
     if (watch) this.watches.add("data", path, reader);
@@ -118,10 +119,13 @@ export class Reads {
     return Code.ok;
   }
 
-  private getChildren(type: number, record: JuteReader, out: JuteWriter, reader: Watcher): Code {
-    const path = record.text() || ROOT;
-    const watch = record.boolean();
-    const row = this.tree.find(path);
+  private getChildren(
+    type: number,
+    { path, watch }: PathRequest,
+    out: JuteWriter,
+    reader: Watcher,
+  ): Code {
+    const row = this.find(path);
     if (row === undefined) return Code.noNode;
     if (!this.allowed(row, reader)) return Code.noAuth;
     if (watch) this.watches.add("children", path, reader);
@@ -135,7 +139,7 @@ export class Reads {
   }
 
   private getAcl(record: JuteReader, out: JuteWriter, reader: Watcher): Code {
-    const row = this.tree.find(record.text() || ROOT);
+    const row = this.find(record.text());
     if (row === undefined) return Code.noNode;
     const acl = this.tree.aclAt(row);
     const may = (permissions: number): boolean => isAllowed(acl, permissions, reader);
@@ -151,7 +155,7 @@ export class Reads {
   }
 
   private getAllChildrenNumber(record: JuteReader, out: JuteWriter, reader: Watcher): Code {
-    const row = this.tree.find(record.text() || ROOT);
+    const row = this.find(record.text());
     if (row === undefined) return Code.noNode;
     if (!this.allowed(row, reader)) return Code.noAuth;
     out.int(this.tree.nodes.int(row, Int.below));
@@ -160,7 +164,8 @@ export class Reads {
 
   private getEphemerals(record: JuteReader, out: JuteWriter, { session }: Watcher): Code {
     // A prefix of the text, as in ZooKeeper: "/app" also matches "/application".
-    const prefix = record.text();
+    const asked = record.text();
+    const prefix = ["", ROOT].includes(asked.trim()) ? "" : asked;
     const paths = this.tree.ephemeralsOf(session).filter((path) => path.startsWith(prefix));
     out.vector(paths, (writer, path) => writer.text(path));
     return Code.ok;
@@ -170,8 +175,13 @@ export class Reads {
     for (let type = readMultiHeader(record); type !== undefined; type = readMultiHeader(record)) {
       const start = out.length;
       writePartHeader(out, type, Code.ok);
-      const readable = type === Read.getData || type === Read.getChildren;
-      const code = readable ? this.answer(type, record, out, reader) : Code.unimplemented;
+      if (type !== Read.getData && type !== Read.getChildren) return Code.marshalling;
+      // As in ZooKeeper, these reads set no watch.
+      const request = { ...readPath(record), watch: false };
+      const code =
+        type === Read.getData
+          ? this.getData(request, out, reader)
+          : this.getChildren(type, request, out, reader);
       if (code === Code.ok) continue;
       out.length = start;
       writeError(out, code);
@@ -195,7 +205,6 @@ export class Reads {
     const path = record.text();
     const mode = record.int();
     if (mode !== 0 && mode !== 1) return Code.marshalling;
-    if (!isValidPath(path)) return Code.badArguments;
     this.watches.add(mode === 0 ? "persistent" : "recursive", path, reader);
     // The reply is an ErrorResponse, which has a code as its only field.
     out.int(Code.ok);
@@ -241,9 +250,18 @@ export class Reads {
     if (this.allowed(row, reader)) reader.notify(type, path, -1);
   }
 
+  /** ZooKeeper also has its root at the empty path. */
+  private find(path: string): number | undefined {
+    return this.tree.find(path || ROOT);
+  }
+
   private allowed(row: number, reader: Watcher): boolean {
     return isAllowed(this.tree.aclAt(row), Permission.read, reader);
   }
+}
+
+function readPath(record: JuteReader): PathRequest {
+  return { path: record.text(), watch: record.boolean() };
 }
 
 function writeUser(out: JuteWriter, { scheme, id }: Identity): void {
@@ -254,7 +272,7 @@ function writeUser(out: JuteWriter, { scheme, id }: Identity): void {
 
 /** Clients that may read an access control list but not change it do not see the password digests. */
 function withoutDigest<T extends Identity>(entry: T): T {
-  return entry.scheme === "digest" ? { ...entry, id: `${entry.id.split(":")[0]}:x` } : entry;
+  return entry.scheme === "digest" ? { ...entry, id: entry.id.replace(/:.*/, ":x") } : entry;
 }
 
 /** The nodes of which a `getData` or `multiRead` asks for the data, as far as the record is valid. */

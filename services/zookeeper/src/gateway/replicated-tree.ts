@@ -34,6 +34,7 @@ export type TreeGroup = Pick<
   | "listen"
   | "status"
   | "peers"
+  | "members"
   | "isLeader"
   | "nowMs"
   | "quotaBytes"

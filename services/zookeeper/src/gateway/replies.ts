@@ -3,7 +3,8 @@
 import type { JuteWriter } from "../wire/writer.ts";
 import { Code } from "../state/errors.ts";
 import type { Stat } from "../state/node-table.ts";
-import { Op, type Outcome } from "../state/operations.ts";
+import type { Outcome } from "../state/operations.ts";
+import { Op } from "../state/requests.ts";
 
 const ERROR = -1;
 

@@ -37,6 +37,7 @@ export interface ServerSettings extends GatewaySettings {
   readonly isMember: () => boolean;
   /** The log below the group, for metrics. */
   readonly log: () => LogCounts | undefined;
+  readonly sentSnapshots: () => number;
   /** Connections to the other servers, by name. */
   readonly links: () => ReadonlyMap<string, PeerLink> | undefined;
 }
@@ -85,6 +86,7 @@ export function serverSettings(
     described: {},
     isMember: () => true,
     log: () => undefined,
+    sentSnapshots: () => 0,
     links: () => undefined,
   };
 }

@@ -150,6 +150,10 @@ export class RawClient {
     this.socket.pause();
   }
 
+  resume(): void {
+    this.socket.resume();
+  }
+
   end(): void {
     this.socket.destroy();
   }

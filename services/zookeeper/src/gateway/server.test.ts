@@ -11,7 +11,7 @@ import type { JuteWriter } from "../wire/writer.ts";
 import { READ_ACL } from "../state/acl.ts";
 import { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import { Op, readMultiHeader } from "../state/operations.ts";
+import { Op, readMultiHeader } from "../state/requests.ts";
 import { create, multi, remove, setData } from "../state/requests.fixture.ts";
 import { isListed } from "./identification.ts";
 import { CLOSE, Read } from "./opcodes.ts";
@@ -201,7 +201,7 @@ test("four-letter words get ZooKeeper's answers if they are allowed", async (t) 
   await client.request(Read.exists, unwatched("/"));
   assert.match(
     await word(open.port, "cons"),
-    /\(queued=0,recved=1,sent=2,sid=0x\w+,lop=EXIS,est=\d+,to=10000,lcxid=0x1,lzxid=0x\w+,lresp=\d+,llat=\d+,/,
+    /\(queued=0,recved=2,sent=2,sid=0x\w+,lop=EXIS,est=\d+,to=10000,lcxid=0x1,lzxid=0x\w+,lresp=\d+,llat=\d+,/,
   );
   assert.match(await word(open.port, "conf"), /^clientPort=\d+\n.*\nserverId=7\n$/s);
 });

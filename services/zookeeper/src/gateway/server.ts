@@ -8,11 +8,13 @@ import { TLSSocket } from "node:tls";
 import { OneAtATime } from "@quorate/kernel";
 import {
   type Address,
+  budgetBytes,
   FramedConnection,
   type Incoming,
   openFilesLimit,
   Port,
   type PortTls,
+  SharedBudget,
 } from "@quorate/net";
 import type { Registry } from "prom-client";
 import type { StateSize } from "@quorate/service";
@@ -45,6 +47,8 @@ export class ZooKeeperServer {
   private readonly metrics: (() => void)[] = [];
   private startedAt = 0;
   private address: Address = { host: "", port: 0 };
+  /** One change can have any number of events, and they may follow a large reply. */
+  private readonly unsentEvents = new SharedBudget(budgetBytes(256 << 20));
   private readonly imports = new OneAtATime();
 
   constructor(group: TreeGroup, store: ZooKeeperStore, settings: ServerSettings) {
@@ -155,12 +159,15 @@ export class ZooKeeperServer {
     const describe = (): Configuration => this.describe();
     return {
       name: settings.server,
+      clientAddress: this.address,
       store: tree.store,
       watches: tree.watches,
       traffic,
       clients,
       localSessions: tree.local.size,
       refused: this.ports.reduce((sum, { refused }) => sum + refused, 0),
+      expired: this.ports.reduce((sum, { expired }) => sum + expired, 0),
+      sentSnapshots: settings.sentSnapshots(),
       elections,
       observers,
       trace: tree.trace,
@@ -188,6 +195,7 @@ export class ZooKeeperServer {
       tickTime: tickMs,
       minSessionTimeout: minSessionMs,
       maxSessionTimeout: maxSessionMs,
+      clientPortListenBacklog: -1,
       ...described,
     };
   }
@@ -201,10 +209,8 @@ export class ZooKeeperServer {
       decode: (reader) => readPacket(reader, isFirst, maxPacketBytes),
       onFrame: (packet, done) => {
         if (packet.type === "word") {
-          const answer = answerWord(packet, settings.words, this.view);
-          if (answer !== undefined) connection.send(Buffer.from(answer));
-          done();
-          return connection.close();
+          client.answerWord(() => answerWord(packet, settings.words, this.view));
+          return done();
         }
         if (trace.isOn && !isFirst) trace.request(client.session, packet.bytes);
         if (!isFirst) return client.request(packet.bytes, done);
@@ -213,6 +219,7 @@ export class ZooKeeperServer {
         client.connect(packet.bytes, done);
       },
       frameBytes: maxPacketBytes,
+      overflow: this.unsentEvents,
       get inFlight() {
         return tree.isBusy(maxOutstanding) ? 1 : maxPending;
       },
@@ -226,9 +233,12 @@ export class ZooKeeperServer {
 function roleOf(name: string, group: TreeGroup): Role {
   const { role, leader, voters, learners } = group.status();
   const active = group.peers.filter((peer) => peer.active);
-  const observers = active.map(({ node }) => node).filter((node) => !voters.includes(node));
-  const followers = active.length - observers.length;
-  const shown = { leader, voters: voters.length, followers, observers };
+  const joins = (node: string): boolean =>
+    group.members.some((each) => each.node === node && each.part === "promotable");
+  const others = active.map(({ node }) => node).filter((node) => !voters.includes(node));
+  const observers = others.filter((node) => !joins(node));
+  const [followers, joining] = [active.length - others.length, others.length - observers.length];
+  const shown = { leader, voters: voters.length, followers, joining, observers };
   if (leader === undefined) return { mode: "read-only", ...shown };
   if (voters.length + learners.length === 1) return { mode: "standalone", ...shown };
   const other = voters.includes(name) ? "follower" : "observer";

@@ -80,7 +80,8 @@ const CLIENTS: readonly Figure[] = [
   gauge("packets_received", "Packets from clients.", ({ traffic }) => traffic.received),
   gauge("packets_sent", "Packets to clients.", ({ traffic }) => traffic.sent),
   counter("bytes_received_count", "Bytes from clients.", ({ traffic }) => traffic.receivedBytes),
-  counter("response_bytes", "Bytes of replies.", ({ traffic }) => traffic.sentBytes),
+  counter("response_bytes", "Bytes of replies.", ({ traffic }) => traffic.replyBytes),
+  counter("watch_bytes", "Bytes of events.", ({ traffic }) => traffic.eventBytes),
   gauge("last_client_response_size", "Bytes of the latest reply.", ({ traffic }) => {
     return traffic.replySizes.last;
   }),
@@ -105,6 +106,11 @@ const CLIENTS: readonly Figure[] = [
     },
   ),
   counter("connection_rejected", "Connections refused because of a limit.", (view) => view.refused),
+  counter(
+    "sessionless_connections_expired",
+    "Connections without a handshake in time.",
+    (view) => view.expired,
+  ),
   gauge("auth_failed_count", "Connections that failed to authenticate.", ({ traffic }) => {
     return traffic.authenticationFailures;
   }),
@@ -121,8 +127,8 @@ const TREE: readonly Figure[] = [
   counter("stale_sessions_expired", "Sessions that have expired.", ({ store }) => store.expired),
   // A persistent watch counts for data and for children.
   gauge("watch_count", "Watches of clients.", ({ watches: { lists } }) => {
-    const persistent = lists.persistent.size + lists.recursive.size;
-    return lists.data.size + lists.children.size + 2 * persistent;
+    const { data, children, persistent, recursive } = lists;
+    return data.size + children.size + 2 * persistent.size + recursive.size;
   }),
   summary("node_created_watch_count", "Watches fired by a creation.", ({ watches }) => {
     return watches.fired[EventType.created];
@@ -152,15 +158,17 @@ const ENSEMBLE: readonly Figure[] = [
   summary("snapshottime", "Milliseconds of each snapshot.", ({ log }) => {
     return log === undefined ? undefined : summed(log.checkpoints, log.checkpointMs);
   }),
-  counter("snap_count", "Snapshots written.", ({ log }) => log?.checkpoints),
-  gauge("leader_uptime", "Milliseconds since this server leads.", ({ elections }) => {
-    return elections.leadingMs === undefined ? undefined : Math.round(elections.leadingMs);
-  }),
+  counter("snap_count", "Snapshots sent to other servers.", (view) => view.sentSnapshots),
+  gauge(
+    "leader_uptime",
+    "Milliseconds since this server leads.",
+    ofLeader(({ elections }) => Math.round(elections.leadingMs ?? 0)),
+  ),
   gauge(
     "learners",
     "Servers that follow this one.",
     ofLeader(({ role }) => {
-      return role.followers + role.observers.length;
+      return role.followers + role.joining + role.observers.length;
     }),
   ),
   gauge(
@@ -175,13 +183,13 @@ const ENSEMBLE: readonly Figure[] = [
   ),
   gauge(
     "synced_non_voting_followers",
-    "Followers without a vote.",
-    ofLeader(() => 0),
+    "Followers that vote once they have caught up.",
+    ofLeader(({ role }) => role.joining),
   ),
   gauge(
     "pending_syncs",
     "Requests for a sync without a reply yet.",
-    ofLeader(() => 0),
+    ofLeader(({ traffic }) => traffic.pendingSyncs),
   ),
   gauge("quorum_size", "Servers with a vote.", ({ role }) => {
     return role.mode === "standalone" || role.mode === "read-only" ? undefined : role.voters;
@@ -238,6 +246,14 @@ export function stats(view: ServerView): ReadonlyMap<string, string | number> {
     }
   }
   return found;
+}
+
+/** Resets the counters and summaries, except those of the node's log. */
+export function resetStats({ traffic, watches, elections, store }: ServerView): void {
+  for (const each of [traffic, elections.durations, store.applied, ...Object.values(watches.fired)])
+    each.reset();
+  elections.begun = 0;
+  store.expired = 0;
 }
 
 function summed(count: number, sum: number): Summary {

@@ -1,5 +1,7 @@
 /** The state of a server for operators' commands and metrics. */
 
+import type { Address } from "@quorate/net";
+
 import type { ZooKeeperStore } from "../state/store.ts";
 import type { Connection } from "./connection.ts";
 import type { Elections } from "./elections.ts";
@@ -22,7 +24,8 @@ export interface Role {
   readonly voters: number;
   /** Other voters that have answered this leader recently; 0 on other servers. */
   readonly followers: number;
-  /** Names of the servers without a vote that have answered this leader recently. */
+  /** Of the servers without a vote that have answered it: the number of those that will get one, and the names of the others. */
+  readonly joining: number;
   readonly observers: readonly string[];
 }
 
@@ -40,6 +43,8 @@ export type Configuration = Readonly<Record<string, string | number>>;
 export interface ServerView {
   /** This server's name in the group. */
   readonly name: string;
+  /** Of its first port for clients. */
+  readonly clientAddress: Address;
   readonly store: ZooKeeperStore;
   readonly watches: Watches;
   readonly traffic: ServerTraffic;
@@ -47,6 +52,9 @@ export interface ServerView {
   readonly localSessions: number;
   /** Connections that were refused because of a limit. */
   readonly refused: number;
+  /** Connections that were closed because they sent no handshake in time. */
+  readonly expired: number;
+  readonly sentSnapshots: number;
   readonly elections: Elections;
   readonly trace: Trace;
   readonly log: LogCounts | undefined;
@@ -79,4 +87,9 @@ export function hex(session: number): string {
 /** Rounds to four decimal places, as ZooKeeper does for averages. */
 export function round(value: number): number {
   return Math.round(value * 10_000) / 10_000;
+}
+
+/** An average as Java prints it, always with a point: tools take the type of a field from its text. */
+export function decimal(value: number): string {
+  return Number.isInteger(round(value)) ? value.toFixed(1) : `${round(value)}`;
 }

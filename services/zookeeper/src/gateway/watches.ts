@@ -6,7 +6,7 @@
 
 import { SharedBudget } from "@quorate/net";
 
-import { Distribution } from "../distribution.ts";
+import { Range } from "../distribution.ts";
 import { type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { EventType, type TreeEvent } from "../state/data-tree.ts";
 import { parentOf } from "../state/paths.ts";
@@ -77,11 +77,11 @@ export class Watches {
   private readonly onExcess: (watcher: Watcher) => void;
 
   /** How many connections each change has notified. */
-  readonly fired: Readonly<Record<EventType, Distribution>> = {
-    [EventType.created]: new Distribution(),
-    [EventType.deleted]: new Distribution(),
-    [EventType.dataChanged]: new Distribution(),
-    [EventType.childrenChanged]: new Distribution(),
+  readonly fired: Readonly<Record<EventType, Range>> = {
+    [EventType.created]: new Range(),
+    [EventType.deleted]: new Range(),
+    [EventType.dataChanged]: new Range(),
+    [EventType.childrenChanged]: new Range(),
   };
 
   /**

@@ -4,14 +4,15 @@
  */
 
 import os from "node:os";
+import { getHeapStatistics } from "node:v8";
 
-import { Op } from "../state/operations.ts";
-import type { ZooKeeperStore } from "../state/store.ts";
+import { Op } from "../state/requests.ts";
 import type { Connection } from "./connection.ts";
-import { stats } from "./stats.ts";
-import { Read, RECONFIG } from "./opcodes.ts";
+import { dump } from "./dump.ts";
+import { resetStats, stats } from "./stats.ts";
+import { OPEN, Read, RECONFIG } from "./opcodes.ts";
 import type { Packet } from "./packets.ts";
-import { hex, nodeCount, outstanding, round, type ServerView, VERSION } from "./view.ts";
+import { decimal, hex, nodeCount, outstanding, type ServerView, VERSION } from "./view.ts";
 import type { Watches } from "./watches.ts";
 
 type Word = (view: ServerView, mask: number) => string;
@@ -23,29 +24,31 @@ export const NOT_SERVING = "This ZooKeeper instance is not currently serving req
 export const WORDS: Readonly<Record<string, Word>> = {
   conf: ({ configuration, store }) => {
     const settings = Object.entries(configuration).map((pair) => pair.join("="));
-    const members = store.isConfigured ? ["membership: ", store.configuration] : [];
-    return lines([...settings, ...members]);
+    return lines(settings) + (store.isConfigured ? `membership: \n${store.configuration}` : "");
   },
-  cons: ({ clients, store }) => {
-    return `${lines([...clients].map((client) => connectionDetails(client, store)))}\n`;
-  },
+  cons: ({ clients }) => `${lines([...clients].map(connectionDetails))}\n`,
   crst: ({ clients }) => {
     for (const { traffic } of clients) traffic.reset();
     return "Connection stats reset.\n";
   },
   dirs: ({ configuration: { dataDirSize, dataLogSize } }) =>
     lines([`datadir_size: ${dataDirSize}`, `logdir_size: ${dataLogSize}`]),
-  dump,
+  dump: (view) => lines(dump(view)),
   envi: () =>
     lines(["Environment:", ...Object.entries(environment()).map((pair) => pair.join("="))]),
   gtmk: ({ trace }) => `${trace.mask}`,
   hash: ({ store }) =>
     lines(store.digests.all.map(({ zxid, digest }) => `${zxid.toString(16)}: ${digest}`)),
   isro: ({ role }) => (role.mode === "read-only" ? "ro" : "rw"),
-  mntr: (view) => lines([...stats(view)].map(([key, value]) => `zk_${key}\t${value}`)),
+  mntr: (view) =>
+    lines(
+      [...stats(view)].map(
+        ([key, value]) => `zk_${key}\t${key.startsWith("avg_") ? decimal(Number(value)) : value}`,
+      ),
+    ),
   ruok: () => "imok",
-  srst: ({ traffic }) => {
-    traffic.reset();
+  srst: (view) => {
+    resetStats(view);
     return "Server stats reset.\n";
   },
   srvr: (view) => `${heading(view)}${summary(view)}`,
@@ -78,6 +81,8 @@ const OPERATIONS: Readonly<Record<number, string>> = {
   [Op.create2]: "CREA",
   [Op.createContainer]: "CREA",
   [Op.createTtl]: "CREA",
+  [OPEN]: "SESS",
+  [Read.ping]: "PING",
   [RECONFIG]: "RECO",
   [Read.exists]: "EXIS",
   [Read.getData]: "GETD",
@@ -92,13 +97,13 @@ const OPERATIONS: Readonly<Record<number, string>> = {
   [Read.setWatches2]: "STW2",
   [Read.addWatch]: "ADDW",
   [Read.getEphemerals]: "GETE",
-  [Read.getAllChildrenNumber]: "GACN",
+  [Read.getAllChildrenNumber]: "GETACN",
   [Read.whoAmI]: "HOMI",
 };
 
 /** ZooKeeper's name of the latest request of a connection. */
-export function lastOperation({ last }: Connection): string {
-  return last === undefined ? "NA" : (OPERATIONS[last.type] ?? "NA");
+export function lastOperation({ traffic }: Connection): string {
+  return OPERATIONS[traffic.lastType] ?? "NA";
 }
 
 /** The answer to a word; undefined if there is none, which closes the connection. */
@@ -116,7 +121,10 @@ export function answerWord(
   return word === "isro" ? "null" : `${NOT_SERVING}\n`;
 }
 
+/** As in ZooKeeper, the memory is that of the heap. */
 export function environment(): Readonly<Record<string, string>> {
+  const heap = getHeapStatistics();
+  const megabytes = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)}MB`;
   return {
     "zookeeper.version": VERSION,
     "host.name": os.hostname(),
@@ -124,6 +132,12 @@ export function environment(): Readonly<Record<string, string>> {
     "os.name": os.type(),
     "os.arch": os.arch(),
     "os.version": os.release(),
+    "os.memory.free": megabytes(heap.total_heap_size - heap.used_heap_size),
+    "os.memory.max": megabytes(heap.heap_size_limit),
+    "os.memory.total": megabytes(heap.total_heap_size),
+    "user.name": process.env["USER"] ?? "<NA>",
+    "user.home": process.env["HOME"] ?? "<NA>",
+    "user.dir": process.cwd(),
   };
 }
 
@@ -137,7 +151,7 @@ function summary(view: ServerView): string {
   const { last, min, max } = store.applied;
   const latency = [
     Math.round(traffic.latency.min),
-    round(traffic.latency.average),
+    decimal(traffic.latency.average),
     Math.round(traffic.latency.max),
   ];
   return lines([
@@ -153,22 +167,22 @@ function summary(view: ServerView): string {
   ]);
 }
 
-function connectionLine({ from, queued, traffic }: Connection): string {
+function connectionLine({ from, queued, traffic, isReading }: Connection): string {
   const { received, sent } = traffic;
-  return ` /${from}[1](queued=${queued},recved=${received},sent=${sent})`;
+  return ` /${from}[${Number(isReading)}](queued=${queued},recved=${received},sent=${sent})`;
 }
 
-function connectionDetails(client: Connection, store: ZooKeeperStore): string {
-  const { traffic, session, timeoutMs, connectedAtMs, last } = client;
-  const respondedAt = last === undefined ? 0 : performance.timeOrigin + last.at;
+function connectionDetails(client: Connection): string {
+  const { traffic, session, timeoutMs, connectedAtMs } = client;
+  if (session === 0) return connectionLine(client);
   const details = [
     `sid=${hex(session)}`,
     `lop=${lastOperation(client)}`,
     `est=${connectedAtMs}`,
     `to=${timeoutMs}`,
-    `lcxid=0x${(last?.xid ?? 0).toString(16)}`,
-    `lzxid=0x${store.zxid.toString(16)}`,
-    `lresp=${Math.round(respondedAt)}`,
+    ...(traffic.lastXid < 0 ? [] : [`lcxid=${hex(traffic.lastXid)}`]),
+    `lzxid=0x${BigInt.asUintN(64, BigInt(traffic.lastZxid)).toString(16)}`,
+    `lresp=${Math.round(traffic.lastAt)}`,
     `llat=${Math.round(traffic.latency.last)}`,
     `minlat=${Math.round(traffic.latency.min)}`,
     `avglat=${Math.round(traffic.latency.average)}`,
@@ -177,46 +191,34 @@ function connectionDetails(client: Connection, store: ZooKeeperStore): string {
   return `${connectionLine(client).slice(0, -1)},${details.join(",")})`;
 }
 
-function dump({ store, clients }: ServerView): string {
-  const sessions = store.sessions.all();
-  const owners = sessions.filter(({ id }) => store.tree.ephemeralsOf(id).length > 0);
-  return lines([
-    "SessionTracker dump:",
-    `Global Sessions(${sessions.length}):`,
-    ...sessions.map(({ id, timeoutMs }) => `${hex(id)}\t${timeoutMs}ms`),
-    "ephemeral nodes dump:",
-    `Sessions with Ephemerals (${owners.length}):`,
-    ...owners.map(({ id }) => [`${hex(id)}:`].concat(store.tree.ephemeralsOf(id)).join("\n\t")),
-    "Connections dump:",
-    `Connections Sets (1)/(${clients.size}):`,
-    ...[...clients].map(({ from, session }) => `\tip: /${from} sessionId: ${hex(session)}`),
-  ]);
-}
-
-/** Watched paths of each session. */
+/** Watched paths of each session. As in ZooKeeper, without one-shot watches of children. */
 export function bySession(watches: Watches): ReadonlyMap<number, readonly string[]> {
-  const found = new Map<number, string[]>();
-  for (const { byWatcher } of Object.values(watches.lists)) {
-    for (const [{ session }, paths] of byWatcher) {
-      found.set(session, [...(found.get(session) ?? []), ...paths]);
-    }
-  }
-  return found;
+  return grouped(watches, (session, path) => [session, path]);
 }
 
-/** Sessions that watch each path. */
+/** Sessions that watch each path, likewise. */
 export function byPath(watches: Watches): ReadonlyMap<string, readonly number[]> {
-  const found = new Map<string, number[]>();
-  for (const list of Object.values(watches.lists)) {
-    for (const [path, watchers] of list.byPath) {
-      found.set(path, [...(found.get(path) ?? []), ...[...watchers].map(({ session }) => session)]);
+  return grouped(watches, (session, path) => [path, session]);
+}
+
+function grouped<K, V>(
+  { lists: { data, persistent, recursive } }: Watches,
+  entryOf: (session: number, path: string) => readonly [K, V],
+): ReadonlyMap<K, readonly V[]> {
+  const found = new Map<K, Set<V>>();
+  for (const [{ session }, paths] of [data, persistent, recursive].flatMap(({ byWatcher }) => [
+    ...byWatcher,
+  ])) {
+    for (const path of paths) {
+      const [key, value] = entryOf(session, path);
+      found.set(key, (found.get(key) ?? new Set<V>()).add(value));
     }
   }
-  return found;
+  return new Map(Array.from(found, ([key, values]) => [key, [...values]]));
 }
 
 function groups(items: readonly (readonly [string, readonly string[]])[]): string {
-  return lines(items.map(([key, values]) => [key].concat(values).join("\n\t")));
+  return lines([...items.map(([key, values]) => [key].concat(values).join("\n\t")), ""]);
 }
 
 function lines(texts: readonly string[]): string {

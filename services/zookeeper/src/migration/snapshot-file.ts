@@ -11,7 +11,7 @@ import { MalformedInput } from "@quorate/kernel";
 
 import type { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
-import { type Acl, OPEN_ACL, Permission } from "../state/acl.ts";
+import { type Acl, OPEN_ACL } from "../state/acl.ts";
 import type { FullRecord, Lifetime } from "../state/data-tree.ts";
 import { inMatchingForm } from "../state/ip-addresses.ts";
 import { contentOf } from "../state/node-data.ts";
@@ -170,7 +170,7 @@ export function* writeSnapshotFile(
 
 export function readAcl(input: JuteReader): Acl {
   return input.vector((item) => {
-    const [permissions, scheme, id] = [item.int() & Permission.all, item.text(), item.text()];
+    const [permissions, scheme, id] = [item.int() >>> 0, item.text(), item.text()];
     return { permissions, scheme, id: scheme === "ip" ? inMatchingForm(id) : id };
   });
 }

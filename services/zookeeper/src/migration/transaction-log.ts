@@ -4,7 +4,7 @@ import { MalformedInput } from "@quorate/kernel";
 
 import { JuteReader } from "../wire/reader.ts";
 import type { Lifetime } from "../state/data-tree.ts";
-import { Op } from "../state/operations.ts";
+import { Op } from "../state/requests.ts";
 import { adler32 } from "./adler32.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { readAcl } from "./snapshot-file.ts";

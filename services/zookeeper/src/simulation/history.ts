@@ -11,7 +11,7 @@ import { decodeServerCommand, LoggedRequest, REQUEST } from "../state/commands.t
 import { Code } from "../state/errors.ts";
 import { dataChecksum } from "../state/node-data.ts";
 import type { StoreResult } from "../state/results.ts";
-import { CLOSE_SESSION, ZooKeeperStore } from "../state/store.ts";
+import { CLOSE_SESSION, EPOCH, ZooKeeperStore } from "../state/store.ts";
 import { JuteReader } from "../wire/reader.ts";
 
 export type Run = ServiceRun<ZooKeeperStore, Uint8Array, Uint8Array>;
@@ -54,20 +54,23 @@ export class History {
   readonly writes: Map<number, Write> = new Map();
   readonly sessions: Map<number, ModelSession> = new Map();
   private readonly run: Run;
-  private readonly firstZxid = new ZooKeeperStore().zxid;
+  /** The latest zxid that any replica has applied. */
+  zxid: number = new ZooKeeperStore().zxid;
   private readonly states: State[] = [new Map()];
+  /** The index in `states` of each zxid. */
+  private readonly indices = new Map([[this.zxid, 0]]);
 
   constructor(run: Run) {
     this.run = run;
   }
 
-  /** The latest zxid that any replica has applied. */
-  get zxid(): number {
-    return this.firstZxid + this.states.length - 1;
+  at(zxid: number): State {
+    return this.states[this.indices.get(zxid)!]!;
   }
 
-  at(zxid: number): State {
-    return this.states[zxid - this.firstZxid]!;
+  /** The states at two zxids, and all between them. */
+  between(first: number, last: number): readonly State[] {
+    return this.states.slice(this.indices.get(first), this.indices.get(last)! + 1);
   }
 
   hasEnded(session: number, zxid: number = this.zxid): boolean {
@@ -77,9 +80,11 @@ export class History {
   /** A replica has applied a command. The first one extends the history. */
   onApplied(store: ZooKeeperStore, command: Uint8Array, result: StoreResult): void {
     if (store.zxid > this.zxid) {
+      const epochZxid = store.zxid - (store.zxid % EPOCH);
+      if (epochZxid > this.zxid) this.push(this.at(this.zxid), epochZxid);
       if (command[0] === REQUEST) this.onRequest(command, result);
       else this.onServerCommand(store, command, result);
-      while (this.zxid < store.zxid) this.states.push(this.at(this.zxid));
+      while (this.zxid < store.zxid) this.push(this.at(this.zxid));
     }
     let stored = 0;
     for (const path of PATHS) {
@@ -138,7 +143,7 @@ export class History {
     else if (version !== -1 && version !== node.version) return Code.badVersion;
     else if (type === "delete") state.delete(path);
     else state.set(path, { ...node, data, version: node.version + 1 });
-    this.states.push(state);
+    this.push(state);
     return Code.ok;
   }
 
@@ -160,8 +165,13 @@ export class History {
     }
   }
 
+  private push(state: State, zxid: number = this.zxid + 1): void {
+    this.zxid = zxid;
+    this.indices.set(zxid, this.states.push(state) - 1);
+  }
+
   private end(session: number): void {
-    this.states.push(new Map([...this.at(this.zxid)].filter(([, { owner }]) => owner !== session)));
+    this.push(new Map([...this.at(this.zxid)].filter(([, { owner }]) => owner !== session)));
     this.sessions.get(session)!.endZxid = this.zxid;
   }
 }

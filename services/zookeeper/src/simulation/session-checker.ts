@@ -154,8 +154,9 @@ export class SessionChecker {
   /** The types of the events that a watch may cause up to a zxid. */
   private changes(path: string, { kind, since }: Watch, until: number): readonly number[] {
     const types: number[] = [];
-    for (let zxid = since + 1; zxid <= until; zxid++) {
-      const [before, after] = [this.history.at(zxid - 1), this.history.at(zxid)];
+    const states = this.history.between(since, until);
+    for (let i = 1; i < states.length; i++) {
+      const [before, after] = [states[i - 1]!, states[i]!];
       if (kind === "children") {
         if (before.size !== after.size) types.push(EventType.childrenChanged);
       } else if (before.get(path) !== after.get(path)) {

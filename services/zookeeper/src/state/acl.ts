@@ -54,7 +54,8 @@ export function resolveAcl(
 ): Acl | undefined {
   if (isOpen(asked)) return OPEN_ACL;
   const resolved: AclEntry[] = [];
-  for (const entry of asked) {
+  // As in ZooKeeper, an entry that results from `auth` may repeat another one.
+  for (const entry of new Map(asked.map((each) => [textOf(each), each])).values()) {
     const { scheme, id, permissions } = entry;
     if (scheme === "auth") {
       const authentic = holder.identities.filter(({ scheme: by }) => by !== "ip" && by !== SUPER);
@@ -63,8 +64,7 @@ export function resolveAcl(
     } else if (isValidEntry(scheme, id)) resolved.push(entry);
     else return undefined;
   }
-  const unique = new Map(resolved.map((entry) => [textOf(entry), entry]));
-  return unique.size === 0 ? undefined : [...unique.values()];
+  return resolved.length === 0 ? undefined : resolved;
 }
 
 /** Whether a list is {@link OPEN_ACL}, as most are. */

@@ -58,6 +58,8 @@ export type ServerCommand =
    * nodes.
    */
   | { readonly type: "start"; readonly server: string }
+  /** A server has become the leader. From the first such command on, each new term begins an epoch of zxids. */
+  | { readonly type: "lead" }
   /** Sessions expire, unless they were renewed since. */
   | {
       readonly type: "expire";
@@ -88,6 +90,7 @@ const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
   configure: [5, { config: text }],
   reconfigure: [9, { config: text, version: uint }],
   start: [7, { server: text }],
+  lead: [10, {}],
   upgrade: [8, { session: uint, timeoutMs: uint, password: binary, server: text }],
   load: [6, { part: oneOf(["first", "next", "last"]), records: list(recordCodec) }],
 });

@@ -4,39 +4,24 @@
  * the client's bytes.
  */
 
-import { MalformedInput } from "@quorate/kernel";
-
 import type { JuteReader } from "../wire/reader.ts";
-import { type Acl, type Identity, isAllowed, Permission, resolveAcl } from "./acl.ts";
-import type { DataTree, Lifetime, Moment } from "./data-tree.ts";
+import { type Identity, isAllowed, Permission, resolveAcl } from "./acl.ts";
+import type { DataTree, Moment } from "./data-tree.ts";
 import { Code } from "./errors.ts";
 import { Int, type Stat } from "./node-table.ts";
 import { isValidPath, parentOf, ROOT } from "./paths.ts";
 import type { Quotas } from "./quotas.ts";
-
-/** Operations that change the tree, by their protocol number. */
-export const Op = {
-  create: 1,
-  delete: 2,
-  setData: 5,
-  setAcl: 7,
-  check: 13,
-  multi: 14,
-  create2: 15,
-  createContainer: 19,
-  createTtl: 21,
-} as const;
-
-/** Operations that are allowed in a `multi`. */
-const PARTS: ReadonlySet<number> = new Set([
-  Op.create,
-  Op.delete,
-  Op.setData,
-  Op.check,
-  Op.create2,
-  Op.createContainer,
-  Op.createTtl,
-]);
+import {
+  type Creation,
+  CREATIONS,
+  inMulti,
+  kindOf,
+  Op,
+  readAclEntry,
+  readCreation,
+  readMultiHeader,
+  skipRecord,
+} from "./requests.ts";
 
 /** The result of an operation. With any code but `ok`, nothing has changed. */
 export interface Outcome {
@@ -56,21 +41,6 @@ export interface Caller {
   readonly enforcesQuotas: boolean;
 }
 
-/** The longest time to live that ZooKeeper's encoding allows, in milliseconds. */
-const LONGEST_TTL_MS = 0xff_ffff_ffff;
-/** Those that {@link Operations.apply} executes. */
-export const WRITE_OPS: ReadonlySet<number> = new Set([
-  Op.create,
-  Op.create2,
-  Op.createContainer,
-  Op.createTtl,
-  Op.delete,
-  Op.setData,
-  Op.setAcl,
-  Op.check,
-  Op.multi,
-]);
-
 const SPECIAL = new Set([ROOT, "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]);
 
 export class Operations {
@@ -89,7 +59,7 @@ export class Operations {
       case Op.create2:
       case Op.createContainer:
       case Op.createTtl:
-        return this.create(op, record, caller, at);
+        return this.create(readCreation(op, record), caller, at);
       case Op.delete:
         return this.delete(record, caller, at);
       case Op.setData:
@@ -105,14 +75,12 @@ export class Operations {
     }
   }
 
-  private create(op: number, record: JuteReader, caller: Caller, at: Moment): Outcome {
+  private create(creation: Creation, caller: Caller, at: Moment): Outcome {
     const { tree } = this;
-    const asked = record.text();
-    const data = record.binary();
-    const acl = record.vector(readAclEntry);
-    const flags = record.int();
-    const kind = kindOf(flags, op === Op.createTtl ? record.long() : undefined, caller.session);
-    const parentPath = parentOf(asked);
+    const { op, path: asked, data, acl } = creation;
+    const kind = kindOf(creation, caller.session);
+    // The root counts as its own parent: with a sequence number, `/` becomes the path of a child.
+    const parentPath = asked === ROOT ? ROOT : parentIn(asked);
     if (kind === undefined || parentPath === undefined) return refused(Code.badArguments);
     const granted = resolveAcl(acl, caller);
     if (granted === undefined) return refused(Code.invalidAcl);
@@ -137,7 +105,7 @@ export class Operations {
     const { tree } = this;
     const path = record.text();
     const version = record.int();
-    const parentPath = parentOf(path);
+    const parentPath = parentIn(path);
     if (parentPath === undefined || SPECIAL.has(path)) return refused(Code.badArguments);
     const parent = tree.find(parentPath);
     if (parent === undefined) return refused(Code.noNode);
@@ -209,7 +177,7 @@ export class Operations {
     let failed = -1;
     this.tree.atomically(() => {
       for (let op = readMultiHeader(record); op !== undefined; op = readMultiHeader(record)) {
-        const part = failed < 0 ? this.apply(op, record, caller, at) : this.skip(op, record);
+        const part = failed < 0 ? this.applyPart(op, record, caller, at) : this.skip(op, record);
         if (failed < 0 && part.code !== Code.ok) failed = parts.length;
         parts.push(part);
       }
@@ -223,6 +191,11 @@ export class Operations {
     return { code: parts[failed]!.code, op: Op.multi, parts: reported };
   }
 
+  private applyPart(op: number, record: JuteReader, caller: Caller, at: Moment): Outcome {
+    if (!CREATIONS.has(op)) return this.apply(op, record, caller, at);
+    return this.create(inMulti(readCreation(op, record)), caller, at);
+  }
+
   /** Skips an operation after a failed one. */
   private skip(op: number, record: JuteReader): Outcome {
     skipRecord(op, record);
@@ -234,105 +207,9 @@ export class Operations {
   }
 }
 
-/** The type of the next operation in a `multi`; undefined after the last. */
-export function readMultiHeader(record: JuteReader): number | undefined {
-  const type = record.int();
-  const done = record.boolean();
-  record.int();
-  return done ? undefined : type;
-}
-
-/** What is checked before a request enters the log: it only deletes nodes, adds an ephemeral one, or adds others. */
-type Content = "malformed" | "removal" | "ephemeral" | "other";
-
-/** Consumes one entry of an access control list. */
-type OnAclEntry = (record: JuteReader) => void;
-
-/** @param record - The record of an operation `op`. */
-export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
-  try {
-    if (op !== Op.multi) return partOf(op, record, onEntry);
-    let content: Content = "removal";
-    for (let type = readMultiHeader(record); type !== undefined; type = readMultiHeader(record)) {
-      if (!PARTS.has(type)) return "malformed";
-      const part = partOf(type, record, onEntry);
-      if (part !== "removal" && content !== "ephemeral") content = part;
-    }
-    return content;
-  } catch (error) {
-    if (error instanceof MalformedInput) return "malformed";
-    throw error;
-  }
-}
-
-function partOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
-  const flags = skipRecord(op, record, onEntry);
-  // Those of an ephemeral node, with a sequence number or without.
-  if (flags === 1 || flags === 3) return "ephemeral";
-  return op === Op.delete || op === Op.check ? "removal" : "other";
-}
-
-/** Skips the record of an operation. Returns the flags of a creation, 0 otherwise. */
-function skipRecord(op: number, record: JuteReader, onEntry: OnAclEntry = skipAclEntry): number {
-  record.skip();
-  switch (op) {
-    case Op.create:
-    case Op.create2:
-    case Op.createContainer:
-    case Op.createTtl: {
-      record.skip();
-      record.vector(onEntry);
-      const flags = record.int();
-      if (op === Op.createTtl) record.long();
-      return flags;
-    }
-    case Op.setData:
-      record.skip();
-      break;
-    case Op.setAcl:
-      record.vector(onEntry);
-      break;
-    default:
-  }
-  record.int();
-  return 0;
-}
-
-function skipAclEntry(record: JuteReader): void {
-  record.int();
-  record.skip();
-  record.skip();
-}
-
-function readAclEntry(record: JuteReader): Acl[number] {
-  // Other bits have no meaning, and snapshots store no negative numbers.
-  const permissions = record.int() & Permission.all;
-  return { permissions, scheme: record.text(), id: record.text() };
-}
-
-/** Decodes the flags of a create request; undefined if they are invalid. */
-function kindOf(
-  flags: number,
-  ttlMs: number | undefined,
-  session: number,
-): { readonly sequential: boolean; readonly lifetime: Lifetime | undefined } | undefined {
-  switch (flags) {
-    case 0:
-    case 2:
-      return { sequential: flags === 2, lifetime: undefined };
-    case 1:
-    case 3:
-      return { sequential: flags === 3, lifetime: { type: "ephemeral", session } };
-    case 4:
-      return { sequential: false, lifetime: { type: "container" } };
-    case 5:
-    case 6: {
-      if (ttlMs === undefined || ttlMs <= 0 || ttlMs > LONGEST_TTL_MS) return undefined;
-      return { sequential: flags === 6, lifetime: { type: "ttl", ttlMs } };
-    }
-    default:
-      return undefined;
-  }
+/** The path of the parent of a node to create or delete; undefined if it is rejected before all other checks. */
+function parentIn(path: string): string | undefined {
+  return path.includes("\0") ? undefined : parentOf(path);
 }
 
 /** Whether a request that expects `expected` (-1: any) may change a node at `version`. */

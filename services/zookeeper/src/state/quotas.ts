@@ -37,7 +37,8 @@ export class Quotas {
       bytes: limits.get("byteHardLimit") ?? -1,
     };
     if (count > 0 && most.count >= 0 && used.count + count > most.count) return false;
-    return bytes <= 0 || most.bytes < 0 || used.bytes + bytes <= most.bytes;
+    // As in ZooKeeper, data cannot shrink to a size that is still above the limit.
+    return bytes === 0 || most.bytes < 0 || used.bytes + bytes <= most.bytes;
   }
 
   /** Records that a node was created or deleted, or that its data has changed by `bytes`. */

@@ -8,7 +8,7 @@ import {
   requestCommand,
   type ServerCommand,
 } from "./commands.ts";
-import { Op } from "./operations.ts";
+import { Op } from "./requests.ts";
 import type { StoreResult } from "./results.ts";
 import { CLOSE_SESSION, ZooKeeperStore } from "./store.ts";
 

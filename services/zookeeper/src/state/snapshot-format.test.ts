@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { receiveWithValues, snapshotWithValues } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 
-import { Permission } from "./acl.ts";
 import { Code } from "./errors.ts";
 import { Int } from "./node-table.ts";
 import { create, remove, setData, TestClient } from "./requests.fixture.ts";
@@ -104,7 +103,7 @@ test("a snapshot can be written whatever permissions a client has requested", ()
   const source = snapshotWithValues(client.store);
   assert.ok(source.next() !== undefined);
   source.close();
-  assert.equal(tree.aclAt(tree.find("/a")!)[0]!.permissions, Permission.all);
+  assert.equal(tree.aclAt(tree.find("/a")!)[0]!.permissions, 0xffff_ffff);
 });
 
 test("an altered or truncated snapshot is rejected", () => {

@@ -11,7 +11,7 @@ import { TreeCut } from "./tree-cut.ts";
 
 const FORMAT = 2;
 /** Kinds of rows. They are on disks: append, never renumber. */
-const Kind = { session: 2, node: 3, loading: 5 } as const;
+const Kind = { session: 2, node: 3, loading: 5, term: 8 } as const;
 /** Free rows of the table that are skipped in one step. */
 const SKIPPED = 4096;
 
@@ -27,6 +27,7 @@ export interface StoreState {
   readonly loading: LoadingTree | undefined;
   readonly sessions: Sessions;
   readonly zxid: number;
+  readonly term: number | undefined;
   readonly history: number;
 }
 
@@ -35,9 +36,12 @@ export class StoreRows implements RowSource {
   private readonly cuts: { readonly kind: number; readonly cut: TreeCut }[];
   private readonly sessions: Session[];
   private readonly header: readonly number[];
+  /** Until it is written. */
+  private term: number | undefined;
   private nodes = 0;
 
-  constructor({ tree, loading, sessions, zxid, history }: StoreState) {
+  constructor({ tree, loading, sessions, zxid, term, history }: StoreState) {
+    this.term = term;
     this.cuts = [{ kind: Kind.node, cut: new TreeCut(tree) }];
     if (loading !== undefined) {
       this.cuts.push({ kind: Kind.loading, cut: new TreeCut(loading.tree) });
@@ -52,6 +56,11 @@ export class StoreRows implements RowSource {
   }
 
   writeRow(writer: Writer): number | undefined {
+    if (this.term !== undefined) {
+      uint.write(writer, this.term);
+      this.term = undefined;
+      return Kind.term;
+    }
     const session = this.sessions.pop();
     if (session !== undefined) {
       sessionCodec.write(writer, session);
@@ -86,12 +95,13 @@ export class StoreReader implements RowSink {
   private readonly sessions: Sessions = new Sessions();
   private loading: LoadingTree | undefined;
   private zxid = 0;
+  private term: number | undefined;
   private history = 0;
   private nodes = 0;
 
   get state(): StoreState {
-    const { tree, loading, sessions, zxid, history } = this;
-    return { tree, loading, sessions, zxid, history };
+    const { tree, loading, sessions, zxid, term, history } = this;
+    return { tree, loading, sessions, zxid, term, history };
   }
 
   readHeader(reader: Reader): void {
@@ -102,6 +112,10 @@ export class StoreReader implements RowSink {
   }
 
   readRow(kind: number, reader: Reader): void {
+    if (kind === Kind.term) {
+      this.term = uint.read(reader);
+      return;
+    }
     if (kind === Kind.session) return this.sessions.put(sessionCodec.read(reader));
     const tree = kind === Kind.node ? this.tree : this.loading?.tree;
     if (tree === undefined || (kind !== Kind.node && kind !== Kind.loading)) {

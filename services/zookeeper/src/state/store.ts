@@ -1,9 +1,8 @@
 /**
  * The replicated state of the ZooKeeper service: the tree, the sessions and the zxid of the last change.
  *
- * Each request and each start or end of a session takes one zxid, even if it fails. The counter has
- * 53 bits and continues under a new leader. In ZooKeeper it has 32 bits, and an election is forced
- * when they are exhausted.
+ * Each request and each start or end of a session takes one zxid, even if it fails. The upper half of a zxid is its
+ * epoch, which rises with the first command of each leader, and when the lower half is exhausted.
  */
 
 import {
@@ -35,7 +34,8 @@ import { DigestLog } from "./digest-log.ts";
 import { Code } from "./errors.ts";
 import { type LoadingTree, StoreReader, StoreRows } from "./snapshot-format.ts";
 import { Int } from "./node-table.ts";
-import { Operations, WRITE_OPS } from "./operations.ts";
+import { Operations } from "./operations.ts";
+import { WRITE_OPS } from "./requests.ts";
 import { ROOT } from "./paths.ts";
 import { QUOTA_ROOT, Quotas } from "./quotas.ts";
 import { resultCodec, type StoreResult } from "./results.ts";
@@ -44,8 +44,10 @@ import { Sessions } from "./sessions.ts";
 /** The type byte of a request that ends its session (-11 in the protocol). */
 export const CLOSE_SESSION = 245;
 
-/** The first zxid, as in a new ZooKeeper ensemble. */
-const FIRST_ZXID = 0x1_0000_0000;
+/** The zxids of one epoch. The first epoch is 1, as in a new ZooKeeper ensemble. */
+export const EPOCH: number = 2 ** 32;
+/** Leaders continue this epoch, so that zxids stay exact numbers, and below the ids of local sessions. */
+const LAST_EPOCH = 2 ** 19;
 /** The number of nodes that one slice of a command deletes. */
 const SLICE_NODES = 2000;
 /** Approximate memory of a session. */
@@ -85,7 +87,9 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   /** Whether a gateway collects events and released sessions. */
   private observed = false;
   /** The zxid of the last change. */
-  zxid: number = FIRST_ZXID;
+  zxid: number = EPOCH;
+  /** The term of the last command; undefined before the first command `lead`. */
+  private term: number | undefined;
   /** Sessions that ended or got another connection since the last {@link takeReleased}, if events are recorded. */
   private released: number[] = [];
   /** Sessions that the current command has ended. */
@@ -103,7 +107,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     const start = { zxid: 0, timeMs: 0 };
     this.tree.create("/zookeeper", "", OPEN_ACL, undefined, start);
     this.tree.create(QUOTA_ROOT, "", OPEN_ACL, undefined, start);
-    this.tree.create(CONFIG_NODE, "", READ_ACL, undefined, start);
+    const config = this.tree.create(CONFIG_NODE, "", READ_ACL, undefined, start);
+    this.tree.nodes.setInt(config, Int.aversion, -1);
     // These nodes always exist and are not counted: the first sequence number below the root is 0.
     for (const path of [ROOT, "/zookeeper"]) {
       this.tree.nodes.setInt(this.tree.find(path)!, Int.created, 0);
@@ -126,11 +131,12 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return Slices.finish(this.applyInSlices(command, at));
   }
 
-  applyInSlices(command: Uint8Array, { timeMs }: Applied): StoreResult | Slices<StoreResult> {
+  applyInSlices(command: Uint8Array, at: Applied): StoreResult | Slices<StoreResult> {
+    if (this.term !== undefined && at.term !== this.term) this.beginEpoch(at);
     const before = this.zxid;
     this.applied.observe(command.length);
     const result =
-      command[0] === REQUEST ? this.request(command, timeMs) : this.serve(command, timeMs);
+      command[0] === REQUEST ? this.request(command, at.timeMs) : this.serve(command, at);
     if (this.ended.length === 0) return this.conclude(before, result);
     const begun = Slices.begin(this.deleteEphemerals(before, result));
     if (begun instanceof Slices) this.unfinishedAfter = before;
@@ -160,6 +166,12 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   /** The zxid of the last change that the tree shows completely. */
   get finishedZxid(): number {
     return this.unfinishedAfter ?? this.zxid;
+  }
+
+  private beginEpoch({ term }: Applied): void {
+    const epoch = Math.floor(this.zxid / EPOCH);
+    if (epoch < LAST_EPOCH) this.zxid = (epoch + 1) * EPOCH;
+    this.term = term;
   }
 
   /** Deletes the nodes of each session that the command has ended, with the zxid of that end. */
@@ -209,7 +221,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     }
   }
 
-  private serve(bytes: Uint8Array, timeMs: number): StoreResult {
+  private serve(bytes: Uint8Array, { timeMs, term }: Applied): StoreResult {
     const command = decodeServerCommand(bytes);
     switch (command.type) {
       case "open":
@@ -227,6 +239,9 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
         for (const { id } of this.sessions.abandon(command.server, timeMs)) {
           this.end(id, { zxid: ++this.zxid, timeMs });
         }
+        return { zxid: this.zxid, code: Code.ok };
+      case "lead":
+        this.term = term;
         return { zxid: this.zxid, code: Code.ok };
       case "expire":
         for (const { id, renewals } of command.sessions) {
@@ -371,10 +386,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   snapshot(): SnapshotSource {
-    const { tree, loading, sessions, zxid } = this;
+    const { tree, loading, sessions, zxid, term } = this;
     this.lastImage = { zxid, timeMs: Date.now() };
     return new RowSnapshotSource(
-      new StoreRows({ tree, loading, sessions, zxid, history: this.history >>> 0 }),
+      new StoreRows({ tree, loading, sessions, zxid, term, history: this.history >>> 0 }),
     );
   }
 
@@ -389,6 +404,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.loading = state.loading;
     this.sessions = state.sessions;
     this.history = state.history;
+    this.term = state.term;
     this.replace(state.tree, state.zxid);
     this.lastImage = { zxid: state.zxid, timeMs: Date.now() };
   }

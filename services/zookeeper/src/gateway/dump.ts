@@ -1,0 +1,55 @@
+/** The four-letter word `dump`: sessions, their ephemeral nodes, and connections. */
+
+import { hex, type ServerView } from "./view.ts";
+
+/** An item of a list, and the time of day at which it expires without a further packet. */
+type Expiring = readonly [text: string, expiresMs: number];
+
+/** Returns the lines. As in ZooKeeper, only a leader shows when sessions expire. */
+export function dump({ store: { sessions, tree }, clients, role }: ServerView): readonly string[] {
+  const all = sessions.all();
+  const owners = all.filter(({ id }) => tree.ephemeralsOf(id).length > 0);
+  const connections = Array.from(clients, ({ from, session, activeAt, timeoutMs }): Expiring => {
+    const activeMs = session === 0 ? Date.now() : performance.timeOrigin + activeAt;
+    return [`ip: /${from} sessionId: ${hex(session)}`, activeMs + timeoutMs];
+  });
+  const tracked =
+    role.mode === "leader" || role.mode === "standalone"
+      ? byExpiry(
+          "Session",
+          all.map(({ id, renewedMs, timeoutMs }) => [hex(id), renewedMs + timeoutMs]),
+        )
+      : [
+          `Global Sessions(${all.length}):`,
+          ...all.map(({ id, timeoutMs }) => `${hex(id)}\t${timeoutMs}ms`),
+        ];
+  return [
+    "SessionTracker dump:",
+    ...tracked,
+    "ephemeral nodes dump:",
+    `Sessions with Ephemerals (${owners.length}):`,
+    ...owners.map(({ id }) => [`${hex(id)}:`].concat(tree.ephemeralsOf(id)).join("\n\t")),
+    "Connections dump:",
+    ...byExpiry("Connections", connections),
+  ];
+}
+
+/** Groups items by the second in which they expire. */
+function byExpiry(title: string, items: readonly Expiring[]): readonly string[] {
+  const sets = new Map<string, string[]>();
+  for (const [text, expiresMs] of items.toSorted(([, a], [, b]) => a - b)) {
+    const date = inJavaFormat(expiresMs);
+    if (!sets.has(date)) sets.set(date, []);
+    sets.get(date)!.push(text);
+  }
+  const listed = Array.from(sets, ([date, texts]) =>
+    [`${texts.length} expire at ${date}:`, ...texts].join("\n\t"),
+  );
+  return [`${title} Sets (${sets.size})/(${items.length}):`, ...listed];
+}
+
+/** Such as `Tue Dec 29 09:21:02 UTC 2026`. */
+function inJavaFormat(timeMs: number): string {
+  const [weekday, day, month, year, time] = new Date(timeMs).toUTCString().split(/,? /);
+  return [weekday, month, day, time, "UTC", year].join(" ");
+}

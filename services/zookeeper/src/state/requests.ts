@@ -1,0 +1,154 @@
+/** The records of write requests: their types, what they contain, and the modes of new nodes. */
+
+import { MalformedInput } from "@quorate/kernel";
+
+import type { JuteReader } from "../wire/reader.ts";
+import type { Acl, AclEntry } from "./acl.ts";
+import type { Lifetime } from "./data-tree.ts";
+
+/** Operations that change the tree, by their protocol number. */
+export const Op = {
+  create: 1,
+  delete: 2,
+  setData: 5,
+  setAcl: 7,
+  check: 13,
+  multi: 14,
+  create2: 15,
+  createContainer: 19,
+  createTtl: 21,
+} as const;
+
+export const WRITE_OPS: ReadonlySet<number> = new Set(Object.values(Op));
+export const CREATIONS: ReadonlySet<number> = new Set([
+  Op.create,
+  Op.create2,
+  Op.createContainer,
+  Op.createTtl,
+]);
+/** Operations that are allowed in a `multi`. */
+const PARTS: ReadonlySet<number> = new Set([...CREATIONS, Op.delete, Op.setData, Op.check]);
+
+/** A request of one of the types {@link CREATIONS}. */
+export interface Creation {
+  readonly op: number;
+  readonly path: string;
+  readonly data: string | undefined;
+  readonly acl: Acl;
+  /** An index of {@link MODES}, if it is valid. */
+  readonly flags: number;
+  /** Negative for none. */
+  readonly ttlMs: number;
+}
+
+/** By the flags of a creation. */
+const MODES: readonly { readonly type?: Lifetime["type"]; readonly sequential: boolean }[] = [
+  { sequential: false },
+  { type: "ephemeral", sequential: false },
+  { sequential: true },
+  { type: "ephemeral", sequential: true },
+  { type: "container", sequential: false },
+  { type: "ttl", sequential: false },
+  { type: "ttl", sequential: true },
+];
+/** The longest time to live that ZooKeeper's encoding allows, in milliseconds. */
+const LONGEST_TTL_MS = 0xff_ffff_ffff;
+
+export function readCreation(op: number, record: JuteReader): Creation {
+  const path = record.text();
+  const data = record.binary();
+  const acl = record.vector(readAclEntry);
+  const flags = record.int();
+  return { op, path, data, acl, flags, ttlMs: op === Op.createTtl ? record.long() : -1 };
+}
+
+export function readAclEntry(record: JuteReader): AclEntry {
+  // Snapshots store no negative numbers.
+  return { permissions: record.int() >>> 0, scheme: record.text(), id: record.text() };
+}
+
+/** In a `multi`, the flags of a creation take precedence over its type. */
+export function inMulti(creation: Creation): Creation {
+  const type = MODES[creation.flags]?.type;
+  if (type === "container") return { ...creation, op: Op.createContainer, ttlMs: -1 };
+  if (type === "ttl" || creation.op !== Op.createTtl) return creation;
+  return { ...creation, op: Op.create, ttlMs: -1 };
+}
+
+/** Undefined if the flags are invalid, or do not match the time to live. */
+export function kindOf(
+  { op, flags, ttlMs }: Creation,
+  session: number,
+): { readonly sequential: boolean; readonly lifetime: Lifetime | undefined } | undefined {
+  const mode = MODES[flags];
+  if (mode === undefined) return undefined;
+  const { type, sequential } = mode;
+  if (type === "ttl") {
+    const isValid = ttlMs > 0 && ttlMs <= LONGEST_TTL_MS;
+    return isValid ? { sequential, lifetime: { type, ttlMs } } : undefined;
+  }
+  if (ttlMs >= 0) return undefined;
+  // Only the type of the request makes a container, not its flags.
+  if (op === Op.createContainer) return { sequential, lifetime: { type: "container" } };
+  return { sequential, lifetime: type === "ephemeral" ? { type, session } : undefined };
+}
+
+/** The type of the next operation in a `multi`; undefined after the last. */
+export function readMultiHeader(record: JuteReader): number | undefined {
+  const type = record.int();
+  const done = record.boolean();
+  record.int();
+  return done ? undefined : type;
+}
+
+/** What is checked before a request enters the log: it only deletes nodes, adds an ephemeral one, or adds others. */
+type Content = "malformed" | "removal" | "ephemeral" | "other";
+
+/** Consumes one entry of an access control list. */
+type OnAclEntry = (record: JuteReader) => void;
+
+/** @param record - The record of an operation `op`. */
+export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
+  try {
+    if (op !== Op.multi) return partOf(op, skipRecord(op, record, onEntry));
+    let content: Content = "removal";
+    for (let type = readMultiHeader(record); type !== undefined; type = readMultiHeader(record)) {
+      if (!PARTS.has(type)) return "malformed";
+      const flags = skipRecord(type, record, onEntry);
+      const mode = MODES[flags];
+      // ZooKeeper checks these flags while it decodes the request.
+      if (type !== Op.createTtl && (mode === undefined || mode.type === "ttl")) return "malformed";
+      const part = partOf(type, flags);
+      if (part !== "removal" && content !== "ephemeral") content = part;
+    }
+    return content;
+  } catch (error) {
+    if (error instanceof MalformedInput) return "malformed";
+    throw error;
+  }
+}
+
+function partOf(op: number, flags: number): Content {
+  if (MODES[flags]?.type === "ephemeral") return "ephemeral";
+  return op === Op.delete || op === Op.check ? "removal" : "other";
+}
+
+/** Skips the record of an operation. Returns the flags of a creation, 0 otherwise. */
+export function skipRecord(
+  op: number,
+  record: JuteReader,
+  onEntry: OnAclEntry = skipAclEntry,
+): number {
+  record.skip();
+  if (op === Op.setData || CREATIONS.has(op)) record.skip();
+  if (op === Op.setAcl || CREATIONS.has(op)) record.vector(onEntry);
+  const flagsOrVersion = record.int();
+  if (op === Op.createTtl) record.long();
+  return CREATIONS.has(op) ? flagsOrVersion : 0;
+}
+
+function skipAclEntry(record: JuteReader): void {
+  record.int();
+  record.skip();
+  record.skip();
+}
