@@ -41,6 +41,8 @@ export interface ValueFile {
   write(ref: ValueRef, bytes: Uint8Array): void;
   /** @throws ValueLost */
   read(ref: ValueRef): Uint8Array;
+  /** As {@link read}, for one pass over many values: the bytes are valid only until the next call of any file, and not cached. */
+  peek?(ref: ValueRef): Uint8Array;
   /** Loads values into memory without blocking. Undefined if there is nothing to wait for. Never rejects. */
   prefetch(refs: readonly ValueRef[]): Promise<void> | undefined;
   /** Whether all values up to `ref` are durable. If not, they will be soon. */

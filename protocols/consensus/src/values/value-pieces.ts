@@ -43,6 +43,7 @@ export class ValueReader {
   private value: Uint8Array = new Uint8Array(0);
   /** Bytes of `value` that were returned. */
   private offset = 0;
+  private isPeeked = false;
   private valuesRead = 0;
 
   constructor(values: Values, refs: RefList, after: ValueRef = 0) {
@@ -64,6 +65,9 @@ export class ValueReader {
       uint.write(writer, this.value.length);
       bytes.write(writer, part);
     } while (writer.length < PIECE_BYTES && this.advance());
+    // The rest of a value must outlast this step.
+    if (this.offset < this.value.length && this.isPeeked) this.value = this.value.slice();
+    this.isPeeked = false;
     return writer.length < PIECE_BYTES ? writer.finish() : writer.view();
   }
 
@@ -73,7 +77,8 @@ export class ValueReader {
     if (this.valuesRead++ % AHEAD_REFS === 0) {
       void this.values.prefetch(this.refs.after(ref, 2 * AHEAD_REFS).slice(AHEAD_REFS - 1));
     }
-    this.value = this.values.read(ref);
+    this.value = this.values.peek(ref);
+    this.isPeeked = true;
     this.offset = 0;
     this.lastRef = ref;
     return true;

@@ -79,14 +79,12 @@ export class Values {
    * @throws ValueLost, which a command must not catch.
    */
   read(ref: ValueRef): Uint8Array {
-    try {
-      const bytes = this.file === undefined ? this.memory.get(ref) : this.file.read(ref);
-      invariant(bytes !== undefined, "a released value is read only under an earlier hold");
-      return bytes;
-    } catch (error) {
-      if (error instanceof ValueLost) this.damage ||= error.message;
-      throw error;
-    }
+    return this.load(ref, false);
+  }
+
+  /** As {@link read}, for one pass over many values: the bytes are not cached, and valid only until other code runs. */
+  peek(ref: ValueRef): Uint8Array {
+    return this.load(ref, true);
   }
 
   /** Gives up a value, once. Allowed outside of commands, too. */
@@ -183,6 +181,18 @@ export class Values {
       if (generation >= needed) return;
       this.released.delete(generation);
       this.delete(refs);
+    }
+  }
+
+  private load(ref: ValueRef, isPeek: boolean): Uint8Array {
+    const { file } = this;
+    try {
+      const bytes = file ? (isPeek && file.peek?.(ref)) || file.read(ref) : this.memory.get(ref);
+      invariant(bytes !== undefined, "a released value is read only under an earlier hold");
+      return bytes;
+    } catch (error) {
+      if (error instanceof ValueLost) this.damage ||= error.message;
+      throw error;
     }
   }
 

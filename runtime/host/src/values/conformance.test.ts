@@ -58,10 +58,22 @@ for (const [kind, open] of Object.entries(DISKS)) {
     check();
     await until(() => file.sync(lengths.length));
     await file.prefetch([1, 3, 5, 99]);
+    assert.deepEqual(file.peek?.(4) ?? file.read(4), value(4, 100_000));
     const kept = file.read(3);
     check();
     assert.deepEqual(kept, value(3, 5000));
     assert.throws(() => file.read(99), ValueLost);
+  });
+
+  test(`${kind}: a value that was read stays as it is while others are written`, async (t) => {
+    const file = await filled(await open(t)(), []);
+    const read: Uint8Array[] = [];
+    for (let ref = 1; ref <= 3; ref++) {
+      file.write(ref, value(ref));
+      read.push(file.read(ref));
+      await until(() => file.sync(ref));
+    }
+    assert.deepEqual(read, [value(1), value(2), value(3)]);
   });
 
   test(`${kind}: durable values and deletions outlast a crash`, async (t) => {

@@ -55,9 +55,11 @@ export class Database {
     return [...this.lmdb.getKeys({ start: ref + 1, limit })];
   }
 
-  /** A copy of the bytes. */
+  /** The bytes are valid until the next read of any database, or the end of the turn. */
   get(ref: ValueRef): Buffer | undefined {
-    return this.lmdb.getBinary(ref);
+    const bytes = this.lmdb.getBinaryFast(ref);
+    // The library shortens its shared buffer only by a property.
+    return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /** Has the operating system read the pages of these values. */

@@ -13,6 +13,7 @@ import { StorageError } from "@quorate/storage";
 
 import { type Database, freeBytes } from "./database.ts";
 import { ValueCache } from "./value-cache.ts";
+import { WriteBuffer } from "./write-buffer.ts";
 
 /** A transaction begins with this many buffered bytes, and writers wait with that many. */
 const FLUSH_BYTES = budgetBytes(2 << 20);
@@ -52,9 +53,7 @@ export class LmdbFile implements ValueFile {
   private readonly options: FileOptions;
   private database: Database | undefined;
   private number: number;
-  /** Values that are not durable, with their checksums, in ascending order. */
-  private readonly buffer = new Map<ValueRef, Buffer>();
-  private bufferBytes = 0;
+  private buffer = new WriteBuffer();
   /** The values up to this one are written without waiting for more. */
   private urgentRef: ValueRef = 0;
   /** Number of references in the first of {@link undeleted} that are deleted. */
@@ -75,37 +74,38 @@ export class LmdbFile implements ValueFile {
   }
 
   get isFull(): boolean {
-    return this.bufferBytes >= FULL_BYTES;
+    return this.buffer.bytes >= FULL_BYTES;
   }
 
   write(ref: ValueRef, bytes: Uint8Array): void {
-    const stored = Buffer.allocUnsafe(bytes.length + CHECKSUM_BYTES);
+    const stored = this.buffer.add(ref, bytes.length + CHECKSUM_BYTES);
     stored.set(bytes);
     stored.writeUInt32LE(crc32(bytes, ref >>> 0), bytes.length);
-    this.buffer.set(ref, stored);
-    this.bufferBytes += stored.length;
-    if (this.bufferBytes >= FLUSH_BYTES) this.wake();
+    if (this.buffer.bytes >= FLUSH_BYTES) this.wake();
   }
 
   read(ref: ValueRef): Uint8Array {
-    const buffered = this.buffer.get(ref);
-    if (buffered !== undefined) return withoutChecksum(buffered);
     const cached = cache.get(this.name, ref);
     if (cached !== undefined) return cached;
-    const value = this.load(ref);
+    const value = this.peek(ref).slice();
     cache.add(this.name, ref, value);
     return value;
   }
 
+  peek(ref: ValueRef): Uint8Array {
+    const buffered = this.buffer.get(ref);
+    return buffered === undefined ? this.load(ref) : withoutChecksum(buffered);
+  }
+
   prefetch(refs: readonly ValueRef[]): Promise<void> | undefined {
-    const cold = refs.filter((ref) => !this.buffer.has(ref) && !cache.has(this.name, ref));
+    const cold = refs.filter((ref) => !this.buffer.get(ref) && !cache.has(this.name, ref));
     return cold.length === 0 ? undefined : this.readAhead(cold);
   }
 
   sync(ref: ValueRef): boolean {
     this.urgentRef = Math.max(this.urgentRef, ref);
     this.wake();
-    return !this.buffers(ref);
+    return this.buffer.firstRef > ref;
   }
 
   delete(refs: readonly ValueRef[]): void {
@@ -136,7 +136,7 @@ export class LmdbFile implements ValueFile {
 
   sizes(): ValueSizes {
     const { diskBytes = 0, usedBytes = 0 } = (this.isOpen && this.database?.sizes()) || {};
-    return { memoryBytes: this.bufferBytes + cache.bytesOf(this.name), diskBytes, usedBytes };
+    return { memoryBytes: this.buffer.bytes + cache.bytesOf(this.name), diskBytes, usedBytes };
   }
 
   private get isOpen(): boolean {
@@ -168,13 +168,10 @@ export class LmdbFile implements ValueFile {
     }
   }
 
-  private buffers(upTo: ValueRef): boolean {
-    const [first = Infinity] = this.buffer.keys();
-    return first <= upTo;
-  }
-
   private get isCommitDue(): boolean {
-    return this.bufferBytes >= FLUSH_BYTES || this.buffers(this.urgentRef) || this.mayDelete;
+    return (
+      this.buffer.bytes >= FLUSH_BYTES || this.buffer.firstRef <= this.urgentRef || this.mayDelete
+    );
   }
 
   /** The copy would keep a value that is deleted behind it. */
@@ -209,7 +206,7 @@ export class LmdbFile implements ValueFile {
 
   /** Writes the buffer, and some deletions. Returns the bytes written. */
   private async commit(): Promise<number> {
-    const [written, bytes] = [[...this.buffer], this.bufferBytes];
+    const written = this.buffer.take();
     const deleted: ValueRef[] = [];
     let [lists, offset] = [0, this.deleted];
     while (this.mayDelete && lists < this.undeleted.length && deleted.length < DELETED_REFS) {
@@ -220,12 +217,11 @@ export class LmdbFile implements ValueFile {
       if (offset === list.length) [lists, offset] = [lists + 1, 0];
     }
     this.database ??= this.options.create(this.number);
-    await this.database.commit(written, deleted);
-    for (const [ref] of written) this.buffer.delete(ref);
-    this.bufferBytes -= bytes;
+    await this.database.commit(written.values, deleted);
+    this.buffer.free(written);
     this.undeleted.splice(0, lists);
     this.deleted = offset;
-    return bytes;
+    return written.bytes;
   }
 
   /** Returns whether the copy is complete. If it fails, it is given up, and the file stays as it is. */
@@ -243,7 +239,7 @@ export class LmdbFile implements ValueFile {
         await this.readAhead(refs);
         for (const ref of refs) {
           if (bytes >= maxBytes) break;
-          const stored = from.get(ref)!;
+          const stored = Buffer.from(from.get(ref)!);
           written.push([ref, stored]);
           bytes += stored.length;
           copy.lastRef = ref;
@@ -273,8 +269,7 @@ export class LmdbFile implements ValueFile {
     await this.writing;
     const { copy, database } = this;
     cache.forget(this.name);
-    this.buffer.clear();
-    this.bufferBytes = 0;
+    this.buffer = new WriteBuffer();
     copy?.settle(new StorageError({ code: "closed", path: database?.path ?? this.name }));
     if (copy?.database !== database) await copy?.database?.remove();
     await (isRemoved ? database?.remove() : database?.close());
