@@ -9,6 +9,7 @@ import type { Index } from "../log/entry.ts";
 import type { LogVocabulary } from "../log/ordered-log.ts";
 import { CheckpointRecords, Checkpoints } from "./checkpoints.ts";
 import type { ReplicaConfig } from "./config.ts";
+import { LaggingMembers } from "./lagging-members.ts";
 import type { ReplicaVocabulary } from "./messages.ts";
 import type { Original } from "./outgoing.ts";
 import type { StateSource } from "./replicated-state.ts";
@@ -16,10 +17,14 @@ import type { StateSource } from "./replicated-state.ts";
 /** Interval at which a replica looks whether its values have reached the disk. */
 export const VALUES_POLL_MS = 2;
 
+/** Values are costly to send from this many windows of a transfer on. */
+const COSTLY_WINDOWS = 32;
+
 type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly epoch: number };
 
 export class Compaction {
   readonly checkpoints: Checkpoints = new Checkpoints();
+  readonly lagging: LaggingMembers = new LaggingMembers();
   private readonly config: ReplicaConfig;
   /** The state of the next checkpoint. */
   private opened: { readonly index: Index; readonly source: StateSource } | undefined;
@@ -56,7 +61,9 @@ export class Compaction {
     if (this.opened !== undefined) this.offer(ctx, parts, this.opened, keepAfter);
     if (execution.applied < start) return;
     const kept = checkpoints.shortenTo(log.configuration, config);
-    if (kept !== undefined) log.compact(log.snapshotMeta(execution.applied), kept, keepAfter);
+    if (kept === undefined) return;
+    const needed = Math.min(keepAfter, this.neededAfter(parts, ctx.now));
+    log.compact(log.snapshotMeta(execution.applied), kept, needed);
   }
 
   /** Gives up the checkpoint that waits for its values. Another one follows as soon as possible. */
@@ -76,11 +83,22 @@ export class Compaction {
   ): void {
     const meta = log.snapshotMeta(index);
     this.opened = undefined;
-    log.compact(meta, this.config.keepBytes, keepAfter);
+    const needed = Math.min(keepAfter, this.neededAfter({ log, execution }, ctx.now));
+    log.compact(meta, this.config.keepBytes, needed);
     this.checkpoints.offered(source, execution.machine);
     ctx.note({ type: "checkpoint", index });
     ctx.checkpoint(new CheckpointRecords<L>(epoch, source, log.image(meta)));
     this.answer(ctx, index);
+  }
+
+  /** The entries after this one spare a member a costly snapshot. */
+  private neededAfter<L extends LogVocabulary, R>(
+    { log, execution }: Original<L, R>,
+    nowMs: number,
+  ): Index {
+    const bytes = execution.machine.values?.sizes().usedBytes ?? 0;
+    const isCostly = bytes >= COSTLY_WINDOWS * this.config.transferBytes;
+    return isCostly ? this.lagging.oldestIndex(log.peers, nowMs) : Infinity;
   }
 
   private answer<L extends LogVocabulary, R>(

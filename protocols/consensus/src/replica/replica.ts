@@ -358,6 +358,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   /** Sends the log a request, and ignores the response. */
   protected report(ctx: Ctx<L, R>, request: LogRequest | undefined): void {
+    const { lagging } = this.compaction;
+    if (request?.type === "snapshotSent" && this.machine.values !== undefined)
+      lagging.onProgress(request.to, request.index, ctx.now);
     if (request !== undefined) this.ask(ctx, ++this.requests, request);
   }
 

@@ -200,6 +200,24 @@ test("replica-S21: a sender keeps no log while it sends values, and the receiver
   cluster.assertTidy();
 });
 
+for (const engine of Object.keys(engines) as EngineName[]) {
+  test(`replica-S21: a member that lags just after a costly snapshot needs no second one (${engine})`, () => {
+    const cluster = new Cluster(engine, 0, { transferBytes: 200 });
+    const { sim, notes, follower: node } = cluster;
+    cluster.cutPower(node);
+    cluster.fill(40);
+    sim.start(node);
+    while (!notes.some((note) => note.startsWith("snapshotSent")) && sim.now < 20_000) sim.step();
+    sim.runFor(10);
+    cluster.cutPower(node);
+    cluster.fill(40);
+    sim.start(node);
+    sim.runFor(3000);
+    assert.equal(notes.filter((note) => note.startsWith("snapshotSending")).length, 1);
+    cluster.assertEqual();
+  });
+}
+
 test("replica-S22: a value that a reader or a sender finds damaged makes its replica fetch the state", () => {
   const cluster = new Cluster("raft", 0);
   const { sim, follower: node } = cluster;
