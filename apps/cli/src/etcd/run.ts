@@ -23,12 +23,16 @@ import { certificatesOf } from "./certificates.ts";
 import { forceNewCluster, recordFlag } from "./force-new-cluster.ts";
 import { memberSettings } from "./member-settings.ts";
 import { membershipOf } from "./membership.ts";
+import { convertRestored } from "./restored-directory.ts";
 
 /** @throws ServerError for unknown flags, and as {@link serveWith}. */
 export async function etcd(args: readonly string[], terminal: Terminal): Promise<ExitStatus> {
   if (/^--?version$/.test(args[0] ?? "")) {
     terminal.write(`etcd Version: 3.5.24\nQuorate Version: ${version()}\n`);
     return EXIT.fine;
+  }
+  if (args[0] === "gateway" || args[0] === "grpc-proxy") {
+    throw usage(`${args[0]} is not part of Quorate: keep etcd's binary for it`);
   }
   const options = await readEtcdOptions(args, process.env);
   if (options === undefined) {
@@ -52,6 +56,7 @@ async function runMember(options: EtcdOptions, terminal: Terminal): Promise<Exit
   const translation = translate(options, hasNodeData);
   const { dataDir } = translation;
   const certificates = await certificatesOf(options, translation);
+  await convertRestored(translation, terminal);
   const isForced = options.isOn("force-new-cluster");
   if (isForced) await forceNewCluster(translation, certificates.readPeers().dialling, terminal);
   const { flags, founded } = await membershipOf(translation, options);

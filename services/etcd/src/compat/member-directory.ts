@@ -6,13 +6,17 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import type { Member } from "@quorate/service";
+
+import { readRestoredDirectory } from "../snapshot/restored-directory.ts";
+import { nodeName, urlIn } from "./urls.ts";
 import { usage } from "./usage.ts";
 
 /**
  * Data that another command has written to `dataDir` itself is used there.
  *
  * @param restoreFlags - The flags of `quorate restore` that name this member and its cluster.
- * @throws ServerError if there is data of etcd, or data in both places.
+ * @throws ServerError if etcd has run with the data, or if there is data in both places.
  */
 export function memberDirectory(
   dataDir: string,
@@ -28,10 +32,28 @@ export function memberDirectory(
   if (fs.existsSync(snap) && hasNodeData(member)) {
     throw usage(`${member} has data of Quorate, and ${snap} is from etcd: move one of them away`);
   }
-  if (fs.existsSync(snap)) {
+  if (fs.existsSync(snap) && restoredMember(member) === undefined) {
     throw usage(
-      `${member} has data of etcd: start etcd again, run etcdctl snapshot save FILE and stop it, or take the file from which this data was restored. Then, for each member, move the directory out of ${dataDir} and run: quorate restore FILE --data-dir ${member} ${restoreFlags}`,
+      `${member} has data of etcd: start etcd again, run etcdctl snapshot save FILE and stop it. Then, for each member, move the directory out of ${dataDir} and run: quorate restore FILE --data-dir ${member} ${restoreFlags}`,
     );
   }
   return isDirect ? dataDir : member;
+}
+
+/**
+ * The member that `etcdutl snapshot restore` has prepared in a directory; undefined for other content. As in etcd, the
+ * flags of that command count, not those of the start.
+ */
+export function restoredMember(
+  directory: string,
+):
+  | { readonly file: string; readonly name: string; readonly founders: readonly Member[] }
+  | undefined {
+  const restored = readRestoredDirectory(directory);
+  if (restored === undefined) return undefined;
+  const founders = restored.founders.map(({ name, peerUrl }) => {
+    const { host, port } = urlIn("initial-cluster", peerUrl);
+    return { name: nodeName(name), host, port };
+  });
+  return { file: restored.database, name: nodeName(restored.self.name), founders };
 }

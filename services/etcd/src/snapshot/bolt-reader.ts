@@ -1,4 +1,4 @@
-/** Reads the buckets of a bbolt file that was written as a whole, such as a snapshot of etcd. */
+/** Reads the buckets of a bbolt file that no program has open, such as a snapshot of etcd. */
 
 import { demand, MalformedInput } from "@quorate/kernel";
 
@@ -47,15 +47,15 @@ export class BoltReader {
   constructor(source: BoltSource) {
     this.source = source;
     demand(source.size >= PAGE_HEAD + META_BYTES + 8, "the file is too short");
-    const meta = viewOf(source.read(PAGE_HEAD, META_BYTES + 8));
-    demand(meta.getUint32(0, true) === MAGIC, "the file is not a bbolt database");
-    demand(meta.getUint32(4, true) === VERSION, "the database has another format");
-    const checksum = fnv64(new Uint8Array(meta.buffer, meta.byteOffset, META_BYTES));
-    demand(meta.getBigUint64(META_BYTES, true) === checksum, "the first page is damaged");
-    this.pageBytes = meta.getUint32(8, true);
+    const first = metaAt(source, 0);
+    this.pageBytes = first.getUint32(8, true);
     const isPossible = this.pageBytes >= 1024 && this.pageBytes <= LARGEST_PAGE;
     demand(isPossible && source.size % this.pageBytes === 0, "the length is not that of pages");
     this.left = source.size / this.pageBytes;
+    demand(this.left >= 2, "the file is too short");
+    // Transactions write the first two pages in turn.
+    const second = metaAt(source, this.pageBytes);
+    const meta = second.getBigUint64(48, true) > first.getBigUint64(48, true) ? second : first;
     for (const { key, value, flags } of this.walk(pageId(meta, 16), MOST_LEVELS)) {
       demand(flags === IS_BUCKET && value.length >= 16, "the root contains only buckets");
       this.buckets.set(Buffer.from(key).toString(), value.slice());
@@ -97,6 +97,15 @@ export class BoltReader {
     demand(pageId(viewOf(bytes), 0) === id, "the page is in its place");
     return pageIn(bytes);
   }
+}
+
+function metaAt(source: BoltSource, offset: number): DataView {
+  const meta = viewOf(source.read(offset + PAGE_HEAD, META_BYTES + 8));
+  demand(meta.getUint32(0, true) === MAGIC, "the file is not a bbolt database");
+  demand(meta.getUint32(4, true) === VERSION, "the database has another format");
+  const checksum = fnv64(new Uint8Array(meta.buffer, meta.byteOffset, META_BYTES));
+  demand(meta.getBigUint64(META_BYTES, true) === checksum, "one of the first two pages is damaged");
+  return meta;
 }
 
 function pageIn(bytes: Uint8Array): Page {

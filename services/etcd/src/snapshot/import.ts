@@ -1,11 +1,13 @@
-/** Snapshots that `etcdctl snapshot save` has made: the database of an etcd, followed by its SHA-256. */
+/** Snapshots that `etcdctl snapshot save` has made: the database of an etcd, followed by its SHA-256. Or that database alone, where `etcdutl snapshot restore` has put it. */
 
 import { createHash } from "node:crypto";
+import { join } from "node:path";
 
 import { type ImportedSnapshot } from "@quorate/service";
 
 import { EtcdStore } from "../state/store.ts";
-import type { BoltSource } from "./bolt-reader.ts";
+import { BoltReader, type BoltSource } from "./bolt-reader.ts";
+import { readRestoredDirectory } from "./restored-directory.ts";
 import { SnapshotFile } from "./snapshot-file.ts";
 
 /** At this offset, every database of etcd has the same four bytes. */
@@ -26,10 +28,12 @@ function isEtcdSnapshot(source: BoltSource): boolean {
 export function importSnapshot(path: string): ImportedSnapshot | undefined {
   const file = new SnapshotFile(path);
   if (!isEtcdSnapshot(file)) return undefined;
-  const database = { size: file.size - HASH_BYTES, read: file.read.bind(file) };
-  const hash = hashOf(database);
-  // A database without a hash was copied from a directory. The last writes may only be in the log beside it.
-  if (!hash.equals(file.read(database.size, HASH_BYTES))) {
+  const restored = readRestoredDirectory(join(path, "..", ".."));
+  const isRestored = restored?.database === join(path);
+  const database = { size: file.size - (isRestored ? 0 : HASH_BYTES), read: file.read.bind(file) };
+  const hash = isRestored ? hashOfRows(database, restored.clusterId) : hashOf(database);
+  // Any other database without a hash was copied from a directory. The last writes may only be in the log beside it.
+  if (!isRestored && !hash.equals(file.read(database.size, HASH_BYTES))) {
     throw new Error("wrong checksum, or not made by etcdctl snapshot save");
   }
   // Each member that restores the file gets the same key for tokens of users, which does not follow from its id.
@@ -43,6 +47,16 @@ function hashOf({ size, read }: BoltSource): Buffer {
   const hash = createHash("sha256");
   for (let at = 0; at < size; at += SLICE_BYTES) {
     hash.update(read(at, Math.min(SLICE_BYTES, size - at)));
+  }
+  return hash.digest();
+}
+
+/** The same on all members that have restored one snapshot, whereas their pages may differ. */
+function hashOfRows(source: BoltSource, clusterId: string): Buffer {
+  const hash = createHash("sha256").update(clusterId);
+  const database = new BoltReader(source);
+  for (const bucket of ["key", "lease", "meta", "auth", "authUsers", "authRoles"]) {
+    for (const { key, value } of database.rows(bucket)) hash.update(key).update(value);
   }
   return hash.digest();
 }

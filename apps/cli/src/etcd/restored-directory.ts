@@ -1,0 +1,40 @@
+/** Converts the directory that `etcdutl snapshot restore` has written, so that routines for restores work unchanged. */
+
+import fs from "node:fs";
+import path from "node:path";
+
+import { restoredMember, type Translation } from "@quorate/etcd/compat";
+import { restore } from "@quorate/server";
+import { syncDirectorySync } from "@quorate/storage";
+
+import { progressOn } from "../terminal/progress.ts";
+import type { Terminal } from "../terminal/terminal.ts";
+
+/** Does nothing for other directories. An interrupted conversion is repeated or completed. @throws as {@link restore}. */
+export async function convertRestored({ root }: Translation, terminal: Terminal): Promise<void> {
+  const member = path.join(root, "member");
+  const [converted, original] = [`${member}.converted`, `${member}.original`];
+  const remove = (directory: string): void =>
+    fs.rmSync(directory, { recursive: true, force: true });
+  const move = (from: string, to: string): void => {
+    fs.renameSync(from, to);
+    syncDirectorySync(root);
+  };
+  const restored = restoredMember(member);
+  if (restored !== undefined) {
+    for (const directory of [converted, original]) remove(directory);
+    const progress = progressOn(terminal);
+    await restore({
+      ...restored,
+      dataDir: converted,
+      clusterToken: undefined,
+      bumpRevision: 0,
+      progress,
+    });
+    move(member, original);
+    terminal.warn(`quorate: converted the snapshot that was restored in ${member}`);
+  }
+  if (!fs.existsSync(original)) return;
+  if (fs.existsSync(converted)) move(converted, member);
+  remove(original);
+}
