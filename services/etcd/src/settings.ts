@@ -114,7 +114,8 @@ export const settings: SettingTable<EtcdSettings> = {
   },
   maxConcurrentStreams: {
     argument: "<count>",
-    description: "calls that one connection of an etcd client may have open",
+    description:
+      "calls that one connection of an etcd client may have open; also all calls in JSON together",
     ...wholeNumber("a whole number", 1, 2 ** 31 - 1),
     fallback: 2 ** 31 - 1,
   },

@@ -177,7 +177,7 @@ test("calls are counted like those over gRPC, unless their JSON is invalid", asy
   const countsOf = async (method: string): Promise<Readonly<Record<string, number>>> => {
     const text = await (await fetch(new URL("/metrics", url))).text();
     const series = new RegExp(
-      `^grpc_server_\\w+_total.*grpc_method="${method}"(?:,grpc_code="(\\w+)")?} (\\d+)$`,
+      `^grpc_server_\\w+_total{(?:grpc_code="(\\w+)",)?grpc_method="${method}".*} (\\d+)$`,
       "gm",
     );
     const pairs = Array.from(text.matchAll(series), ([, code = "started", count]) => {
@@ -200,4 +200,23 @@ test("calls are counted like those over gRPC, unless their JSON is invalid", asy
   await assert.rejects(observed, { name: "AbortError" });
   while (!("Canceled" in (await countsOf("Observe"))));
   assert.deepEqual(await countsOf("Observe"), { started: 1, Canceled: 1 });
+});
+
+test("beyond --max-concurrent-streams, a call waits until another has ended", async (t) => {
+  const narrow = await TestCluster.start(["n1"], { maxConcurrentStreams: 1 });
+  t.after(() => narrow.close());
+  const { address, store } = await narrow.leader();
+  const call = (path: string, body: object, signal: AbortSignal | null) => {
+    const request = { method: "POST", body: JSON.stringify(body), signal };
+    return fetch(`http://${address.host}:${address.port}/v3/${path}`, request);
+  };
+  const key = base64("a");
+  const watcher = new AbortController();
+  await call("watch", { create_request: { key } }, watcher.signal);
+  await assert.rejects(call("kv/put", { key }, AbortSignal.timeout(100)), { name: "TimeoutError" });
+  const waiting = call("kv/range", { key }, null);
+  assert.equal(store.revision, 1);
+  watcher.abort();
+  assert.equal((await waiting).status, 200);
+  assert.equal((await call("kv/range", { key }, null)).status, 200);
 });

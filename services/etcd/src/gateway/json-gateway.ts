@@ -37,6 +37,8 @@ export interface JsonLimits {
   readonly requestBytes: number;
   /** Maximum number of operations in a transaction. */
   readonly maxTxnOps: number;
+  /** Further calls wait. As in etcd, all calls in JSON count as those of one connection. */
+  readonly maxConcurrentStreams: number;
 }
 
 export class JsonGateway {
@@ -45,10 +47,13 @@ export class JsonGateway {
   private readonly mostValues: number;
   private readonly observer: CallObserver;
   private readonly origins: readonly string[];
+  /** Number of calls that may still begin, and the calls that wait for that, in order. */
+  private free: number;
+  private readonly waiting = new Set<() => void>();
 
   constructor(
     server: GrpcServer,
-    { requestBytes, maxTxnOps }: JsonLimits,
+    { requestBytes, maxTxnOps, maxConcurrentStreams }: JsonLimits,
     observer: CallObserver,
     origins: readonly string[],
   ) {
@@ -57,6 +62,7 @@ export class JsonGateway {
     this.requestBytes = requestBytes;
     this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * maxTxnOps);
     this.observer = observer;
+    this.free = maxConcurrentStreams;
   }
 
   methodAt(url: string = ""): JsonMethod | undefined {
@@ -79,6 +85,7 @@ export class JsonGateway {
     if (origin !== undefined && !allowsOrigin(this.origins, origin)) {
       return call.finish(Status.permissionDenied, "web pages cannot use this port");
     }
+    await this.admit(response);
     try {
       await this.serve(method, call, request);
     } catch (error) {
@@ -88,6 +95,22 @@ export class JsonGateway {
     }
     // Some clients read the response only after they have sent everything.
     request.resume();
+  }
+
+  /** Resolves when a call may begin; never, if its client leaves before. */
+  private admit(response: HttpResponse): Promise<void> {
+    return new Promise((begin) => {
+      response.once("close", () => {
+        if (this.waiting.delete(begin)) return;
+        const [next] = this.waiting;
+        if (next === undefined) return void this.free++;
+        this.waiting.delete(next);
+        next();
+      });
+      if (this.free === 0) return void this.waiting.add(begin);
+      this.free--;
+      begin();
+    });
   }
 
   /** @throws SyntaxError, ProtobufError */

@@ -46,7 +46,7 @@ function headersOf(upgrade: IncomingMessage): IncomingHttpHeaders {
   // Clients that cannot set headers send their token as a subprotocol.
   const token = /^Bearer, *(\S+)$/.exec(headers["sec-websocket-protocol"] ?? "")?.[1];
   // Libraries name the server itself as their origin. It has no pages.
-  const isPage = foreignOrigin(upgrade, undefined) !== undefined;
+  const isPage = foreignOrigin(upgrade, () => []) !== undefined;
   return { ...headers, ...(token && { authorization: token }), ...(isPage && { origin }) };
 }
 

@@ -164,7 +164,7 @@ export class GatewayMetrics {
     const readHandled = (report: Report): void => {
       for (const call of counts.methods) {
         for (const [code, count] of call.handled.entries()) {
-          if (count > 0) report(count, { ...labelsOf(call), grpc_code: CODE_NAMES[code]! });
+          if (count > 0) report(count, { grpc_code: CODE_NAMES[code]!, ...labelsOf(call) });
         }
       }
     };
@@ -183,6 +183,7 @@ export class GatewayMetrics {
   }
 }
 
+/** In alphabetical order, as in etcd: scripts search the text. */
 function labelsOf({ type, service, method }: MethodCounts): Readonly<Record<string, string>> {
-  return { grpc_type: type, grpc_service: service, grpc_method: method };
+  return { grpc_method: method, grpc_service: service, grpc_type: type };
 }

@@ -119,7 +119,11 @@ export class EtcdServer {
     this.server = member?.httpListeners.length ? new GrpcServer(common) : this.httpServer;
     const access = member ?? USUAL_ACCESS;
     // Values are a third longer in base64.
-    const jsonLimits = { requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD), maxTxnOps };
+    const jsonLimits = {
+      requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD),
+      maxTxnOps,
+      maxConcurrentStreams,
+    };
     const gateway = new JsonGateway(this.server, jsonLimits, counts, access.origins);
     const token = options.clusterToken ?? "quorate";
     const memberList = memberListOf(options, token);
