@@ -16,6 +16,7 @@ import { promisify } from "node:util";
 
 import { METHODS } from "@quorate/etcd/wire";
 import { COMMAND } from "@quorate/testkit/node-process";
+import { etcdProgram } from "@quorate/testkit/peers/installed";
 
 import { OTHER_CHECKOUT } from "../beside.ts";
 import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
@@ -36,7 +37,7 @@ const CALL = { timeoutMs: 120_000 };
 /** Commands that save a backup from the member with this etcd port. */
 const COMMANDS = {
   "etcdctl snapshot save": (port: number, file: string) => {
-    return ["etcdctl", `--endpoints=${HOST}:${port}`, "snapshot", "save", file];
+    return [etcdProgram("etcdctl"), `--endpoints=${HOST}:${port}`, "snapshot", "save", file];
   },
   "quorate backup": (port: number, file: string) => {
     return [process.execPath, COMMAND, "backup", file, `--endpoints=${HOST}:${port - 2}`];

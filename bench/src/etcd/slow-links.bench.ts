@@ -95,7 +95,7 @@ const ours = await withCluster({ proxied: true, flags: ["--election-ms", "1000"]
   cluster.network.throttle(SPEED);
   return measure({ leader: cluster.etcd(leader), follower: cluster.etcd(cluster.others(leader)[0]!) });
 });
-const theirs = await withServers(new RoutedEtcd({ members: 3, version: "3.5" }), async (etcd) => {
+const theirs = await withServers(new RoutedEtcd({ members: 3 }), async (etcd) => {
   await etcd.open();
   const leader = await etcd.leader();
   etcd.network.throttle(SPEED);

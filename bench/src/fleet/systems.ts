@@ -39,7 +39,7 @@ async function ourEtcd(): Promise<System> {
 
 async function originalEtcd(): Promise<System> {
   const flags = ["--log-level", "error"];
-  const cluster = await EtcdCluster.start({ members: 3, version: "3.5", flags });
+  const cluster = await EtcdCluster.start({ members: 3, flags });
   const members = numbered(cluster, cluster.names, (name) => {
     cluster.launch(name);
     return cluster.serving(name);

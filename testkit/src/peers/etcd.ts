@@ -1,17 +1,15 @@
-/** Members of a real etcd. */
+/** Members of a real etcd 3.5. */
 
 import assert from "node:assert/strict";
 
 import { argumentsOf, run } from "../programs.ts";
 import { Servers, withServers } from "../servers.ts";
 import { until } from "../wait.ts";
-import { peerFile } from "./installed.ts";
+import { etcdProgram } from "./installed.ts";
 
 export interface EtcdOptions {
   /** Default: one. They are named `n1`, `n2` and so on. */
   readonly members?: number;
-  /** Default: the `etcd` on the PATH, which is 3.4 on Debian 12. */
-  readonly version?: "3.5";
   /** Further flags of every member. */
   readonly flags?: readonly string[];
   /** A file with the data with which the members begin. */
@@ -71,7 +69,7 @@ export class EtcdCluster extends Servers<string> {
       "--listen-peer-urls": `http://${this.host}:${peerPort}`,
     });
     const flags = [...this.memberFlags(name), ...urls, ...(this.options.flags ?? [])];
-    this.add(name, this.spawn(name, [this.program("etcd"), ...flags]));
+    this.add(name, this.spawn(name, [etcdProgram("etcd"), ...flags]));
   }
 
   async serving(name: string): Promise<void> {
@@ -94,7 +92,7 @@ export class EtcdCluster extends Servers<string> {
     const { snapshot } = this.options;
     if (snapshot === undefined) return;
     const args = ["snapshot", "restore", snapshot, ...this.memberFlags(name)];
-    const { status, stderr } = await run(this.program("etcdctl"), args);
+    const { status, stderr } = await run(etcdProgram("etcdctl"), args);
     assert.equal(status, 0, stderr);
   }
 
@@ -114,10 +112,6 @@ export class EtcdCluster extends Servers<string> {
 
   private peerUrl(name: string): string {
     return `http://${this.host}:${this.port(name) + 1}`;
-  }
-
-  private program(name: string): string {
-    return this.options.version === undefined ? name : peerFile("etcd", `usr/bin/${name}`);
   }
 }
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 
 import { Program, type Ran, run } from "../programs.ts";
+import { etcdProgram } from "./installed.ts";
 
 export class Etcdctl {
   private readonly endpoints: string;
@@ -21,7 +22,7 @@ export class Etcdctl {
 
   /** Runs a command, whatever its exit status. */
   try(args: readonly string[], stdin?: string): Promise<Ran> {
-    return run("etcdctl", this.arguments(args), stdin);
+    return run(etcdProgram("etcdctl"), this.arguments(args), stdin);
   }
 
   /** Runs a command that must succeed and returns what it printed. */
@@ -38,7 +39,7 @@ export class Etcdctl {
 
   /** Starts a command that keeps running. */
   talk(...args: readonly string[]): Program {
-    return new Program("etcdctl", this.arguments(args));
+    return new Program(etcdProgram("etcdctl"), this.arguments(args));
   }
 
   private arguments(args: readonly string[]): readonly string[] {

@@ -23,3 +23,8 @@ export function peerFile(peer: string, file: string): string {
   if (!hasPeer(peer)) throw new Error(`${peer} is not installed: run "npm run peers -- ${peer}"`);
   return path.join(PEERS, peer, file);
 }
+
+/** The path of a program of etcd 3.5. @throws Error if it is not installed. */
+export function etcdProgram(name: "etcd" | "etcdctl" | "etcdutl"): string {
+  return peerFile("etcd", `usr/bin/${name}`);
+}

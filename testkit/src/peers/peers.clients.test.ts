@@ -9,7 +9,7 @@ import { EtcdCluster } from "./etcd.ts";
 import { EthereumPeer } from "./ethereum.ts";
 
 test("etcd 3.5 starts", async () => {
-  await withServers(await EtcdCluster.start({ version: "3.5" }), async (etcd) => {
+  await withServers(await EtcdCluster.start(), async (etcd) => {
     const response = await fetch(`http://${etcd.endpoint(await etcd.leader())}/version`);
     assert.match(await response.text(), /"etcdserver":"3\.5\./);
   });

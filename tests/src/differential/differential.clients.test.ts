@@ -35,7 +35,7 @@ async function compare<Request>(
 }
 
 test(`${SEEDS} random cases have the answers of etcd 3.5`, async (t) => {
-  const original = await EtcdCluster.start({ version: "3.5" });
+  const original = await EtcdCluster.start();
   atEnd(t, () => original.stop());
   await withCluster({ names: ["n1"] }, (ours) =>
     compare("etcd", etcd, ours.etcd("n1"), original.endpoint()),

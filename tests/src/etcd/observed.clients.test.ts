@@ -136,10 +136,8 @@ test("a full store takes deletions and no transaction that could write, until it
       return (await fetch(`http://${cluster.etcd("n1")}/health`)).status;
     };
     assert.equal(await health(), 503);
-    // From 3.5 on, etcdctl reads the alarms, too.
-    const { status, stderr } = await etcdctl.try(["endpoint", "health"]);
-    if ((await etcdctl.do(["version"])).includes("version: 3.4.")) assert.equal(status, 0);
-    else assert.match(stderr, /Active Alarm\(s\): NOSPACE/);
+    const { stderr } = await etcdctl.try(["endpoint", "health"]);
+    assert.match(stderr, /Active Alarm\(s\): NOSPACE/);
     const transaction = "\n\nput small 1\n\ndel large\n\n";
     assert.match((await etcdctl.try(["txn"], transaction)).stderr, /database space exceeded/);
     assert.equal(await etcdctl.do(["del", "large"]), "1\n");
