@@ -4,6 +4,37 @@ etcd:
   - case: version
     original: its own; since 3.6 a storage version
     quorate: "3.5.24; no storage version, no `downgrade`"
+  - case: version in metrics, body of `/health`
+    original: "3.4 has no `reason`"
+    quorate: those of 3.5
+    e2e:
+      tests:
+        [TestCtlV3Alarm, TestV3MetricsSecure, TestV3MetricsInsecure, TestV3CurlCipherSuitesValid]
+      output: 'expected "(etcd_server_version|\{\\"health)'
+  - case: v2 API
+    original: "with `--enable-v2`, until 3.5"
+    quorate: refuses the flag, which the sample configuration of 3.4 has
+    e2e:
+      tests: [TestEtcdExampleConfig, TestCtlV3Migrate]
+      output: enable-v2 is not supported|response is invalid json
+  - case: "`etcd gateway`, `etcd grpc-proxy`"
+    original: separate servers in the same binary
+    quorate: refused; keep etcd's binary for them
+    e2e:
+      tests: [TestGateway, TestGrpcproxyAndCommonName]
+      output: is not part of Quorate
+  - case: files of a member
+    original: a bbolt database, which tools may open
+    quorate: its own format
+    e2e:
+      tests: [TestEtcdCorruptHash]
+      output: "member/snap/db: no such file"
+  - case: log of a peer with a common name that is not allowed
+    original: "`remote error: tls: bad certificate`"
+    quorate: "`client certificate authentication failed`"
+    e2e:
+      tests: [TestEtcdPeerCNAuth]
+      output: peer-cert-allowed-cn does not allow
   - case: RangeStream, `get --stream`
     original: since 3.7
     quorate: "`UNIMPLEMENTED`"
@@ -82,6 +113,9 @@ etcd:
   - case: JSON requests of web pages
     original: follow `--cors`
     quorate: rejected
+  - case: token of a WebSocket
+    original: "[is not accepted](../../findings/etcd-websocket-ignores-token.sh) by 3.4 and 3.5.16"
+    quorate: in `Authorization`, or as the subprotocols `Bearer, TOKEN`
   - case: malformed rest of a JSON stream
     original: ignored
     quorate: fails the call

@@ -10,7 +10,7 @@ for (const [service, entries] of Object.entries(DIFFERENCES)) {
   const file = new URL(`../docs/guides/${service}.md`, import.meta.url);
   const page = readFileSync(file, "utf8");
   const columns = Object.keys(TITLES).filter((column) => entries.some((entry) => column in entry));
-  const row = (entry) => `| ${columns.map((column) => entry[column] ?? "-").join(" | ")} |\n`;
+  const row = (entry) => `| ${columns.map((column) => cell(entry, column)).join(" | ")} |\n`;
   const table = `\n\n${[TITLES, {}, ...entries].map(row).join("")}\n`;
   if (unpadded(TABLE.exec(page)[0]) === unpadded(table)) continue;
   if (process.argv.includes("--check"))
@@ -19,6 +19,12 @@ for (const [service, entries] of Object.entries(DIFFERENCES)) {
     file,
     page.replace(TABLE, () => table),
   );
+}
+
+function cell(entry, column) {
+  const text = entry[column] ?? "-";
+  if (column !== "case" || entry.e2e === undefined) return text;
+  return `${text} (${entry.e2e.tests.map((name) => `\`${name}\``).join(", ")})`;
 }
 
 /** The formatter aligns columns. */

@@ -17,6 +17,7 @@ declare -A recipes=(
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(cat tests/data/earlier-commit)"
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
+  [etcd-tests]="etcd_tests_from_source bookworm" # Only on request.
   [grpcurl]="from_conda grpcurl"
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
@@ -32,7 +33,7 @@ declare -A recipes=(
 
 debian_packages=(
   chromium-headless-shell openssl procps serf
-  etcd-client etcd-server patroni python3-etcd python3-etcd3 python3-etcd3gw
+  patroni python3-etcd python3-etcd3 python3-etcd3gw
   mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server postgresql
   default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper
   python3-eventlet python3-gevent python3-kazoo python3-mock python3-objgraph python3-pytest
@@ -66,19 +67,44 @@ from_conda() {
   micromamba create --yes --quiet --prefix "$PWD/env" --channel conda-forge "$@"
 }
 
-# Unpacks packages of another release of Debian, from the system's mirror. The system's lists stay as they are.
-from_debian_suite() {
+# Makes "${apt[@]}" an apt-get for a release of Debian, from the system's mirror, as on a machine without packages.
+# The system's lists stay as they are.
+use_debian_suite() {
   local mirror keys=/usr/share/keyrings/debian-archive-keyring.gpg
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
   [ -n "$mirror" ] || fail 'apt has no mirror of Debian: run "apt-get update"'
   mkdir -p apt/lists/partial apt/sources
-  echo "deb [signed-by=$keys] $mirror $1 main" >apt/sources/debian.list
-  local apt=(apt-get -qq -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$PWD/apt/sources"
-    -o "Dir::State::Lists=$PWD/apt/lists" -o "Dir::Cache=$PWD/apt" -o APT::Sandbox::User=root)
+  for type in "${@:2}"; do echo "$type [signed-by=$keys] $mirror $1 main"; done >apt/sources/debian.list
+  apt=(apt-get -qq -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$PWD/apt/sources"
+    -o "Dir::State::Lists=$PWD/apt/lists" -o Dir::State::Status=/dev/null -o "Dir::Cache=$PWD/apt" -o APT::Sandbox::User=root)
   "${apt[@]}" update
-  "${apt[@]}" download "${@:2}"
+}
+
+unpack_debian_packages() {
+  "${apt[@]}" download "$@"
   for file in *.deb; do dpkg-deb -x "$file" .; done
-  rm -r apt ./*.deb
+  rm ./*.deb
+}
+
+from_debian_suite() {
+  use_debian_suite "$1" deb
+  unpack_debian_packages "${@:2}"
+  rm -r apt
+}
+
+# The end-to-end tests of etcd as a program, their certificates, and the etcd and etcdctl of the same release.
+etcd_tests_from_source() {
+  use_debian_suite "$1" deb deb-src
+  local go
+  mapfile -t go < <("${apt[@]}" install --simulate --no-install-recommends golang-go golang-etcd-server-dev |
+    awk '$1 == "Inst" && $2 ~ /^golang-/ { print $2 }')
+  unpack_debian_packages "${go[@]}" etcd-server etcd-client
+  "${apt[@]}" source --download-only etcd
+  tar -xf etcd_*.orig.tar.* --strip-components=1 --wildcards '*/tests/e2e' '*/integration/fixtures' '*/etcd.conf.yml.sample'
+  GOPATH=$PWD/usr/share/gocode GOCACHE=$PWD/apt/go GO111MODULE=off CGO_ENABLED=0 usr/lib/go-*/bin/go test -c -vet=off -o e2e ./tests/e2e
+  mkdir bin
+  mv usr/bin/etcd usr/bin/etcdctl bin
+  rm -r apt etc lib usr etcd_*
 }
 
 # Apache Spark contains the server of ZooKeeper 3.9, which Debian 12 and conda-forge do not have as a package.
@@ -116,7 +142,7 @@ install_peer() (
 
 if [ $# = 0 ]; then
   # Side by side: what comes from Debian's mirror, and all others.
-  unset 'recipes[etcd]'
+  unset 'recipes[etcd]' 'recipes[etcd-tests]'
   status=0
   tools/peers.sh debian etcd &
   tools/peers.sh "${!recipes[@]}" || status=$?

@@ -11,6 +11,8 @@ interface Difference {
   readonly source?: string;
   /** A regular expression for the mismatches that the differential test reports. */
   readonly matches?: string;
+  /** The end-to-end tests of etcd that fail because of it, and a regular expression for their output. */
+  readonly e2e?: { readonly tests: readonly string[]; readonly output: string };
 }
 
 /** By service. */
