@@ -45,7 +45,7 @@ export function quorateServer(checkout?: string): Server {
 }
 
 export function etcdServer(): Server {
-  const place = { version: "3.5", host: HOST, portBase: nextPortBase() } as const;
+  const place = { host: HOST, portBase: nextPortBase() };
   // With the default of 100,000, the entries in memory alone would take a gigabyte.
   const flags = ["--snapshot-count", "10000", "--quota-backend-bytes", QUOTA, "--log-level", "error"];
   const first = new EtcdCluster({ ...place, flags });
