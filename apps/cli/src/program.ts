@@ -261,6 +261,14 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .requiredOption("--member <name>", "the member with the state that is discarded")
     .addHelpText("after", examples("quorate consensus refresh etcd --member n2"))
     .action(async (group, flags) => onEnd(await (await load()).refresh(group, flags, terminal)));
+  overHttp(
+    consensus
+      .command("defrag <group>")
+      .description("return the disk space of a group's deleted values, while it serves"),
+  )
+    .option("--member <name>", "only on this member (default: on each in turn)")
+    .addHelpText("after", examples("quorate consensus defrag documents"))
+    .action(async (group, flags) => onEnd(await (await load()).defrag(group, flags, terminal)));
 }
 
 function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {

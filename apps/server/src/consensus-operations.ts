@@ -1,13 +1,18 @@
-/** `/consensus/move` switches a group to another consensus protocol; `/consensus/refresh` replaces its state on this node. */
+/**
+ * `/consensus/move` switches a group to another consensus protocol. On this node, `/consensus/refresh` replaces its state, and
+ * `/consensus/defrag` shrinks the file of its values.
+ */
 
 import { isEngineName } from "@quorate/consensus";
 import { HostError, type Node } from "@quorate/host";
 import { done, type Operation, operation, refused } from "@quorate/service";
+import { StorageError } from "@quorate/storage";
 import * as v from "valibot";
 
 import { serviceOfGroup } from "./catalogue.ts";
 
 const MOVE_MS = 10_000;
+const DEFRAG_MS = 3_600_000;
 
 export function consensusOperations(node: Pick<Node, "groups">): readonly Operation[] {
   const unknown = (name: string) => {
@@ -42,6 +47,21 @@ export function consensusOperations(node: Pick<Node, "groups">): readonly Operat
         } catch (error) {
           if (!(error instanceof HostError) || error.data.code !== "configuration") throw error;
           return refused(409, "noSource", error.message);
+        }
+        return done({ group: name });
+      },
+    ),
+    operation(
+      "/consensus/defrag",
+      v.strictObject({ group: v.string() }),
+      async ({ group: name }) => {
+        const group = node.groups.find((each) => each.name === name);
+        if (group === undefined) return unknown(name);
+        try {
+          await group.defragment(DEFRAG_MS);
+        } catch (error) {
+          if (!(error instanceof StorageError)) throw error;
+          return refused(409, "storage", error.message);
         }
         return done({ group: name });
       },

@@ -81,7 +81,8 @@ const own = await measure();
 const other: Readonly<Record<string, number>> | undefined =
   OTHER_CHECKOUT === undefined ? undefined : await measure(OTHER_CHECKOUT);
 const rows = Object.entries(own).map(([figure, value]): Row => {
-  const beside = other && { beside: other[figure]!.toFixed(1), ratio: (value / other[figure]!).toFixed(2) };
-  return { figure, quorate: value.toFixed(1), ...beside };
+  const [quorate, beside] = [value.toFixed(1), other?.[figure]];
+  if (beside === undefined) return { figure, quorate };
+  return { figure, quorate, beside: beside.toFixed(1), ratio: (value / beside).toFixed(2) };
 });
 report(`${COUNT} idle documents of 20 kB`, rows);

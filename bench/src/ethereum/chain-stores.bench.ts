@@ -70,7 +70,7 @@ async function measure(store: string, open: (directory: string) => Database): Pr
   const [cpu, written] = [process.cpuUsage(), writtenBytes()];
   let writingMs = 0;
   for (let stored = 0; stored < nodes.length; stored += WRITES) {
-    for (let i = 0; i < READS && stored > 0; i++) await database.get(keys[randomInt(stored)]!);
+    for (let i = 0; i < Math.min(READS, stored); i++) await database.get(keys[randomInt(stored)]!);
     const startMs = performance.now();
     await database.write(nodes.slice(stored, stored + WRITES));
     writingMs += performance.now() - startMs;

@@ -330,8 +330,8 @@ export class Group<Result> {
    * Returns the space of released values on this node to the file system, while the group serves. It needs space for a copy.
    * @throws HostError as {@link checkpoint}; StorageError if the copy fails, which changes nothing.
    */
-  defragment(): Promise<void> {
-    return defragment(this.machine, (timeoutMs) => this.checkpoint(timeoutMs));
+  defragment(timeoutMs: number = 600_000): Promise<void> {
+    return defragment(this.machine, (ms) => this.checkpoint(ms), timeoutMs);
   }
 
   /**

@@ -1,6 +1,7 @@
-/** `quorate consensus status | move | refresh`: the consensus protocol and the replicas of each group. */
+/** `quorate consensus status | move | refresh | defrag`: the consensus protocol and the replicas of each group. */
 
 import { pause } from "@quorate/calls";
+import { callOperation } from "@quorate/server/client";
 import { HTTP } from "@quorate/server/settings";
 import * as v from "valibot";
 
@@ -32,6 +33,8 @@ interface GroupState {
 }
 
 const POLL_MS = 200;
+/** A member copies all values of the group. */
+const DEFRAG_MS = 3_600_000;
 
 const movedSchema = v.object({
   group: v.string(),
@@ -95,16 +98,42 @@ export async function refresh(
 ): Promise<ExitStatus> {
   const { member, json = false } = flags;
   const target = endpointsOf(flags, HTTP);
-  const { nodes } = await survey(target);
-  const endpoint = nodes.find(({ name }) => name === member)?.endpoint;
-  if (endpoint === undefined) {
-    const reason = `there is no member ${member}, only ${nodes.map(({ name }) => name).join(", ")}`;
-    throw new CliError({ code: "usage", reason });
-  }
+  const endpoint = endpointOf(member, await survey(target));
   await operate({ ...target, endpoints: [endpoint] }, "/consensus/refresh", { group });
   const text = `${member} has discarded its state of ${group}, and fetches that of another member`;
   terminal.write(`${json ? JSON.stringify({ group, member }) : text}\n`);
   return EXIT.fine;
+}
+
+/**
+ * Returns the free space in the file of a group's values to the file system, on one member after the other.
+ * @throws CliError if a member does not answer, or has no space for the copy.
+ */
+export async function defrag(
+  group: string,
+  flags: ClusterFlags & { readonly member?: string },
+  terminal: Terminal,
+): Promise<ExitStatus> {
+  const target = endpointsOf(flags, HTTP);
+  const found = await survey(target);
+  const patiently: typeof callOperation = (endpoint, path, body, options) =>
+    callOperation(endpoint, path, body, { ...options, timeoutMs: DEFRAG_MS });
+  const members = flags.member === undefined ? found.nodes.map(({ name }) => name) : [flags.member];
+  for (const member of members) {
+    const endpoints = [endpointOf(member, found)];
+    await operate({ ...target, endpoints }, "/consensus/defrag", { group }, patiently);
+    const text = `${member} has returned the free space of ${group}`;
+    terminal.write(`${flags.json === true ? JSON.stringify({ group, member }) : text}\n`);
+  }
+  return EXIT.fine;
+}
+
+/** @throws CliError if there is no such member. */
+function endpointOf(member: string, { nodes }: Survey): string {
+  const endpoint = nodes.find(({ name }) => name === member)?.endpoint;
+  if (endpoint !== undefined) return endpoint;
+  const reason = `there is no member ${member}, only ${nodes.map(({ name }) => name).join(", ")}`;
+  throw new CliError({ code: "usage", reason });
 }
 
 async function membersBehind(

@@ -6,22 +6,22 @@ import type { StateMachine } from "@quorate/consensus";
 
 import { HostError } from "../errors.ts";
 
-const CHECKPOINT_MS = 10 * 60_000;
 const POLL_MS = 10;
 
 export async function defragment(
   machine: StateMachine<unknown>,
   checkpoint: (timeoutMs: number) => Promise<unknown>,
+  timeoutMs: number,
 ): Promise<void> {
   const { values } = machine;
   if (values?.file === undefined) return;
   const { generation } = values;
-  const deadlineMs = performance.now() + CHECKPOINT_MS;
-  await checkpoint(CHECKPOINT_MS);
+  const deadlineMs = performance.now() + timeoutMs;
+  await checkpoint(timeoutMs);
   // A state that replaces this one has a new file.
   while (values.checkpointed <= generation && machine.values === values) {
     if (performance.now() > deadlineMs) {
-      throw new HostError({ code: "timeout", afterMs: CHECKPOINT_MS });
+      throw new HostError({ code: "timeout", afterMs: timeoutMs });
     }
     await sleep(POLL_MS, undefined, { ref: false });
   }
