@@ -42,7 +42,7 @@ async function restore(file: string, dataDir: string, ...flags: readonly string[
 }
 
 async function hasData(member: Program, host: string, flags: readonly string[]): Promise<void> {
-  const etcdctl = new Etcdctl(`${host}:2379`).with(["--user=root:secret"]);
+  const etcdctl = new Etcdctl(`${host}:2379`).with(["--user=root:secret", "--dial-timeout=10s"]);
   assert.equal(
     await member.until("it reads", () => etcdctl.do(["get", "key", ...flags])),
     "key\nvalue\n",
