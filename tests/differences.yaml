@@ -5,8 +5,8 @@ etcd:
     original: its own; since 3.6 a storage version
     quorate: "3.5.24; no storage version, no `downgrade`"
   - case: version in metrics, body of `/health`
-    original: "3.4 has no `reason`"
-    quorate: those of 3.5
+    original: its version; 3.4 has no `reason`
+    quorate: as 3.5
     e2e:
       tests:
         [TestCtlV3Alarm, TestV3MetricsSecure, TestV3MetricsInsecure, TestV3CurlCipherSuitesValid]
