@@ -205,9 +205,17 @@ zookeeper:
     source: "3.9.6, measured"
     quorate: opens the new port; the port that it started with stays open until its restart
   - case: "`reconfig` leaves a single server"
-    original: "`Mode: leader`, with `standaloneEnabled=false`"
-    source: "3.9.6, measured"
-    quorate: "`Mode: standalone`; servers can be added again"
+    original: "rejected (-8), unless `standaloneEnabled=false`"
+    source: "3.9.5, `PrepRequestProcessor.java`"
+    quorate: "accepted; servers can be added again"
+  - case: "the lines `server.N` differ between servers"
+    original: each server counts quorums by its own file
+    source: "3.9.5, `QuorumPeerConfig.java`"
+    quorate: the list of a majority of the participants counts; other servers are observers
+  - case: a server returns with an empty disk
+    original: "votes at once, unless `db.autocreate=false`"
+    source: "3.9.5, the administrator's guide"
+    quorate: is an observer until it has caught up
   - case: an access control list has an address in an unusual form
     original: keeps its text; accepts leading zeros in IPv4
     source: "3.9.4, `IPAuthenticationProvider.java`"

@@ -44,6 +44,7 @@ const SUITES = {
         "partial-partitions.",
         "values/kills.",
         "zookeeper/groups.",
+        "zookeeper/rare-routines.",
       ],
     },
   },

@@ -40,7 +40,8 @@ const CALM_MS = 1000;
 export class Ensemble extends Servers<number> {
   /** The servers that found the ensemble. */
   readonly ids: readonly number[];
-  private readonly apache: EnsembleOptions["apache"];
+  /** The program of the next starts. */
+  apache: EnsembleOptions["apache"];
   private readonly hasAdmin: boolean;
   private network: Network<number> | undefined;
 
@@ -67,10 +68,14 @@ export class Ensemble extends Servers<number> {
 
   /** @param settings - Further lines of each zoo.cfg. */
   async start(...settings: readonly string[]): Promise<void> {
-    for (const id of this.ids) {
-      this.configure(id, this.ids.length === 1 ? [] : this.ids, settings);
-      this.launch(id);
-    }
+    const members = this.ids.length === 1 ? [] : this.ids;
+    for (const id of this.ids) this.configure(id, members, settings);
+    await this.launchAll();
+  }
+
+  /** Starts the servers with the files that they have, and waits until all serve. */
+  async launchAll(jvmFlags: readonly string[] = []): Promise<void> {
+    for (const id of this.ids) this.launch(id, jvmFlags);
     for (const id of this.ids) await this.started(id, () => this.isServing(id));
   }
 
@@ -104,16 +109,15 @@ export class Ensemble extends Servers<number> {
       `dataDir=${dataDir}`,
       `clientPort=${this.port(id)}`,
       `clientPortAddress=${this.host}`,
-      ...(this.hasAdmin
-        ? [`admin.serverAddress=${this.host}`, `admin.serverPort=${this.adminPort(id)}`]
-        : ["admin.enableServer=false"]),
+      `admin.serverAddress=${this.host}`,
+      this.hasAdmin ? `admin.serverPort=${this.adminPort(id)}` : "admin.enableServer=false",
       ...(this.apache === undefined
         ? [`quorate.engine=${process.env["QUORATE_TEST_ENGINE"] ?? "zab"}`]
         : ["initLimit=10", "syncLimit=5"]),
       ...settings,
       ...members.map((member) => `server.${member}=${addressOf(member)}`),
     ];
-    writeFileSync(path.join(this.directory, `${id}.cfg`), `${lines.join("\n")}\n`);
+    writeFileSync(this.file(id), `${lines.join("\n")}\n`);
   }
 
   /** The address of a server for the others, as in zoo.cfg. */
@@ -121,9 +125,15 @@ export class Ensemble extends Servers<number> {
     return `${this.host}:${peerPort(id)}:${electionPort(id)}`;
   }
 
-  launch(id: number): void {
-    const file = path.join(this.directory, `${id}.cfg`);
-    this.add(id, this.spawn(id, [...commandOf(this.apache), file]));
+  /** The path of a server's zoo.cfg. */
+  file(id: number): string {
+    return path.join(this.directory, `${id}.cfg`);
+  }
+
+  /** @param jvmFlags - As `zkServer.sh` has them in `SERVER_JVMFLAGS`. */
+  launch(id: number, jvmFlags: readonly string[] = []): void {
+    const command = [...commandOf(this.apache, jvmFlags), this.file(id)];
+    this.add(id, this.spawn(id, command, { SERVER_JVMFLAGS: jvmFlags.join(" ") }));
   }
 
   /** Kills a server if it runs, starts it again, and waits until it has a leader. */
@@ -200,11 +210,14 @@ export class Ensemble extends Servers<number> {
 }
 
 /** What starts a server, before the path of its zoo.cfg. */
-function commandOf(apache: EnsembleOptions["apache"]): readonly string[] {
+function commandOf(
+  apache: EnsembleOptions["apache"],
+  jvmFlags: readonly string[],
+): readonly string[] {
   if (apache === undefined) return [process.execPath, COMMAND, "zookeeper"];
   const jars =
     apache === "3.8" ? [`${DEBIAN_JARS}/*`] : [peerFile("zookeeper", "jars/*"), ...ADMIN_JARS];
-  return ["java", "-cp", jars.join(":"), APACHE_MAIN];
+  return ["java", ...jvmFlags, "-cp", jars.join(":"), APACHE_MAIN];
 }
 
 function peerPort(id: number): number {

@@ -317,6 +317,7 @@ export class RunningNode {
     return new Node({
       name,
       members: new Map(cluster.map((member) => [member.name, member])),
+      addressOf: settings.addressOf,
       founders: founders.map((founder) => founder.name),
       listen: {
         listeners: listeners?.peer ?? [{ host, port: portOf(PEER) }],

@@ -17,6 +17,8 @@ export interface NodeOptions {
    * Port 0 stands for the port that the member announces (`Node.announce`).
    */
   readonly members: ReadonlyMap<NodeId, Address>;
+  /** Takes precedence over the log. Called before each attempt to connect. */
+  readonly addressOf?: ((member: NodeId) => Address | undefined) | undefined;
   /**
    * The founders of the cluster: the same on every node, and never changed. Default: all of
    * `members`. Any other node joins: it waits until `Group.reconfigure` on a member adds it.

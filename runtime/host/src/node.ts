@@ -106,12 +106,11 @@ export class Node {
     }
     this.options = options;
     this.name = options.name;
-    const groups = (): Node["groups"] => this.groups;
-    const { members: configured } = options;
     this.addresses = new PeerAddresses({
       self: this.name,
-      groups,
-      configured,
+      groups: () => this.groups,
+      configured: options.members,
+      addressOf: options.addressOf,
       ports: this.announced.ports,
     });
     this.health = new HealthWatch(options.slowMs ?? SLOW_MS, () => performance.now());

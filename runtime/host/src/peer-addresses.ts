@@ -30,6 +30,8 @@ export interface PeerAddressesOptions {
   /** Addresses for members without one in the log. Port 0 stands for the announced one. */
   readonly configured: ReadonlyMap<NodeId, Address>;
   readonly ports: ReadonlyMap<NodeId, Ports>;
+  /** As in `NodeOptions`. */
+  readonly addressOf?: ((member: NodeId) => Address | undefined) | undefined;
 }
 
 export class PeerAddresses implements Receiver {
@@ -80,11 +82,11 @@ export class PeerAddresses implements Receiver {
 
   /** The members in this node's log, or in its configuration if it joins. */
   private get own(): ReadonlyMap<NodeId, Address> {
-    const { groups, configured, ports } = this.options;
+    const { groups, configured, ports, addressOf } = this.options;
     const addresses = new Map(addressesOf(groups(), configured));
     for (const [member, { host, port }] of addresses) {
-      if (port > 0) continue;
-      addresses.set(member, { host, port: ports.get(member)?.["peer"] ?? 0 });
+      const announced = port > 0 ? port : (ports.get(member)?.["peer"] ?? 0);
+      addresses.set(member, addressOf?.(member) ?? { host, port: announced });
     }
     return addresses;
   }

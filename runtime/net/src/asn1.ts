@@ -32,3 +32,8 @@ export function at(element: AsnType, ...indexes: readonly number[]): AsnType {
 export function contentOf({ valueBeforeDecodeView, idBlock, lenBlock }: AsnType): Buffer {
   return Buffer.from(valueBeforeDecodeView.subarray(idBlock.blockLength + lenBlock.blockLength));
 }
+
+/** The object identifier at the start of a sequence, as its value in DER. */
+export function oidOf(sequence: AsnType): string {
+  return contentOf(at(sequence, 0)).toString("hex");
+}

@@ -107,6 +107,7 @@ export const zooCfg: AccessTable = (t, file) => {
   const config = `dataDir=${temporaryDirectory(t)}
 clientPortAddress=127.0.0.1
 clientPort=0
+admin.serverAddress=127.0.0.1
 admin.serverPort=0
 metricsProvider.className=PrometheusMetricsProvider
 metricsProvider.httpHost=127.0.0.1
@@ -115,7 +116,9 @@ DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
   // The node does not report these ports.
   const { mock } = t.mock.method(HttpPort.prototype, "listen");
   return {
-    settings: { zooConfig: readZooConfig(file(config)) },
+    settings: {
+      fromFile: { zooConfig: readZooConfig(file(config)), lines: new Map(), onServers: () => {} },
+    },
     open: async ({ http, zookeeper = "" }) => {
       await protect(t, zookeeper);
       const bound = await Promise.all(mock.calls.map(({ result }) => result!));

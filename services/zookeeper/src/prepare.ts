@@ -1,6 +1,6 @@
 /** The ZooKeeper service on a node: the replicated tree and its client port. */
 
-import { type Address, isLoopback } from "@quorate/net";
+import { type Address, isLoopback, type PortTls } from "@quorate/net";
 import { heapBudget, type PreparedService, type ServiceHost } from "@quorate/service";
 
 import { ConfiguredPorts } from "./compat/configured-ports.ts";
@@ -9,6 +9,7 @@ import type { ZooConfig } from "./compat/zoo-config.ts";
 import { type ConfiguredServer, serversIn } from "./ensemble/configured-servers.ts";
 import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
+import { Routines, type RoutinesOptions } from "./ensemble/routines.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
 import { heldLocks } from "./gateway/held-locks.ts";
 import {
@@ -22,18 +23,22 @@ import type { ZooKeeperSettings } from "./settings.ts";
 import { ZooKeeperStore } from "./state/store.ts";
 
 /** What `quorate zookeeper` adds to the settings. */
-export interface FromZooConfig {
+export interface FromZooConfig extends Pick<RoutinesOptions, "lines" | "onFatal"> {
   /** For its ports, servers and key stores. */
   readonly zooConfig: ZooConfig;
+  /** For its ports for clients. It may be renewed. */
+  readonly clientTls: PortTls | undefined;
   /** Receives the servers in `/zookeeper/config` after each change. */
   readonly onServers: (servers: readonly ConfiguredServer[]) => void;
 }
 
 export function prepare(
   host: ServiceHost,
-  settings: ZooKeeperSettings & Partial<FromZooConfig>,
+  settings: ZooKeeperSettings & { readonly fromFile?: FromZooConfig },
 ): PreparedService {
-  const { zooConfig } = settings;
+  const { fromFile, zookeeperReconfig: allowsReconfig } = settings;
+  const zooConfig = fromFile?.zooConfig;
+  const groupLines = zooConfig?.groups?.lines ?? [];
   const store = new ZooKeeperStore();
   const log = { ...LOG_SETTINGS, ...host.group.log, hierarchy: zooConfig?.groups?.hierarchy };
   const group = host.node.replicate({
@@ -44,28 +49,33 @@ export function prepare(
     memoryQuotaBytes: TREE_MEMORY_BYTES,
   });
   const ensemble = new Ensemble(host, group, store, {
-    allowsReconfig: settings.zookeeperReconfig,
+    allowsReconfig,
     servers: zooConfig?.servers,
-    groupLines: zooConfig?.groups?.lines ?? [],
+    groupLines,
     onChange: (configuration) => {
       ports?.follow(configuration);
-      settings.onServers?.(serversIn(configuration));
+      fromFile?.onServers(serversIn(configuration));
     },
   });
+  const routines = fromFile?.lines.size
+    ? new Routines(host, group, store, { ...fromFile, groupLines, allowsReconfig })
+    : undefined;
   const own = settingsOn(host, settings, ensemble);
   const server = new ZooKeeperServer(group, store, zooConfig ? withZooConfig(own, zooConfig) : own);
   const ports: ConfiguredPorts | undefined =
-    zooConfig && new ConfiguredPorts(zooConfig, host, server);
+    fromFile && new ConfiguredPorts(fromFile.zooConfig, host, server, fromFile.clientTls);
   server.observe(host.node.metrics.registry);
   const leaveHeap = heapBudget.add(() => store.memoryBytes);
   return {
     listen: async () => {
       const bound = await (ports?.listen() ?? listen(host, server));
       ensemble.start();
+      routines?.start();
       return bound;
     },
     close: async (graceMs) => {
       leaveHeap();
+      routines?.close();
       ensemble.close();
       await ports?.close();
       await server.close(graceMs);
@@ -79,7 +89,9 @@ export function prepare(
       return { nodes: tree.size, bytes: tree.bytes, sessions: sessions.size, clients };
     },
     // A `zoo.cfg` decides whether there is an AdminServer, and where.
-    routes: zooConfig ? new Map() : adminRoutes(server, "/commands", host.denialOf),
+    routes: zooConfig
+      ? (routines?.routes ?? new Map())
+      : adminRoutes(server, "/commands", host.denialOf),
   };
 }
 

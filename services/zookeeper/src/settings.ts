@@ -27,7 +27,23 @@ export interface ZooKeeperSettings {
   readonly zookeeperJaasFile: string;
   readonly zookeeperRequiredSchemes: readonly string[];
   readonly zookeeperSkipAcl: boolean;
+  readonly zookeeperDigest: (typeof DIGESTS)[number] | "off";
+  readonly zookeeperEnsembleNames: readonly string[];
 }
+
+/** The hash functions that Java has without further providers. */
+export const DIGESTS = [
+  "sha1",
+  "sha224",
+  "sha256",
+  "sha384",
+  "sha512",
+  "sha3-224",
+  "sha3-256",
+  "sha3-384",
+  "sha3-512",
+  "md5",
+] as const;
 
 /** A packet becomes a command of the log, which has at most 16 MiB, with up to 64 KiB about its client. */
 export const MAX_PACKET_BYTES: number = (16 << 20) - (64 << 10);
@@ -97,6 +113,18 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     isCompared: true,
   },
   zookeeperSkipAcl: { ...toggle("give every ZooKeeper client all permissions"), isCompared: true },
+  zookeeperDigest: {
+    argument: "<hash>",
+    description: "hash of the passwords of ZooKeeper's scheme digest; off rejects such logins",
+    fallback: "sha1",
+    isCompared: true,
+    ...oneOf([...DIGESTS, "off"]),
+  },
+  zookeeperEnsembleNames: list(
+    "reject ZooKeeper clients that expect an ensemble with another name",
+    "names, separated by commas",
+    /./,
+  ),
 };
 
 function time(description: string, fallback: number, least: number = 0): Setting<number> {

@@ -67,7 +67,7 @@ async function connects(port: number, options: tls.ConnectionOptions): Promise<b
 }
 
 test("the port for clients does not trust the authority in its key store", async (t) => {
-  const port = await listen(t, (await configure(t)).secure!.tls);
+  const port = await listen(t, (await configure(t)).clientTls!);
   assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
 });
 
@@ -82,20 +82,22 @@ test("a server that connects does not trust the authority in its key store", asy
   assert.equal(await connects(await listen(t, stranger), quorum), false);
 });
 
-test("the chain is read with each length of AES keys, and without encryption", async (t) => {
-  for (const cipher of ["AES-128-CBC", "AES-192-CBC", "AES-256-CBC", "NONE"]) {
-    const { cert } = (await configure(t, ["-certpbe", cipher, "-keypbe", cipher])).secure!.tls;
+test("the chain is read with each cipher, and without encryption", async (t) => {
+  for (const cipher of ["AES-128-CBC", "AES-192-CBC", "AES-256-CBC", "PBE-SHA1-3DES", "NONE"]) {
+    const { cert } = (await configure(t, ["-certpbe", cipher, "-keypbe", cipher])).clientTls!;
     assert.ok(typeof cert === "string" && cert !== own.pem && cert.endsWith(own.pem), cipher);
   }
 });
 
-test("a wrong password and an old cipher are rejected with the remedy", async (t) => {
-  await assert.rejects(configure(t, [], "wrong"), {
-    name: "ZooConfigError",
-    message: /the right ssl\.quorum\.keyStore\.password/,
-  });
-  await assert.rejects(configure(t, ["-certpbe", "PBE-SHA1-3DES"]), {
-    name: "ZooConfigError",
-    message: /openssl pkcs12 -legacy -in/,
-  });
+test("the chain is read from a store of OpenSSL 1, which has RC2", async (t) => {
+  assert.ok(String((await configure(t, ["-legacy"])).clientTls!.cert).endsWith(own.pem));
+});
+
+test("a wrong password is rejected with the remedy", async (t) => {
+  for (const flags of [[], ["-legacy"]]) {
+    await assert.rejects(configure(t, flags, "wrong"), {
+      name: "ZooConfigError",
+      message: /the right ssl\.quorum\.keyStore\.password/,
+    });
+  }
 });

@@ -63,6 +63,7 @@ test("an ensemble from zoo.cfg has a status and metrics, and continues from its 
     404,
     "the AdminServer is disabled",
   );
+  await assert.rejects(quorate("members", "remove", "3", endpoints), /edit its lines server\.N/);
   const backup = path.join(directory, "backup");
   await quorate("backup", backup, endpoints);
 
@@ -84,7 +85,7 @@ test("an ensemble from zoo.cfg has a status and metrics, and continues from its 
   assert.equal(await ask(t, host, ensemble.port(3), read("exists", "/kept")), 0);
 });
 
-test("quorate members replaces a lost disk, without reconfigEnabled and with a login between servers", async (t) => {
+test("quorate members changes an ensemble with reconfigEnabled and a login between servers", async (t) => {
   const ensemble = prepare(t);
   const { host, directory } = ensemble;
   const jaas = path.join(directory, "jaas");
@@ -95,21 +96,14 @@ test("quorate members replaces a lost disk, without reconfigEnabled and with a l
   await ensemble.start(
     "quorum.auth.enableSasl=true",
     `java.security.auth.login.config=${jaas}`,
-    "quorate.localHttpPort=0",
+    "reconfigEnabled=true",
   );
-  const local = await until(
-    "the local port",
-    () => /local-http ([\d.:]+)/.exec(ensemble.log(1))?.[1],
-  );
-  const endpoints = `--endpoints=${local}`;
+  const endpoints = `--data-dir=${path.join(directory, "1", "quorate")}`;
   assert.equal(await ask(t, host, ensemble.port(1), create("/kept")), 0);
   await ensemble.kill(3);
   rmSync(path.join(directory, "3", "quorate"), { recursive: true });
   await until("the removal", () => quorate("members", "remove", "3", endpoints));
   assert.doesNotMatch(await ensemble.word(1, "conf"), /server\.3/);
-  await until("a warning", () =>
-    ensemble.log(1).includes("lists the servers 1, 2, 3, but the members are 1, 2"),
-  );
   await assert.rejects(
     quorate("members", "add", "n3", `--address=${host}:2883`, endpoints),
     /use a name like 1/,

@@ -1,6 +1,7 @@
 /** A ZooKeeper ensemble with `sslQuorum=true`, and certificates for the hosts of its servers. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import path from "node:path";
 import { text } from "node:stream/consumers";
@@ -29,6 +30,7 @@ function launch(ensemble: Ensemble, id: number, { key, cert }: Identity, ...more
     [...new Set([...FOUNDERS, id])],
     [
       "sslQuorum=true",
+      "fips-mode=false",
       `ssl.quorum.keyStore.location=${keyStore}`,
       `ssl.quorum.trustStore.location=${trustStore}`,
       ...more,
@@ -114,4 +116,51 @@ test("a certificate for another host is rejected in both directions", async (t) 
   launch(ensemble, 2, valid);
   await writes(t, ensemble, 1);
   assert.doesNotMatch(await ensemble.word(3, "srvr").catch(() => ""), /Mode:/);
+});
+
+test("changed key stores take effect without a restart, at all ports", async (t) => {
+  const { ensemble, valid } = prepare(t);
+  const { host, directory } = ensemble;
+  const store = path.join(directory, "1.pem");
+  const forClients = [
+    "client.portUnification=true",
+    "ssl.clientAuth=none",
+    `ssl.keyStore.location=${store}`,
+  ];
+  const reloading = ["sslQuorumReloadCertFiles=true", "client.certReload=true"];
+  for (const id of [1, 2]) launch(ensemble, id, valid, ...forClients, ...reloading);
+  await writes(t, ensemble, 1);
+  const { key, cert } = authority.issue({ names: [host], commonName: "renewed" });
+  writeFileSync(store, key + cert);
+  for (const port of [2181, 2881, 3881]) {
+    await until(`port ${port} has the new certificate`, async () => {
+      const socket = tls.connect({ host, port, ca: authority.pem, ...valid });
+      await once(socket, "secureConnect");
+      const { subject } = socket.getPeerCertificate();
+      socket.destroy();
+      return subject.CN === "renewed";
+    });
+  }
+  await writes(t, ensemble, 2);
+});
+
+test("the AdminServer has the certificates of the quorum, and can have commands disabled", async (t) => {
+  const { ensemble, valid } = prepare(t);
+  const admin = [
+    "enableServer=true",
+    "forceHttps=true",
+    "needClientAuth=true",
+    "snapshot.enabled=false",
+  ];
+  launch(ensemble, 1, valid, ...admin.map((line) => `admin.${line}`));
+  const ask = (command: string, identity?: Identity): Promise<string> => {
+    const socket = tls.connect({ host: ensemble.host, port: 8080, ca: authority.pem, ...identity });
+    socket.write(
+      `GET /commands/${command} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`,
+    );
+    return text(socket).catch(() => "");
+  };
+  await until("the AdminServer answers", async () => (await ask("ruok", valid)).includes(" 200 "));
+  assert.equal(await ask("ruok"), "");
+  assert.match(await ask("snap", valid), /admin\.snapshot\.enabled is false/);
 });

@@ -1,5 +1,5 @@
 /**
- * `quorate zookeeper`: runs a server from a `zoo.cfg`, and imports and exports trees in ZooKeeper's
+ * `quorate zookeeper`: runs a server from a `zoo.cfg`, converts its data back, and imports and exports trees in ZooKeeper's
  * format.
  */
 
@@ -8,16 +8,17 @@ import path from "node:path";
 
 import { MalformedInput } from "@quorate/kernel";
 import {
+  convertBack,
+  jvmOptions,
   readDataDirectory,
   readZooConfig,
   writeSnapshotFile,
-  type ZooConfig,
   ZooConfigError,
 } from "@quorate/zookeeper";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { runServer } from "./run.ts";
+import { finalPlace, ZooKeeperProcess } from "./run.ts";
 
 export interface AdminFlags {
   readonly admin: string;
@@ -31,33 +32,37 @@ export async function serve(
   properties: readonly string[],
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const config = configOf(file, properties);
-  if (config.ignored.length > 0) {
-    terminal.warn(`${file}: these keys have no effect: ${config.ignored.join(", ")}`);
-  }
-  for (const warning of config.warnings) terminal.warn(`${file}: ${warning}`);
   const stop = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const)
     process.once(signal, () => stop.abort());
-  await runServer(config, terminal, stop.signal).catch(rethrow);
-  return EXIT.fine;
-}
-
-function rethrow(error: unknown): never {
-  throw error instanceof ZooConfigError
-    ? new CliError({ code: "usage", reason: error.message })
-    : error;
-}
-
-function configOf(file: string, properties: readonly string[]): ZooConfig {
-  const pairs = properties.map((property): [string, string] => {
-    const [key = "", ...value] = property.split("=");
-    return [key, value.join("=")];
+  return withUsageErrors(() => {
+    const options = [...jvmOptions(file, process.env), ...properties.map((each) => `-D${each}`)];
+    return new ZooKeeperProcess(() => readZooConfig(file, options), terminal, stop.signal).run();
   });
+}
+
+/** Leaves the data of a stopped server as ZooKeeper reads it. */
+export function convertDirectory(file: string, terminal: Terminal): Promise<ExitStatus> {
+  return withUsageErrors(async () => {
+    const config = readZooConfig(file, jvmOptions(file, process.env));
+    const place = finalPlace(config);
+    if (place === undefined)
+      throw new ZooConfigError(`${config.dataLogDir} has no data of Quorate`);
+    const snapshot = await convertBack(config, place.dataDir);
+    terminal.write(
+      `${snapshot}: start ZooKeeper; if the name of this file differs between the servers, first copy that of the last leader to the others, in place of theirs\n`,
+    );
+  });
+}
+
+async function withUsageErrors(work: () => Promise<void>): Promise<ExitStatus> {
   try {
-    return readZooConfig(file, new Map(pairs));
+    await work();
+    return EXIT.fine;
   } catch (error) {
-    return rethrow(error);
+    throw error instanceof ZooConfigError
+      ? new CliError({ code: "usage", reason: error.message })
+      : error;
   }
 }
 

@@ -20,14 +20,26 @@ export function addZooKeeper(
       `
 Examples:
   quorate zookeeper zoo.cfg
+  quorate zookeeper convert-back zoo.cfg
   quorate zookeeper import /var/lib/zookeeper --auth super:secret
   quorate zookeeper export /tmp/zk --auth super:secret`,
     );
   addDefault(zookeeper, "serve <config>")
     .description("run one server in the foreground; its number is in the file myid in dataDir")
-    .option("-D <property>", "JVM property, as KEY=VALUE; overrides zoo.cfg", gather, [])
+    .option(
+      "-D <property>",
+      "JVM property, as KEY=VALUE; also read from SERVER_JVMFLAGS and JVMFLAGS",
+      gather,
+      [],
+    )
     .action(async (config: string, { D }: { D: readonly string[] }) =>
       onEnd(await (await load()).serve(config, D, terminal)),
+    );
+  zookeeper
+    .command("convert-back <config>")
+    .description("turn the data of a stopped server into that of ZooKeeper")
+    .action(async (config: string) =>
+      onEnd(await (await load()).convertDirectory(config, terminal)),
     );
   overAdmin(
     zookeeper

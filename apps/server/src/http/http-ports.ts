@@ -8,7 +8,6 @@ import {
   type Address,
   HttpConnections,
   type Incoming,
-  type Listener,
   type PeerWarnings,
   type PortTls,
   RenewableTls,
@@ -51,13 +50,9 @@ export class HttpPorts {
   /** Opens the TCP ports. Resolves to their addresses by name. @throws ListenError */
   async listen(): Promise<Readonly<Record<string, Address>>> {
     const { settings, tls, operations } = this.options;
-    const { host, portOf, localHttpPort, listeners } = settings;
+    const { host, portOf, listeners } = settings;
     const port = this.create(operations, this.hostTls ?? tls);
     const bound: Record<string, Address> = {};
-    if (localHttpPort !== undefined) {
-      const local: Listener = { host: "127.0.0.1", port: localHttpPort, encryption: "none" };
-      bound["local-http"] = await port.listen(local);
-    }
     for (const listener of listeners?.http ?? [{ host, port: portOf(HTTP) }]) {
       const address = await port.listen(listener);
       bound[HTTP.name] ??= address;

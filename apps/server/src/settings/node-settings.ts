@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 
-import { givenName, type PeerTls } from "@quorate/host";
+import { givenName, type NodeOptions, type PeerTls, type SharedSetting } from "@quorate/host";
 import { formatAddress, isLoopback } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
@@ -45,8 +45,10 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly joinedCluster?: SavedCluster;
   /** The files with certificates, keys and revocation lists. A running node reads its settings again when one changes. */
   readonly certificateFiles: readonly string[];
-  /** A second HTTP port, on loopback and without TLS. */
-  readonly localHttpPort?: number | undefined;
+  /** What members compare besides the settings of their services. */
+  readonly compared?: readonly SharedSetting[];
+  /** As in `NodeOptions`. */
+  readonly addressOf?: NodeOptions["addressOf"];
   /** The removed members, for the status of a node that runs before it has been added. */
   readonly removed?: readonly string[] | undefined;
 }

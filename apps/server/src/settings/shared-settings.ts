@@ -16,8 +16,12 @@ export function sharedSettings({
   services,
   ofService,
   founders,
-}: Pick<CompleteSettings, "services" | "ofService" | "founders">): readonly SharedSetting[] {
-  const shared: SharedSetting[] = [];
+  compared = [],
+}: Pick<
+  CompleteSettings,
+  "services" | "ofService" | "founders" | "compared"
+>): readonly SharedSetting[] {
+  const shared = compared.map((setting) => ({ ...setting, value: shortened(setting.value) }));
   for (const service of servicesNamed(services)) {
     const values = ofService.get(service.name)!;
     const fixed = service.fixedSettings?.(values, founders.length) ?? {};

@@ -41,8 +41,8 @@ test("a change of the members is written to a dynamic file, from which the next 
   assert.equal(readFileSync(dynamic, "utf8"), LINES);
   assert.equal(readFileSync(`${file}.bak`, "utf8"), original);
   const kept = original.split("\n").slice(0, 3).join("\n");
-  assert.equal(readFileSync(file, "utf8"), `${kept}\ndynamicConfigFile=${dynamic}\n`);
-  const { servers, client, ignored } = readZooConfig(file);
+  assert.equal(readFileSync(file, "utf8"), `${kept}\n\ndynamicConfigFile=${dynamic}\n`);
+  const { servers, client, notes } = readZooConfig(file);
   assert.deepEqual(
     servers.map(({ id, host, isObserver }) => [id, host, isObserver]),
     [
@@ -50,9 +50,9 @@ test("a change of the members is written to a dynamic file, from which the next 
       [3, "::1", true],
     ],
   );
-  assert.deepEqual([client, ignored], [{ host: "b", port: 2182 }, []]);
+  assert.deepEqual([client, notes], [{ host: "b", port: 2182, encryption: "none" }, []]);
 
-  await writeDynamicConfig(file, 2, "server.2=b:2888:3888:participant\nversion=10000000b");
+  await writeDynamicConfig(file, 2, "server.2=b:2888:3888:participant;2182\nversion=10000000b");
   assert.equal(readZooConfig(file).servers.length, 1);
   assert.equal(readFileSync(`${file}.bak`, "utf8"), original);
 });

@@ -4,19 +4,20 @@
  * from its present members, and the original's server can continue with the same files.
  */
 
-import { copyFile, readFile } from "node:fs/promises";
+import { copyFile } from "node:fs/promises";
 import path from "node:path";
 
 import { replaceFile } from "@quorate/storage";
+import { escapeValue } from "properties-file/escape";
 
 import { hasWildcards, lineOf, serversIn } from "../ensemble/configured-servers.ts";
-import { logicalLines } from "./properties.ts";
+import { ENCODING, parseProperties } from "./properties.ts";
 
-const POINTER = "dynamicConfigFile=";
+const POINTER = "dynamicConfigFile";
 /** Keys that the dynamic file replaces. */
-const REPLACED = /^\s*(server\.|group|weight|peerType|dynamicConfigFile)/;
+const REPLACED = /^(server\.|group|weight|peerType|dynamicConfigFile)/;
 /** The address for clients moves there, too, if the server's line has one. */
-const CLIENT_PORT = /^\s*clientPort(Address)?[\s=:]/;
+const CLIENT_PORT = /^clientPort(Address)?$/;
 
 /**
  * Writes both files, unless the configuration lacks the server itself: if it is removed, it keeps the members that can
@@ -31,13 +32,17 @@ export async function writeDynamicConfig(file: string, id: number, config: strin
   const version = /^version=([0-9a-f]+)$/m.exec(config)?.[1];
   if (own === undefined || version === undefined || hasWildcards(servers)) return;
   const dynamic = `${path.resolve(file)}.dynamic.${version}`;
-  const text = await readFile(file, "utf8");
-  const pointer = `${POINTER}${dynamic.replaceAll("\\", "\\\\")}`;
-  if (logicalLines(text).includes(pointer)) return;
+  const properties = parseProperties(file);
+  const pointer = properties.getEffectiveProperty(POINTER);
+  if (pointer?.value === dynamic) return;
   replaceFile(dynamic, servers.map(lineOf).toSorted().join("\n"));
-  if (!text.includes(POINTER)) await copyFile(file, `${file}.bak`);
-  const kept = logicalLines(text).filter((line) => {
-    return !REPLACED.test(line) && !(own.client !== undefined && CLIENT_PORT.test(line));
+  if (pointer === undefined) await copyFile(file, `${file}.bak`);
+  const kept = properties.nodes.flatMap((node) => {
+    if (node.type !== "property") return node.rawLine;
+    const hasMoved = REPLACED.test(node.key) || (own.client && CLIENT_PORT.test(node.key));
+    return hasMoved ? [] : node.rawLines;
   });
-  replaceFile(file, `${kept.join("\n").trimEnd()}\n${pointer}\n`);
+  // The empty line ends a last value that would continue.
+  const text = `${kept.join("\n").trimEnd()}\n\n${POINTER}=${escapeValue(dynamic, true)}\n`;
+  replaceFile(file, Buffer.from(text, ENCODING));
 }

@@ -1,97 +1,94 @@
 /**
- * Reads the files that `ssl.keyStore.location` and `ssl.trustStore.location` name, or the same keys
- * below `ssl.quorum`. Their content decides the format, since Java writes PKCS #12 under any name. What
- * cannot be read here is rejected with the command that converts it.
+ * Reads the files that `ssl.keyStore.location` and `ssl.trustStore.location` name, or the same keys below `ssl.quorum`.
+ * Their content decides the format, since Java writes PKCS #12 under any name.
  */
 
-import { readFileSync } from "node:fs";
-import type { SecureContextOptions } from "node:tls";
+import { createSecureContext } from "node:tls";
 
 import { keyStoreToPem, trustStoreToPem } from "@quorate/net/pkcs12";
+import { reasonOf } from "@quorate/service/settings";
 
-import { ZooConfigError } from "./config-error.ts";
+import { readFile, ZooConfigError } from "./config-error.ts";
+import { JKS_MAGIC, readJks } from "./jks.ts";
 import type { Settings } from "./settings.ts";
+
+export type TlsPrefix = "ssl" | "ssl.quorum";
+
+/** In PEM, with the names of the options of node:tls. */
+interface Identity {
+  readonly key: string;
+  readonly cert: string;
+  readonly passphrase?: string;
+}
 
 type Format = "pem" | "pkcs12" | "jks";
 
-/** The first bytes of Java's own format. */
-const JKS_MAGIC = 0xfeedfeed;
+/** The first byte of PKCS #12. */
+const SEQUENCE = 0x30;
 
-/** The contents of both stores; each is undefined without a file. */
-export interface Stores {
-  /** The server's key and certificate. */
-  readonly key: SecureContextOptions | undefined;
-  /** Certificates of the authorities that sign those of the other ends. */
-  readonly ca: Buffer | undefined;
+/** The server's key and its chain. @throws ZooConfigError */
+export function readKeyStore(settings: Settings, prefix: TlsPrefix): Identity | undefined {
+  return readStore(settings, `${prefix}.keyStore`, (bytes, format, passphrase) => {
+    if (format === "pkcs12") return keyStoreToPem(bytes, passphrase);
+    if (format === "jks") return readJks(bytes, passphrase).identity();
+    const identity = { key: bytes.toString(), cert: bytes.toString(), passphrase };
+    // Checks the password, and that the key fits the certificate.
+    createSecureContext(identity);
+    return identity;
+  });
 }
 
-/** @throws ZooConfigError */
-export function readStores(settings: Settings, prefix: "ssl" | "ssl.quorum"): Stores {
-  const locate = (store: string): [file: string, password: string] => {
-    const text = (key: string): string => settings.text(`${prefix}.${store}.${key}`);
-    // The content decides the type.
-    text("type");
-    const [password, passwordFile] = [text("password"), text("passwordPath")];
-    return [text("location"), passwordFile === "" ? password : readPassword(passwordFile)];
-  };
-  return {
-    key: readKeyStore(...locate("keyStore"), prefix),
-    ca: readTrustStore(...locate("trustStore"), prefix),
-  };
+/** The trusted certificates, in PEM. @throws ZooConfigError */
+export function readTrustStore(settings: Settings, prefix: TlsPrefix): string | undefined {
+  return readStore(settings, `${prefix}.trustStore`, (bytes, format, password) => {
+    if (format === "pkcs12") return trustStoreToPem(bytes, password);
+    const pem = format === "jks" ? readJks(bytes, password).trusted : bytes.toString();
+    if (!pem.includes("CERTIFICATE-----")) throw new Error("it has no trusted certificate");
+    return pem;
+  });
 }
 
-/** As in ZooKeeper, the end of the line is no part of the password. */
-function readPassword(file: string): string {
-  return read(file)
-    .bytes.toString()
-    .replace(/\r?\n$/, "");
-}
-
-function readKeyStore(
-  file: string,
-  password: string,
-  prefix: string,
-): SecureContextOptions | undefined {
-  if (file === "") return undefined;
-  const { bytes, format } = read(file);
-  if (format === "pkcs12") {
-    try {
-      return keyStoreToPem(bytes, password);
-    } catch (error) {
-      throw new ZooConfigError(
-        `cannot read ${file} as PKCS #12 (${(error as Error).message}): it needs a key with its certificate, and the right ${prefix}.keyStore.password; convert an old store with: openssl pkcs12 -legacy -in ${file} -out store.pem`,
-      );
-    }
-  }
-  if (format === "pem") return { cert: bytes, key: bytes, passphrase: password };
-  const converted = "-destkeystore store.p12 -deststoretype pkcs12";
-  throw new ZooConfigError(
-    `${file} is in Java's own format: keytool -importkeystore -srckeystore ${file} ${converted}`,
+/** The files that {@link readKeyStore} and {@link readTrustStore} read. */
+export function storeFiles(settings: Settings, prefix: TlsPrefix): readonly string[] {
+  const files = ["keyStore", "trustStore"].map((store) =>
+    settings.text(`${prefix}.${store}.location`),
   );
+  return files.filter((file) => file !== "");
 }
 
-function readTrustStore(file: string, password: string, prefix: string): Buffer | undefined {
+/** Undefined if no file is named. */
+function readStore<T>(
+  settings: Settings,
+  store: string,
+  parse: (bytes: Buffer, format: Format, password: string) => T,
+): T | undefined {
+  const [file = "", type = "", inline = "", passwordFile = ""] = [
+    "location",
+    "type",
+    "password",
+    "passwordPath",
+  ].map((key) => settings.text(`${store}.${key}`));
   if (file === "") return undefined;
-  const { bytes, format } = read(file);
-  if (format === "pem") return bytes;
-  const convert = `keytool -list -rfc -keystore ${file} > trust.pem`;
-  if (format === "jks") throw new ZooConfigError(`${file} is in Java's own format: ${convert}`);
+  // As in ZooKeeper, the end of the line is no part of the password.
+  const password = passwordFile === "" ? inline : `${readFile(passwordFile)}`.replace(/\r?\n$/, "");
+  const bytes = readFile(file);
+  const format = type.toUpperCase() === "BCFKS" ? undefined : formatOf(bytes);
+  if (format === undefined) {
+    throw new ZooConfigError(
+      `${store}.location=${file} is neither JKS, PKCS #12 nor PEM: convert it with keytool -importkeystore -deststoretype pkcs12`,
+    );
+  }
   try {
-    return Buffer.from(trustStoreToPem(bytes, password));
+    return parse(bytes, format, password);
   } catch (error) {
     throw new ZooConfigError(
-      `cannot read ${file} as a trust store in PKCS #12 (${(error as Error).message}): check ${prefix}.trustStore.password, or convert it: ${convert}`,
+      `cannot use ${file} (${reasonOf(error)}): it must be intact, and needs the right ${store}.password`,
     );
   }
 }
 
-function read(file: string): { readonly bytes: Buffer; readonly format: Format } {
-  let bytes: Buffer;
-  try {
-    bytes = readFileSync(file);
-  } catch (error) {
-    throw new ZooConfigError(`cannot read ${file}: ${(error as Error).message}`);
-  }
-  if (bytes.length >= 4 && bytes.readUInt32BE(0) === JKS_MAGIC) return { bytes, format: "jks" };
-  return { bytes, format: bytes.includes("-----BEGIN ") ? "pem" : "pkcs12" };
+function formatOf(bytes: Buffer): Format | undefined {
+  if (bytes.length >= 4 && bytes.readUInt32BE(0) === JKS_MAGIC) return "jks";
+  if (bytes.includes("-----BEGIN ")) return "pem";
+  return bytes[0] === SEQUENCE ? "pkcs12" : undefined;
 }

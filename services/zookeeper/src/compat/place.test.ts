@@ -6,6 +6,7 @@ import { test, type TestContext } from "node:test";
 
 import { HttpPort } from "@quorate/http";
 
+import { markConverted } from "../migration/conversion.ts";
 import { type Place, queryPlace, savedPlace } from "./place.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
 
@@ -32,7 +33,7 @@ function configure(t: TestContext, electionPorts: readonly number[]): ZooConfig 
     (port, i) => `server.${i + 1}=${HOST}:${i + 10}:${port}`,
   );
   const file = path.join(dataDir, "zoo.cfg");
-  writeFileSync(file, [`dataDir=${dataDir}`, ...servers].join("\n"));
+  writeFileSync(file, [`dataDir=${dataDir}`, "clientPort=1", ...servers].join("\n"));
   return readZooConfig(file);
 }
 
@@ -44,13 +45,19 @@ const outdated = {
   founders: listed(1, 2),
   members: listed(1, 2),
   removed: [],
-  groups: [{ lastIndex: 5 }],
+  met: [],
+  groups: [{ lastIndex: 5, leader: null }],
 };
 const current = { ...outdated, removed: ["3"] };
-const withoutLog = { ...current, groups: [{ lastIndex: 0 }] };
+const withoutLog = { ...current, groups: [{ lastIndex: 0, leader: null }] };
+
+async function placeFor(...given: Parameters<typeof queryPlace>): Promise<Place> {
+  const found = await queryPlace(...given);
+  return "waitingFor" in found ? assert.fail(`waiting for ${found.waitingFor}`) : found;
+}
 
 async function placeAmong(t: TestContext, first: object, second: object = {}): Promise<Place> {
-  return queryPlace(configure(t, [await answering(t, first), await answering(t, second)]));
+  return placeFor(configure(t, [await answering(t, first), await answering(t, second)]));
 }
 
 test("a server that joins takes its name from the member with the latest configuration", async (t) => {
@@ -80,7 +87,7 @@ test("a removal makes a configuration the later one, although the number of name
 test("a server founds no ensemble if it, or a server that waits to be added, has found one", async (t) => {
   const place = await placeAmong(t, { ...withoutLog, name: "4" });
   assert.equal(foundersOf(place), "1,2");
-  const alone = await queryPlace(configure(t, [1, 1]), { servers: [], source: place.source });
+  const alone = await placeFor(configure(t, [1, 1]), { servers: [], source: place.source });
   assert.equal(foundersOf(alone), "1,2");
 });
 
@@ -98,7 +105,7 @@ test("founders that another server only assumes do not count", async (t) => {
 
 test("a place is final only when its directory has the saved cluster", async (t) => {
   const config = configure(t, [1, 1]);
-  const place = await queryPlace(config);
+  const place = await placeFor(config);
   mkdirSync(place.dataDir);
   assert.equal(
     savedPlace(config, () => undefined),
@@ -112,10 +119,52 @@ test("a place is final only when its directory has the saved cluster", async (t)
 
 test("a server refuses the data of another number, such as that of a single server", async (t) => {
   const config = configure(t, [1, 1]);
-  const single = await queryPlace({ ...config, id: 1, servers: [] });
+  const single = await placeFor({ ...config, id: 1, servers: [] });
   mkdirSync(single.dataDir);
   assert.throws(
     () => savedPlace(config, () => single),
     /has the data of server 1, not of server 3/,
+  );
+});
+
+test("a server without the directory of a member that the others have met takes its next name", async (t) => {
+  const config = configure(t, [
+    await answering(t, { ...outdated, founders: listed(1, 2, 3), met: ["3"] }),
+    1,
+  ]);
+  assert.equal((await placeFor(config)).name, "3+2");
+  mkdirSync(path.join(config.dataDir, "quorate"));
+  assert.equal((await placeFor(config)).name, "3");
+});
+
+test("a server founds no ensemble while another one starts, or may have the only converted tree", async (t) => {
+  await assert.rejects(
+    placeAmong(t, { ...outdated, reason: "the node is starting" }),
+    /the start of/,
+  );
+  await assert.rejects(placeAmong(t, { ...outdated, clusterToken: "converted-1" }), /for a leader/);
+});
+
+test("with db.autocreate=false only a server with the file initialize founds an ensemble", async (t) => {
+  const config = { ...configure(t, [1, 1]), createsTree: false };
+  await assert.rejects(placeFor(config), /db\.autocreate is false/);
+  writeFileSync(path.join(config.dataDir, "initialize"), "");
+  assert.equal(foundersOf(await placeFor(config)), "1,2,3");
+});
+
+test("files of ZooKeeper that the ensemble has not converted are never passed over", async (t) => {
+  const leading = { ...outdated, groups: [{ lastIndex: 5, leader: "1" }] };
+  const config = configure(t, [await answering(t, leading), 1]);
+  const place = await placeFor(config);
+  const folder = path.join(config.dataDir, "version-2");
+  for (const directory of [place.dataDir, folder]) mkdirSync(directory);
+  writeFileSync(path.join(folder, "log.1"), "");
+  await assert.rejects(placeFor(config), /the other servers began without it/);
+  markConverted(config);
+  assert.equal(savedPlace(config, () => place)?.name, "3");
+  writeFileSync(path.join(folder, "log.2"), "");
+  assert.throws(
+    () => savedPlace(config, () => place),
+    /version-2\/log\.2\) have data that the other lacks/,
   );
 });

@@ -4,6 +4,8 @@
  *
  * The others may be down although their ensemble exists. So the place is final, and saved, only when the server has a
  * leader. A founder without a quorum accepts no writes.
+ *
+ * A server that has lost its disk has lost its votes, so it joins under its next name: `3+2` in place of `3`.
  */
 
 import { createHash } from "node:crypto";
@@ -15,8 +17,9 @@ import { parseAddress } from "@quorate/net";
 import type { Member } from "@quorate/service";
 
 import { type ConfiguredServer, hasWildcards } from "../ensemble/configured-servers.ts";
-import { getStatus } from "../ensemble/election-port.ts";
+import { requestAt } from "../ensemble/election-port.ts";
 import { memberName, nextName, serverId } from "../ensemble/member-names.ts";
+import { CONVERTED, unconvertedFiles } from "../migration/conversion.ts";
 import { ZooConfigError } from "./config-error.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
@@ -29,6 +32,9 @@ interface Cluster {
 /** A cluster as another server reports it. */
 interface Found extends Cluster {
   readonly removed: readonly string[];
+  /** The members that it has ever been connected to. */
+  readonly met: readonly string[];
+  readonly hasLeader: boolean;
   /** False for a server that waits to be added, and only passes on what it has found. */
   readonly hasLog: boolean;
 }
@@ -40,6 +46,11 @@ export interface Place extends Cluster {
   readonly isSaved: boolean;
   /** The report from which the server has this place, if any. */
   readonly source?: Found;
+}
+
+/** A server has no place yet. */
+interface Waiting {
+  readonly waitingFor: string;
 }
 
 /** What a server retains when it starts again in the same process. */
@@ -58,13 +69,16 @@ interface Status {
   readonly founders: readonly { readonly name: string; readonly peer: string }[];
   readonly members: Status["founders"];
   readonly removed: readonly string[];
-  readonly groups: readonly { readonly lastIndex: number }[];
+  readonly met: readonly string[];
+  readonly groups: readonly { readonly lastIndex: number; readonly leader: string | null }[];
 }
 
 /** A founder's directory has no name in it. So a server that was wrong to assume that role joins with an empty one. */
 const DIRECTORY = /^quorate(?:-(\d+(?:\+\d+)?))?$/;
 const FIXED_GROUPS =
-  "group.N and weight.N cannot change: restore them, or export the tree and import it into a new ensemble";
+  "with group.N and weight.N the members cannot change: restore the lines, or convert the data of a server back, and copy it to all";
+/** In `dataDir`. With `db.autocreate=false`, only a server with this file founds an ensemble. */
+export const INITIALIZE = "initialize";
 
 /**
  * The final place of a server, with the addresses that `zoo.cfg` has now; undefined if there is none.
@@ -88,6 +102,12 @@ export function savedPlace(
       );
     }
     if (!hasSameGroups(config, saved)) throw otherEnsemble(dataDir);
+    const [newer] = unconvertedFiles(config);
+    if (newer !== undefined) {
+      throw new ZooConfigError(
+        `both Quorate (${dataDir}) and ZooKeeper (version-2/${newer}) have data that the other lacks: move one of the directories away`,
+      );
+    }
     const listed = servers.map((server) =>
       memberOf(server, memberName(server.id, namesOf(saved.members))),
     );
@@ -96,18 +116,58 @@ export function savedPlace(
   return undefined;
 }
 
-/** Queries the other servers. @throws ZooConfigError if the groups contain other servers than the founders. */
-export async function queryPlace(config: ZooConfig, retained?: Retained): Promise<Place> {
-  const { id, servers, groups, file } = config;
+/**
+ * Queries the other servers. A founder with ZooKeeper's files still has to convert them.
+ * @throws ZooConfigError if the server cannot join the ensemble that it has found.
+ */
+export async function queryPlace(config: ZooConfig, retained?: Retained): Promise<Place | Waiting> {
+  const { id, servers, dataDir, createsTree } = config;
   const others = [...servers, ...(retained?.servers ?? [])].filter((server) => server.id !== id);
-  const reports = await Promise.all(others.map((server) => ask(config, server)));
-  const source = latestOf([...reports, retained?.source].filter((each) => each !== undefined));
-  const name = nextName(id, source?.removed ?? []);
-  const own = servers.find((server) => server.id === id);
-  const self = own === undefined ? { name, host: "127.0.0.1", port: 0 } : memberOf(own, name);
+  const answers = await Promise.all(others.map((server) => ask(config, server)));
+  const reports = [...answers, retained?.source].filter((each) => typeof each === "object");
+  const converts = unconvertedFiles(config).length > 0;
+  // Servers with an empty log could outvote the only one that has converted its files.
+  const isSettled = ({ hasLeader, clusterToken }: Found): boolean =>
+    hasLeader || !(converts || clusterToken.startsWith(CONVERTED));
+  const source = latestOf(reports.filter(isSettled));
+  if (source !== undefined) {
+    if (!converts || source.clusterToken.startsWith(CONVERTED))
+      return placeIn(config, source, reports);
+    throw new ZooConfigError(
+      `${dataDir} has data of ZooKeeper, but the other servers began without it: move version-2 away to join them, or stop them and replace their data by a copy of it`,
+    );
+  }
+  if (answers.includes("starting")) return { waitingFor: "the start of the other servers" };
+  const isObserver = servers.some((server) => server.id === id && server.isObserver);
+  if (converts ? isObserver : reports.length > 0) {
+    return { waitingFor: "a leader among the servers with the data of ZooKeeper" };
+  }
+  if (!converts && !createsTree && !existsSync(path.join(dataDir, INITIALIZE))) {
+    return {
+      waitingFor: `a server with data, or the file ${INITIALIZE}, since db.autocreate is false`,
+    };
+  }
+  return placeIn(config, undefined, []);
+}
+
+function placeIn(config: ZooConfig, source: Found | undefined, reports: readonly Found[]): Place {
+  const { id, servers, groups, file } = config;
   const voters = servers.filter(({ isObserver }) => !isObserver).map((each) => memberOf(each));
-  const founders = source?.founders ?? (voters.length === 0 ? [self] : voters);
+  const alone = { name: `${id}`, host: "127.0.0.1", port: 0 };
+  const founders = source?.founders ?? (voters.length === 0 ? [alone] : voters);
   const names = namesOf(founders);
+  const directoryOf = (member: string): string =>
+    path.join(config.dataLogDir, names.includes(member) ? "quorate" : `quorate-${member}`);
+  const removed = source?.removed ?? [];
+  const present = nextName(id, removed);
+  const isLost =
+    reports.some(({ met }) => met.includes(present)) && !existsSync(directoryOf(present));
+  if (isLost && groups !== undefined && names.includes(present)) {
+    throw new ZooConfigError(`server ${id} has lost its data, and ${FIXED_GROUPS}`);
+  }
+  const name = isLost ? nextName(id, [...removed, present]) : present;
+  const own = servers.find((server) => server.id === id);
+  const self = own === undefined ? alone : memberOf(own, name);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? names;
   if (grouped.toSorted().join() !== names.join()) {
     throw new ZooConfigError(
@@ -116,7 +176,7 @@ export async function queryPlace(config: ZooConfig, retained?: Retained): Promis
   }
   return {
     name,
-    dataDir: path.join(config.dataLogDir, names.includes(name) ? "quorate" : `quorate-${name}`),
+    dataDir: directoryOf(name),
     clusterToken:
       source && hasSameGroups(config, source)
         ? source.clusterToken
@@ -135,8 +195,11 @@ export function otherEnsemble(dataDir: string): ZooConfigError {
   );
 }
 
-/** Undefined if the server does not answer, is still reading its log, or only assumes that it is a founder. */
-async function ask(config: ZooConfig, server: ConfiguredServer): Promise<Found | undefined> {
+/** Undefined if the server does not answer, or only assumes that it is a founder. */
+async function ask(
+  config: ZooConfig,
+  server: ConfiguredServer,
+): Promise<Found | "starting" | undefined> {
   const parse = ({ name, peer }: Status["founders"][number]): Member => {
     const address = parseAddress(peer)!;
     // A server reports its own address as in its `zoo.cfg`, possibly with `0.0.0.0`.
@@ -144,14 +207,25 @@ async function ask(config: ZooConfig, server: ConfiguredServer): Promise<Found |
   };
   try {
     // Any other answer causes an error below.
-    const status = (await json(await getStatus(server, config.quorumTls))) as Status;
-    const { name, reason, clusterToken, removed } = status;
+    const status = (await json(
+      await requestAt(server, "GET", "/status", config.quorumTls),
+    )) as Status;
+    const { name, reason, clusterToken, removed, met } = status;
+    if (reason.endsWith("starting")) return "starting";
     const founders = status.founders.map(parse);
     const hasLog = status.groups[0]!.lastIndex > 0;
-    if (reason.endsWith("starting") || (!hasLog && namesOf(founders).includes(name)))
-      return undefined;
+    if (!hasLog && namesOf(founders).includes(name)) return undefined;
+    const hasLeader = status.groups[0]!.leader !== null;
     const members = status.members.filter((each) => hasLog || each.name !== name).map(parse);
-    return { clusterToken, founders, members, removed: [...removed], hasLog };
+    return {
+      clusterToken,
+      founders,
+      members,
+      removed: [...removed],
+      met: [...met],
+      hasLeader,
+      hasLog,
+    };
   } catch {
     return undefined;
   }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { quorumLoginWarnings, readQuorumLogin } from "./quorum-login.ts";
+import { readQuorumLogin } from "./quorum-login.ts";
 import { Settings } from "./settings.ts";
 
 const SERVER = `QuorumServer { DigestLoginModule required user_zk="secret"; };`;
@@ -54,8 +54,13 @@ test("a login that cannot be enforced is rejected", (t) => {
 
 test("a login that ZooKeeper would not require is reported", (t) => {
   const learner = { "quorum.auth.learnerRequireSasl": "true" };
-  const [warning] = quorumLoginWarnings(configure(t, "", learner));
+  const notesOf = (keys: Record<string, string>): readonly string[] => {
+    const settings = configure(t, SERVER + LEARNER, keys);
+    readQuorumLogin(settings);
+    return settings.notes;
+  };
+  const [warning] = notesOf(learner);
   assert.match(warning!, /rejected, also without quorum\.auth\.serverRequireSasl=true:/);
   const both = { ...learner, "quorum.auth.serverRequireSasl": "true" };
-  assert.deepEqual(quorumLoginWarnings(configure(t, "", both)), []);
+  assert.deepEqual(notesOf(both), []);
 });

@@ -5,12 +5,11 @@
  */
 
 import { constants, scryptSync } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 
 import type { HostTls } from "@quorate/host";
 
-import { ZooConfigError } from "./config-error.ts";
+import { readFile, ZooConfigError } from "./config-error.ts";
 import { parseJaasSection, usersOf } from "./jaas.ts";
 import type { Settings } from "./settings.ts";
 
@@ -46,6 +45,12 @@ export function readQuorumLogin(settings: Settings): HostTls | undefined {
       `${ENABLE}=true with sslQuorum=true: servers check either passwords or certificates, and encrypt their connections in both cases; remove the keys quorum.auth.* or sslQuorum`,
     );
   }
+  const optional = REQUIRE.filter((key) => !settings.isTrue(key)).map((key) => `${key}=true`);
+  if (optional.length > 0) {
+    settings.note(
+      `servers without a login are rejected, also without ${optional.join(" and ")}: stop all servers to turn ${ENABLE} on or off`,
+    );
+  }
   const { user, password } = readLearner(settings);
   const users = readUsers(settings);
   const keys = new Map([...users].map(([name, each]) => [name, deriveKey(name, each)]));
@@ -57,15 +62,6 @@ export function readQuorumLogin(settings: Settings): HostTls | undefined {
     keyOf: (identity) => keys.get(identity),
     checkServerIdentity: () => undefined,
   };
-}
-
-/** Reports settings with which ZooKeeper would accept a server without a login. */
-export function quorumLoginWarnings(settings: Settings): readonly string[] {
-  const optional = REQUIRE.filter((key) => !settings.isTrue(key));
-  if (!settings.isTrue(ENABLE) || optional.length === 0) return [];
-  return [
-    `servers without a login are rejected, also without ${optional.map((key) => `${key}=true`).join(" and ")}: stop all servers to turn ${ENABLE} on or off`,
-  ];
 }
 
 /** The login of this server at the others. */
@@ -108,11 +104,7 @@ function readJaas(file: string): string {
   if (file === "") {
     throw new ZooConfigError(`${ENABLE}=true needs -Djava.security.auth.login.config=FILE`);
   }
-  try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    throw new ZooConfigError(`cannot read ${file}: ${(error as Error).message}`);
-  }
+  return readFile(file).toString();
 }
 
 function checkLogin(where: string, user: string, password: string): void {

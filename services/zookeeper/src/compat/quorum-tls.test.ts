@@ -37,7 +37,7 @@ function configure(t: TestContext, password: string): Settings {
   const entries = new Map([
     ["sslQuorum", "true"],
     ["ssl.quorum.keyStore.type", "PEM"],
-    ["ssl.quorum.clientAuth", "NEED"],
+    ["fips-mode", "false"],
     ["portUnification", "true"],
   ]);
   const files = {

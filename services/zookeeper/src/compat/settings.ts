@@ -1,12 +1,19 @@
-/** The keys and values of `zoo.cfg` and its dynamic file. */
-
-import { readFileSync } from "node:fs";
+/** The keys and values of `zoo.cfg`, its dynamic file and the options of the JVM. */
 
 import { ZooConfigError } from "./config-error.ts";
-import { entryOf, logicalLines } from "./properties.ts";
+import { readProperties } from "./properties.ts";
 
-/** Records which keys have been read. */
+/** The properties that lack the prefix `zookeeper.` as options of the JVM. */
+const UNPREFIXED =
+  /^(jute\.maxbuffer$|readonlymode\.|znode\.container\.|java\.|(learner|leader)\.(closeSocketAsync|asyncSending))/;
+/** Keys that ZooKeeper reads only from its files. */
+const OF_FILES =
+  /^(data(Log)?Dir$|(secureC|c)lientPort|tickTime$|maxClientCnxns$|m(in|ax)SessionTimeout$|localSessions|standaloneEnabled$|reconfigEnabled$|dynamicConfigFile$|server\.|group|weight|sslQuorum|quorum\.auth\.|quorumListenOnAllIPs$|metricsProvider\.)/;
+const OF_DYNAMIC_FILE = /^(server\.|group|weight)/;
+
+/** Records which keys have been read, and what the operator is told at the start. */
 export class Settings {
+  readonly notes: string[] = [];
   private readonly file: string;
   private readonly entries: ReadonlyMap<string, string>;
   private readonly used = new Set<string>();
@@ -20,6 +27,10 @@ export class Settings {
     return [...this.entries.keys()].filter((key) => !this.used.has(key));
   }
 
+  note(text: string): void {
+    this.notes.push(text);
+  }
+
   has(key: string): boolean {
     return this.entries.has(key);
   }
@@ -29,16 +40,22 @@ export class Settings {
     return this.entries.get(key) ?? otherwise;
   }
 
-  /** As in Java, the case of the value does not matter. */
-  isTrue(key: string): boolean {
-    return this.text(key).toLowerCase() === "true";
+  /** Items between commas; undefined if there is none. */
+  list(key: string): readonly string[] | undefined {
+    return this.text(key).match(/[^,\s]+/g) ?? undefined;
+  }
+
+  /** As in Java, the case of the value does not matter. @throws ZooConfigError */
+  isTrue(key: string, otherwise: boolean = false): boolean {
+    const text = this.text(key) || `${otherwise}`;
+    if (/^(true|false)$/i.test(text)) return text.toLowerCase() === "true";
+    throw new ZooConfigError(`${this.file}: ${key} must be true or false, not "${text}"`);
   }
 
   /** @throws ZooConfigError */
   number(key: string, otherwise: number): number {
     const text = this.text(key, `${otherwise}`);
-    const value = Number(text);
-    if (Number.isInteger(value)) return value;
+    if (/^([-+]?\d+|0x[\da-f]+)$/i.test(text)) return Number(text);
     throw new ZooConfigError(`${this.file}: ${key} must be a whole number, not "${text}"`);
   }
 
@@ -55,17 +72,29 @@ export class Settings {
   }
 }
 
-/** @throws ZooConfigError */
-export function readEntries(file: string): Map<string, string> {
-  let text: string;
-  try {
-    text = readFileSync(file, "utf8");
-  } catch (error) {
-    throw new ZooConfigError(`cannot read ${file}: ${(error as Error).message}`);
+/**
+ * As in ZooKeeper, the file takes precedence over options. An option that is no property of ZooKeeper is its own key.
+ * @throws ZooConfigError
+ */
+export function readSettings(file: string, options: readonly string[]): Settings {
+  const entries = new Map([...options.map(entryOf), ...readProperties(file)]);
+  const dynamicFile = entries.get("dynamicConfigFile");
+  entries.delete("dynamicConfigFile");
+  if (dynamicFile === undefined) return new Settings(file, entries);
+  const replaced = [...entries.keys()].filter((key) => OF_DYNAMIC_FILE.test(key));
+  for (const key of replaced) entries.delete(key);
+  for (const [key, value] of readProperties(dynamicFile)) {
+    if (OF_DYNAMIC_FILE.test(key)) entries.set(key, value);
+    else throw new ZooConfigError(`${dynamicFile}: move ${key} to ${file}`);
   }
-  return new Map(
-    logicalLines(text)
-      .map(entryOf)
-      .filter(([key]) => key !== ""),
-  );
+  const settings = new Settings(file, entries);
+  if (replaced.length > 0) settings.note(`${replaced.join(", ")}: replaced by ${dynamicFile}`);
+  return settings;
+}
+
+function entryOf(option: string): readonly [key: string, value: string] {
+  const [name = "", ...rest] = option.split("=");
+  const [, prefix, key = ""] = /^-D(zookeeper\.)?(.*)/.exec(name) ?? [];
+  const isProperty = prefix === undefined ? UNPREFIXED.test(key) : !OF_FILES.test(key);
+  return [isProperty ? key : name, rest.join("=")];
 }

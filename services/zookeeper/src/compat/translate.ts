@@ -2,8 +2,13 @@
 
 import { hostname } from "node:os";
 
+import type { SharedSetting } from "@quorate/host";
+import type { Address } from "@quorate/net";
+
+import { type ConfiguredServer, hasWildcards } from "../ensemble/configured-servers.ts";
+import { LISTING, listingOf } from "../ensemble/listed-servers.ts";
+import { serverId } from "../ensemble/member-names.ts";
 import type { ServerSettings } from "../gateway/server-settings.ts";
-import type { ZooKeeperSettings } from "../settings.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
 interface Translation {
@@ -11,13 +16,31 @@ interface Translation {
   readonly flags: object;
   /** Flags that variables override. */
   readonly presets: Readonly<Record<string, unknown>>;
-  /** The address at which the ports for other servers listen. */
-  readonly host: string;
+  /** The addresses of the ports for other servers. */
+  readonly listeners: Readonly<Record<"peer" | "http", readonly Address[]>>;
+  /** What servers compare besides flags. */
+  readonly compared: readonly SharedSetting[];
+  /** The address at which the node connects to a member, whatever the log has. */
+  readonly addressOf: (member: string) => Address | undefined;
 }
 
-/** The election port becomes the node's HTTP port. A server without a line of its own has both on loopback. */
-export function translate(config: ZooConfig): Translation {
-  const own = config.servers.find(({ id }) => id === config.id);
+/**
+ * The election port becomes the node's HTTP port. A server without a line of its own has neither.
+ * @param lines - The servers by number, which change while the node runs.
+ */
+export function translate(
+  config: ZooConfig,
+  lines: ReadonlyMap<number, ConfiguredServer>,
+): Translation {
+  const { servers, flags } = config;
+  const own = servers.find(({ id }) => id === config.id);
+  const at = (port: "peerPort" | "electionPort"): readonly Address[] => {
+    if (own === undefined) return [];
+    const isAny = config.listensEverywhere || own.host === "0.0.0.0";
+    return [{ host: isAny ? config.anyHost : own.host, port: own[port] }];
+  };
+  const followsFile = flags.zookeeperReconfig !== true;
+  const listing = { name: LISTING, value: listingOf(servers), isFixed: false };
   return {
     flags: {
       name: `${config.id}`,
@@ -26,13 +49,18 @@ export function translate(config: ZooConfig): Translation {
       consensus: `zookeeper=${config.engine}`,
       peerPort: own?.peerPort ?? 0,
       httpPort: own?.electionPort ?? 0,
-      ...serviceFlags(config),
+      ...flags,
     },
     presets: {
       logLevel: config.logLevel,
       hostNames: /^[\w.-]+$/.test(hostname()) ? hostname() : "localhost",
     },
-    host: own === undefined ? "127.0.0.1" : config.listensEverywhere ? "0.0.0.0" : own.host,
+    listeners: { peer: at("peerPort"), http: at("electionPort") },
+    compared: followsFile ? [listing] : [],
+    addressOf: (member) => {
+      const line = followsFile ? lines.get(serverId(member)!) : undefined;
+      return line && !hasWildcards([line]) ? { host: line.host, port: line.peerPort } : undefined;
+    },
   };
 }
 
@@ -45,9 +73,10 @@ export function withZooConfig(settings: ServerSettings, config: ZooConfig): Serv
     dataDir,
     dataLogDir,
     superDigest: config.superDigest || settings.superDigest,
+    allowsStandalone: config.allowsStandalone,
     limits: { ...settings.limits, exactAddresses: true },
     described: {
-      secureClientPort: secure?.address.port ?? -1,
+      secureClientPort: secure?.port ?? -1,
       ...settings.described,
       ...(own && {
         electionPort: own.electionPort,
@@ -55,33 +84,5 @@ export function withZooConfig(settings: ServerSettings, config: ZooConfig): Serv
         peerType: own.isObserver ? 1 : 0,
       }),
     },
-  };
-}
-
-function serviceFlags(config: ZooConfig): {
-  [K in keyof ZooKeeperSettings]?: ZooKeeperSettings[K] | undefined;
-} {
-  // As in ZooKeeper, the limit on outstanding requests is divided by the number of servers without the leader.
-  const sharing = Math.max(1, config.servers.length - 1);
-  return {
-    zookeeperTickMs: config.tickMs,
-    zookeeperMinSessionMs: config.minSessionMs,
-    zookeeperMaxSessionMs: config.maxSessionMs,
-    zookeeperLocalSessions: config.localSessions,
-    zookeeperReadOnly: config.allowsReadOnly ? "on" : "off",
-    zookeeperContainerMs: config.containerMs,
-    zookeeperMaxConnections: Math.max(0, config.maxConnections),
-    zookeeperMaxConnectionsPerAddress: Math.max(0, config.maxClientConnections),
-    zookeeperMaxOutstanding: Math.ceil(config.maxOutstanding / sharing),
-    zookeeperMaxPacketBytes: config.maxPacketBytes,
-    zookeeperEnforceQuotas: config.enforcesQuotas,
-    // ZooKeeper ignores other entries.
-    zookeeperWords:
-      config.words && [...config.words].filter((word) => /^([a-z]{4}|\*)$/.test(word)),
-    zookeeperReconfig: config.allowsReconfiguration,
-    zookeeperSuperUsers: [...config.superUsers],
-    zookeeperJaasFile: config.jaasFile,
-    zookeeperRequiredSchemes: [...config.requiredSchemes],
-    zookeeperSkipAcl: config.skipsAcl,
   };
 }

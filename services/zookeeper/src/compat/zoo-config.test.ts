@@ -4,14 +4,24 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { Authority } from "@quorate/testkit/authority";
+
 import { ZooConfigError } from "./config-error.ts";
 import { parseJaasUsers } from "./jaas.ts";
-import { readZooConfig } from "./zoo-config.ts";
+import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
+
+const { key, cert } = new Authority("authority").issue({ names: ["a"] });
+const SECURE = "secureClientPort=2281\nssl.keyStore.location=DIR/store\n";
+
+function sessionTimes({ flags }: ZooConfig): readonly unknown[] {
+  return [flags.zookeeperMinSessionMs, flags.zookeeperMaxSessionMs];
+}
 
 function configure(t: TestContext, text: string, id: string = "2"): string {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-zoo-"));
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(path.join(directory, "myid"), id);
+  writeFileSync(path.join(directory, "store"), key + cert);
   const file = path.join(directory, "zoo.cfg");
   writeFileSync(file, text.replaceAll("DIR", directory));
   return file;
@@ -22,7 +32,7 @@ const ENSEMBLE = `
 tickTime=2000
 initLimit = 10
 dataDir=DIR
-clientPort=2181
+clientPort=2182
 server.1=a.example:2888:3888
 server.2=b.example:2888:3888:participant;10.0.0.2:2182
 server.3=[::1]:2888:3888:observer;2183
@@ -32,8 +42,8 @@ snapshot.compression.method=gz
 test("an ordinary zoo.cfg is read, and keys without an effect are reported", (t) => {
   const config = readZooConfig(configure(t, ENSEMBLE));
   assert.equal(config.id, 2);
-  assert.deepEqual(config.client, { host: "10.0.0.2", port: 2181 });
-  assert.deepEqual([config.minSessionMs, config.maxSessionMs], [4000, 40_000]);
+  assert.deepEqual(config.client, { host: "10.0.0.2", port: 2182, encryption: "none" });
+  assert.deepEqual(sessionTimes(config), [4000, 40_000]);
   assert.deepEqual(
     config.servers.map(({ id, host, isObserver, client }) => [id, host, isObserver, client?.port]),
     [
@@ -42,19 +52,9 @@ test("an ordinary zoo.cfg is read, and keys without an effect are reported", (t)
       [3, "::1", true, 2183],
     ],
   );
-  assert.deepEqual(config.ignored, ["snapshot.compression.method"]);
-});
-
-test("JVM properties override the file, with or without their prefix", (t) => {
-  const properties = new Map([
-    ["zookeeper.DigestAuthenticationProvider.superDigest", "super:x"],
-    ["readonlymode.enabled", "true"],
-    ["tickTime", "500"],
-  ]);
-  const config = readZooConfig(configure(t, ENSEMBLE), properties);
   assert.deepEqual(
-    [config.superDigest, config.allowsReadOnly, config.tickMs],
-    ["super:x", true, 500],
+    config.notes.map((note) => note.split(":")[0]),
+    ["initLimit", "snapshot.compression.method"],
   );
 });
 
@@ -70,28 +70,36 @@ X509AuthenticationProvider.superUser=CN=carol
 sessionRequireClientSASLAuth=true
 root.logger=TRACE,CONSOLE
 quorumListenOnAllIPs=true
-forceSync=no
 `;
   const config = readZooConfig(configure(t, lines));
-  const { skipsAcl, maxOutstanding, adminRoot, dataLogDir, logLevel, listensEverywhere } = config;
+  const { flags, admin, dataLogDir, logLevel, listensEverywhere } = config;
   assert.deepEqual(
-    [skipsAcl, maxOutstanding, adminRoot, dataLogDir],
-    [true, 300, "/admin", "/log"],
+    [flags.zookeeperSkipAcl, flags.zookeeperMaxOutstanding, admin?.root, dataLogDir],
+    [true, 150, "/admin", "/log"],
   );
   assert.deepEqual([logLevel, listensEverywhere], ["trace", true]);
-  assert.deepEqual([...config.superUsers], ["sasl:ann", "sasl:bob", "x509:CN=carol"]);
-  assert.deepEqual([...config.requiredSchemes], ["sasl"]);
-  assert.deepEqual(config.ignored, ["snapshot.compression.method", "forceSync"]);
+  assert.deepEqual(flags.zookeeperSuperUsers, ["sasl:ann", "sasl:bob", "x509:CN=carol"]);
+  assert.deepEqual(flags.zookeeperRequiredSchemes, ["sasl"]);
   const schemes = "enforce.auth.enabled=true\nenforce.auth.schemes=sasl, x509";
-  const { requiredSchemes } = readZooConfig(configure(t, `${ENSEMBLE}${schemes}`));
-  assert.deepEqual([...requiredSchemes], ["sasl", "x509"]);
+  const required = readZooConfig(configure(t, `${ENSEMBLE}${schemes}`)).flags
+    .zookeeperRequiredSchemes;
+  assert.deepEqual(required, ["sasl", "x509"]);
 });
 
 test("errors name the file and the key", (t) => {
   const attempt = (text: string, id?: string) => () => readZooConfig(configure(t, text, id));
   assert.throws(attempt("clientPort=1"), { name: "ZooConfigError", message: /dataDir is missing/ });
   assert.throws(attempt("dataDir=DIR\nclientPort=x"), /clientPort must be a whole number, not "x"/);
-  assert.throws(attempt(`${ENSEMBLE}server.4=nowhere`), /server\.4=nowhere: use HOST:PEER_PORT/);
+  assert.throws(
+    attempt(`${ENSEMBLE}server.4=nowhere`),
+    /server\.4=nowhere: use server\.NUMBER=HOST:PEER_PORT/,
+  );
+  assert.throws(attempt(`${ENSEMBLE}server.x=a:1:2`), /server\.x=a:1:2: use server\.NUMBER/);
+  assert.throws(attempt("dataDir=DIR"), /there is no port for clients/);
+  assert.throws(attempt(`${ENSEMBLE}clientPort=1`), /contradicts 10\.0\.0\.2:2182/);
+  assert.throws(attempt(`${ENSEMBLE}reconfigEnabled=yes`), /must be true or false/);
+  assert.throws(attempt(`${ENSEMBLE}dynamicConfigFile=DIR/myid`), /myid: move 2 to /);
+  assert.throws(attempt(`${ENSEMBLE}java.security.auth.login.config=/none`), /cannot read \/none/);
   assert.throws(attempt(ENSEMBLE, "9"), /myid must hold the number of this server, one of 1, 2, 3/);
   assert.throws(() => readZooConfig("/no/such/file"), ZooConfigError);
   assert.throws(attempt(`${ENSEMBLE}server.7=a:1:2|b:1:2`), /server.7 needs one host/);
@@ -125,34 +133,43 @@ test("a user in a comment of the JAAS file cannot log in, and a password may con
   assert.deepEqual([...parseJaasUsers(text)], [["new", "c}d"]]);
 });
 
-test("a store of keys is read by its content, and Java's own format is rejected with a command", (t) => {
-  const file = configure(t, ENSEMBLE);
-  const store = path.join(path.dirname(file), "store.jks");
-  const tls = (key: string): string => {
-    writeFileSync(file, `${ENSEMBLE.replaceAll("DIR", path.dirname(file))}${key}=${store}\n`);
-    return file;
-  };
-  writeFileSync(store, Buffer.from("feedfeed00000002", "hex"));
-  assert.throws(() => readZooConfig(tls("ssl.keyStore.location")), /keytool -importkeystore/);
-  assert.throws(() => readZooConfig(tls("ssl.trustStore.location")), /keytool -list -rfc/);
-  writeFileSync(store, Buffer.from("308201", "hex"));
-  assert.throws(() => readZooConfig(tls("ssl.keyStore.location")), /cannot read .* as PKCS #12/);
+test("a damaged key store is rejected", (t) => {
+  const file = configure(t, `${ENSEMBLE}${SECURE}`);
+  for (const [start, message] of [
+    ["feedfeed00000002", /cannot use .*store/],
+    ["308201", /cannot use .*store/],
+    ["cececece", /keytool -importkeystore/],
+  ] as const) {
+    writeFileSync(path.join(path.dirname(file), "store"), Buffer.from(start, "hex"));
+    assert.throws(() => readZooConfig(file), message);
+  }
 });
 
 test("a port with TLS replaces the one without, and checks the certificates of clients by default", (t) => {
-  const lines = `dataDir=DIR
-secureClientPort=2281
-ssl.keyStore.location=DIR/zoo.cfg
-# -----BEGIN CERTIFICATE-----
-`;
+  const lines = `dataDir=DIR\n${SECURE}`;
   assert.throws(
     () => readZooConfig(configure(t, lines)),
-    /with ssl\.clientAuth=none they need none/,
+    /ssl\.clientAuth=none needs ssl\.trustStore/,
   );
   const { client, secure } = readZooConfig(configure(t, `${lines}ssl.clientAuth=none`));
-  assert.deepEqual([client, secure?.address], [undefined, { host: "0.0.0.0", port: 2281 }]);
+  assert.deepEqual([client, secure], [undefined, { host: "0.0.0.0", port: 2281 }]);
   const both = readZooConfig(configure(t, `${lines}ssl.clientAuth=none\nclientPort=2182`));
   assert.equal(both.client?.port, 2182);
+});
+
+test("cipher suites have Java's names, and select the versions of TLS", (t) => {
+  const suites =
+    "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, TLS_RSA_WITH_AES_256_CBC_SHA,TLS_NONE";
+  const text = `dataDir=DIR\n${SECURE}ssl.clientAuth=none\nssl.ciphersuites=${suites}`;
+  const { clientTls, notes } = readZooConfig(configure(t, text));
+  assert.deepEqual(
+    [clientTls?.ciphers, clientTls?.maxVersion, notes],
+    [
+      "ECDHE-ECDSA-CHACHA20-POLY1305:AES256-SHA",
+      "TLSv1.2",
+      ["ssl.ciphersuites: OpenSSL does not offer TLS_NONE"],
+    ],
+  );
 });
 
 test("Kerberos in a JAAS file is rejected", () => {
@@ -161,14 +178,9 @@ test("Kerberos in a JAAS file is rejected", () => {
 });
 
 test("ssl.clientAuth is read in any case, and an unknown value is rejected", (t) => {
-  const lines = `dataDir=DIR
-secureClientPort=2281
-ssl.keyStore.location=DIR/zoo.cfg
-ssl.trustStore.location=DIR/zoo.cfg
-# -----BEGIN CERTIFICATE-----
-`;
+  const lines = `dataDir=DIR\n${SECURE}ssl.trustStore.location=DIR/store\n`;
   const checksOf = (value: string): readonly unknown[] => {
-    const { tls } = readZooConfig(configure(t, `${lines}ssl.clientAuth=${value}`)).secure!;
+    const tls = readZooConfig(configure(t, `${lines}ssl.clientAuth=${value}`)).clientTls!;
     return [tls.requestCert, tls.rejectUnauthorized];
   };
   for (const value of ["need", "NEED", ""]) assert.deepEqual(checksOf(value), [true, true]);
@@ -179,7 +191,7 @@ ssl.trustStore.location=DIR/zoo.cfg
 
 test("true is read in any case", (t) => {
   const config = readZooConfig(configure(t, `${ENSEMBLE}sessionRequireClientSASLAuth=True`));
-  assert.deepEqual([...config.requiredSchemes], ["sasl"]);
+  assert.deepEqual(config.flags.zookeeperRequiredSchemes, ["sasl"]);
   assert.throws(
     () => readZooConfig(configure(t, `${ENSEMBLE}sslQuorum=TRUE`)),
     /sslQuorum=true needs/,
@@ -190,23 +202,27 @@ test("-1 selects the default limits of session timeouts", (t) => {
   const config = readZooConfig(
     configure(t, `${ENSEMBLE}minSessionTimeout=-1\nmaxSessionTimeout=-1`),
   );
-  assert.deepEqual([config.minSessionMs, config.maxSessionMs], [4000, 40_000]);
+  assert.deepEqual(sessionTimes(config), [4000, 40_000]);
 });
 
 test("all forms of Java's properties are read", (t) => {
   const text = String.raw`dataDir: DIR
 ! A comment does not continue: \
 tickTime 500
+clientPort	1
 server.1: a:2888:3888
 server.2=b\:2888\:3888
 server.3 = \u0063:2888:\
     3888
 superUser=a\\
 znode.container.checkIntervalMs:700`;
-  const { servers, tickMs, superUsers, containerMs, ignored } = readZooConfig(configure(t, text));
+  const { servers, flags, notes } = readZooConfig(configure(t, text));
   assert.deepEqual(
     servers.map(({ host, electionPort }) => `${host} ${electionPort}`),
     ["a 3888", "b 3888", "c 3888"],
   );
-  assert.deepEqual([tickMs, [...superUsers], containerMs, ignored], [500, ["sasl:a\\"], 700, []]);
+  assert.deepEqual(
+    [flags.zookeeperTickMs, flags.zookeeperSuperUsers, flags.zookeeperContainerMs, notes],
+    [500, ["sasl:a\\"], 700, []],
+  );
 });

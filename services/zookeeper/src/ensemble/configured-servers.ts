@@ -20,9 +20,9 @@ export function parseServer([key, value]: [string, string]): ConfiguredServer {
   const [peer = "", client = ""] = value.split(";").map((part) => part.trim());
   const found = /^\[?(.+?)\]?:(\d+):(\d+)(?::(participant|observer))?$/i.exec(peer);
   const at = parseAddress(client.includes(":") ? client : `0.0.0.0:${client}`);
-  if (found === null || (client !== "" && at === undefined)) {
+  if (found === null || !/^server\.\d+$/.test(key) || (client !== "" && at === undefined)) {
     throw new ZooConfigError(
-      `${key}=${value}: use HOST:PEER_PORT:ELECTION_PORT[:ROLE][;CLIENT_PORT]`,
+      `${key}=${value}: use server.NUMBER=HOST:PEER_PORT:ELECTION_PORT[:ROLE][;CLIENT_PORT]`,
     );
   }
   const [, host = "", peerPort, electionPort, role] = found;
@@ -42,7 +42,6 @@ export function parseLines(lines: readonly string[]): readonly ConfiguredServer[
     return lines.map((line) => {
       const equals = line.indexOf("=");
       const key = line.slice(0, Math.max(0, equals)).trim();
-      if (!/^server\.\d+$/.test(key)) throw new ZooConfigError(`${line} names no server`);
       return parseServer([key, line.slice(equals + 1)]);
     });
   } catch (error) {

@@ -1,7 +1,7 @@
 /** The second port in a line `server.N` is the HTTP port of that node. */
 
-import { get, type IncomingMessage } from "node:http";
-import { get as getSecurely, type RequestOptions } from "node:https";
+import { type IncomingMessage, request } from "node:http";
+import { request as requestSecurely, type RequestOptions } from "node:https";
 import { isIP } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -15,25 +15,31 @@ export async function isRunning(
   tls: RequestOptions | undefined,
 ): Promise<boolean> {
   // A server that has just been removed closes its ports for half a second.
-  const response = await getStatus(server, tls)
-    .catch(() => pause(ANSWER_MS).then(() => getStatus(server, tls)))
+  const ask = () => requestAt(server, "GET", "/status", tls);
+  const response = await ask()
+    .catch(() => pause(ANSWER_MS).then(ask))
     .catch(() => undefined);
   response?.destroy();
   return response !== undefined;
 }
 
-/** Requests the node's report. Rejects without an answer. */
-export function getStatus(
+/** Rejects without an answer. */
+export function requestAt(
   { host, electionPort: port }: ConfiguredServer,
+  method: "GET" | "POST",
+  path: string,
   tls: RequestOptions | undefined,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     // A server with `0.0.0.0` in its own line would reject its name in this header. TLS still checks `host`.
     const names = { headers: { Host: "localhost" }, servername: isIP(host) === 0 ? host : "" };
-    const options = { host, port, path: "/status", agent: false, timeout: ANSWER_MS, ...names };
-    const request =
-      tls === undefined ? get(options, resolve) : getSecurely({ ...tls, ...options }, resolve);
-    request.once("error", reject);
-    request.once("timeout", () => request.destroy(new Error("no answer")));
+    const options = { host, port, method, path, agent: false, timeout: ANSWER_MS, ...names };
+    const sent =
+      tls === undefined
+        ? request(options, resolve)
+        : requestSecurely({ ...tls, ...options }, resolve);
+    sent.on("error", reject);
+    sent.once("timeout", () => sent.destroy(new Error("no answer")));
+    sent.end();
   });
 }

@@ -20,7 +20,6 @@ import { isNumberedLike, serverId } from "./member-names.ts";
 import { serversWith } from "./operator-changes.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type LocalServer, reconfigure, writeServers } from "./reconfigure.ts";
-import { hasOtherAddresses } from "./requested-servers.ts";
 
 interface EnsembleOptions {
   readonly allowsReconfig: boolean;
@@ -77,7 +76,13 @@ export class Ensemble {
         "--zookeeper-reconfig needs a cluster without other replicated services, and names that differ only in a number at their end, such as n1 and n2";
       throw new ServerError({ code: "settings", reason });
     }
-    if (!this.isMember && this.options.servers !== undefined) {
+    const { servers, allowsReconfig } = this.options;
+    const { voters } = this.group.log.configuration;
+    if (servers?.length === 0 && voters.length > 1) {
+      const reason = `zoo.cfg has no lines server.N, but the data is that of an ensemble of ${voters.join(", ")}: restore the lines`;
+      throw new ServerError({ code: "settings", reason });
+    }
+    if (!this.isMember && servers !== undefined && allowsReconfig) {
       logger.info("this server waits until a reconfiguration adds it to the ensemble");
     }
     this.stopListening = this.group.listen(({ type }) => this.onOutput(type));
@@ -103,11 +108,10 @@ export class Ensemble {
   async change(changes: readonly MembershipChange[]): Promise<void> {
     const { group, store } = this;
     if (!this.isListing && !store.isConfigured) return void (await group.reconfigure(changes));
-    if (this.options.groupLines.length > 0) {
-      throw new HostError({
-        code: "configuration",
-        reason: "the members of an ensemble with group.N cannot change",
-      });
+    if (this.options.servers !== undefined && !this.options.allowsReconfig) {
+      const reason =
+        "without reconfigEnabled the members follow zoo.cfg: edit its lines server.N, and restart the servers in turn";
+      throw new HostError({ code: "configuration", reason });
     }
     await group.read("linearizable");
     const busy = new HostError({ code: "changeRefused", problem: "pending", node: undefined });
@@ -144,14 +148,12 @@ export class Ensemble {
     });
   }
 
-  /** Writes the first list or new addresses of `zoo.cfg`, or deletes a list that would become outdated. */
+  /** Writes the first list, or deletes a list that would become outdated. */
   private async configure(): Promise<void> {
     const { group, store, isListing } = this;
-    const { allowsReconfig, servers, groupLines } = this.options;
+    const { servers, groupLines } = this.options;
     await group.read("linearizable");
-    // After a client's change the addresses in `zoo.cfg` may be the old ones.
-    const hasMoved = !allowsReconfig && hasOtherAddresses(store.configuration, servers ?? []);
-    if (store.isConfigured === isListing && !hasMoved) return;
+    if (store.isConfigured === isListing) return;
     const listed = isListing
       ? (servers ?? this.members.map((member) => this.serverOf(member)))
       : [];

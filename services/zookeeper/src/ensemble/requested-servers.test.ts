@@ -1,21 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { lineOf, parseServer } from "./configured-servers.ts";
+import { lineOf } from "./configured-servers.ts";
 import type { Reconfiguration } from "../gateway/connection.ts";
-import { hasOtherAddresses, serversAfter } from "./requested-servers.ts";
-
-const joining = ["4", "5"].map((id) => parseServer([`server.${id}`, "h:2888:3888"]));
-
-test("new addresses of the same servers are detected, other changes need a reconfiguration", () => {
-  const [four, five] = joining;
-  const config = "server.4=h:2888:3888:participant\nserver.5=old:2888:3888:participant\nversion=1";
-  assert.equal(hasOtherAddresses(config, joining), true);
-  assert.equal(hasOtherAddresses(config.replace("old", "h"), joining), false);
-  assert.equal(hasOtherAddresses(config, [four!]), false);
-  assert.equal(hasOtherAddresses(config, [four!, { ...five!, host: "0.0.0.0" }]), false);
-  assert.equal(hasOtherAddresses(config, [four!, { ...five!, isObserver: true }]), false);
-});
+import { serversAfter } from "./requested-servers.ts";
 
 const THREE = [1, 2, 3].map((id) => `server.${id}=h${id}:1:2:participant;h${id}:3`);
 

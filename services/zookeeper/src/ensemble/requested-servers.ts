@@ -3,8 +3,6 @@
 import {
   type ConfiguredServer,
   hasValidAddresses,
-  hasWildcards,
-  lineOf,
   parseLines,
   serversIn,
 } from "./configured-servers.ts";
@@ -51,15 +49,4 @@ function isValid(server: ConfiguredServer, present: readonly ConfiguredServer[])
 
 function has(servers: readonly ConfiguredServer[], id: number): boolean {
   return servers.some((server) => server.id === id);
-}
-
-/** Whether the servers in `/zookeeper/config` are those in `zoo.cfg`, with other addresses. */
-export function hasOtherAddresses(config: string, servers: readonly ConfiguredServer[]): boolean {
-  if (hasWildcards(servers)) return false;
-  const present = serversIn(config);
-  const keyOf = ({ id, isObserver }: ConfiguredServer): string => `${id} ${isObserver}`;
-  const keys = new Set(servers.map(keyOf));
-  const isSame = present.length === keys.size && present.every((server) => keys.has(keyOf(server)));
-  const lines = new Set(present.map(lineOf));
-  return isSame && !servers.every((server) => lines.has(lineOf(server)));
 }

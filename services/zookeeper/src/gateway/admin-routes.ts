@@ -113,6 +113,6 @@ const NO_MEMBER = json(503, {
 
 function isAdministrator(server: ZooKeeperServer, request: IncomingMessage): boolean {
   const [scheme = "", credentials = ""] = (request.headers.authorization ?? "").split(" ");
-  const identities = authenticate(scheme, credentials, server.superDigest) ?? [];
+  const identities = authenticate(scheme, credentials, server.loginRules) ?? [];
   return identities.some((identity) => identity.scheme === SUPER);
 }

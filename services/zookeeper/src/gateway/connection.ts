@@ -109,7 +109,7 @@ export class Connection {
     this.total = total;
     this.traffic = new ConnectionTraffic(total);
     this.outlet = outlet;
-    this.from = outlet.from;
+    this.from = outlet.from.replace(/^::ffff:/, "");
     this.identification = identification;
     this.settings = settings;
   }

@@ -7,30 +7,40 @@ import { TLSSocket } from "node:tls";
 import { type Identity, SUPER } from "../state/acl.ts";
 import { inFull } from "../state/ip-addresses.ts";
 
+export interface LoginRules {
+  /** `user:digest` of the administrator; `""` if there is none. */
+  readonly superDigest: string;
+  /** The hash function of the scheme `digest`, or `off`. */
+  readonly digest: string;
+  /** A client that names its ensemble must name one of these. */
+  readonly ensembleNames: readonly string[];
+}
+
+/** Java writes the number of this attribute, and its value in DER. */
+const EMAIL = "emailAddress=";
+
 /**
  * The identity for `user:password` in access control lists: the password becomes a digest. As in ZooKeeper, credentials
  * without a colon are a user without a password.
  * @param credentials - UTF-8, with one character per byte.
  */
-function digestIdentity(credentials: string): Identity {
+function digestIdentity(credentials: string, hash: string): Identity {
   const [user = ""] = Buffer.from(credentials, "latin1").toString().split(":");
-  const digest = createHash("sha1").update(credentials, "latin1").digest("base64");
+  const digest = createHash(hash).update(credentials, "latin1").digest("base64");
   return { scheme: "digest", id: `${user}:${digest}` };
 }
 
-/**
- * The identities that an `addauth` request authenticates; undefined if it is invalid.
- * @param superDigest - The administrator's `user:digest`; `""` for none.
- */
+/** The identities that an `addauth` request authenticates; undefined if it is invalid. */
 export function authenticate(
   scheme: string,
   credentials: string,
-  superDigest: string,
+  { superDigest, digest, ensembleNames }: LoginRules,
 ): readonly Identity[] | undefined {
   // Every connection has its address as an identity already.
   if (scheme === "ip") return [];
-  if (scheme !== "digest") return undefined;
-  const identity = digestIdentity(credentials);
+  if (scheme === "ensemble" && ensembleNames.includes(credentials)) return [];
+  if (scheme !== "digest" || digest === "off") return undefined;
+  const identity = digestIdentity(credentials, digest);
   return identity.id === superDigest ? [identity, { scheme: SUPER, id: "" }] : [identity];
 }
 
@@ -40,8 +50,18 @@ export function connectionIdentities(socket: Socket): readonly Identity[] {
   const forms = new Set([address, inFull(address)]);
   const identities = Array.from(forms, (form) => ({ scheme: "ip", id: form }));
   if (!(socket instanceof TLSSocket) || !socket.authorized) return identities;
-  // Java names subjects with the most specific part first.
-  const subject = Object.entries(socket.getPeerCertificate().subject).toReversed();
-  const id = subject.map(([key, value]) => `${key}=${String(value)}`).join(",");
-  return [...identities, { scheme: "x509", id }];
+  return [
+    ...identities,
+    { scheme: "x509", id: javaName(socket.getPeerX509Certificate()?.subject) },
+  ];
+}
+
+/** A subject in the form of RFC 2253, with the most specific part first. @param subject - One part per line. */
+function javaName(subject: string = ""): string {
+  const parts = subject.split("\n").map((part) => {
+    if (!part.startsWith(EMAIL)) return part;
+    const value = Buffer.from(part.slice(EMAIL.length).replaceAll("\\", ""));
+    return `1.2.840.113549.1.9.1=#${Buffer.from([0x16, value.length, ...value]).toString("hex")}`;
+  });
+  return parts.toReversed().join(",");
 }

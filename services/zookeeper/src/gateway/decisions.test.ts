@@ -12,6 +12,8 @@ import { test, type TestContext } from "node:test";
 
 import { read, sync, watchTree } from "../client/requests.ts";
 import { lineOf, parseServer } from "../ensemble/configured-servers.ts";
+import { listingOf, nextServers } from "../ensemble/listed-servers.ts";
+import { missingChanges } from "../ensemble/member-changes.ts";
 import type { JuteWriter } from "../wire/writer.ts";
 import { serversAfter } from "../ensemble/requested-servers.ts";
 import { Permission } from "../state/acl.ts";
@@ -302,6 +304,26 @@ decision("`reconfig` gives a server another port for clients", async (t) => {
 
 decision("`reconfig` leaves a single server", async (t) => {
   assert.match(await answerTo((await serve(t)).port, "srvr"), /^Mode: standalone$/m);
+  const { port } = await serve(t, { allowsStandalone: false });
+  assert.match(await answerTo(port, "srvr"), /^Mode: leader$/m);
+});
+
+decision("the lines `server.N` differ between servers", () => {
+  const present = [1, 2].map((id) => parseServer([`server.${id}`, "a:1:2"]));
+  const after = (isAgreed: boolean): string =>
+    listingOf(
+      nextServers(present, [present[0]!], { isAgreed, isLeader: true, isGone: () => false }),
+    );
+  assert.deepEqual([after(false), after(true)], ["1, 2", "1, 2 (observer)"]);
+});
+
+decision("a server returns with an empty disk", () => {
+  const servers = [1, 2].map((id) => parseServer([`server.${id}`, "a:1:2"]));
+  const none = { outgoing: [], learners: [], promotable: [], traits: [] };
+  const configuration = { voters: ["1"], removed: ["2"], ...none };
+  // The log makes such a member a voter when it has caught up.
+  const added = { type: "add", node: "2+2", as: "voter", address: "a:1" };
+  assert.deepEqual(missingChanges(servers, configuration), [added]);
 });
 
 decision("an access control list has an address in an unusual form", async (t) => {

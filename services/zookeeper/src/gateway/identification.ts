@@ -1,12 +1,10 @@
 /** The identities of one connection: those that it begins with, and those that its client authenticates. */
 
 import { type Identity, SUPER } from "../state/acl.ts";
-import { authenticate } from "./credentials.ts";
+import { authenticate, type LoginRules } from "./credentials.ts";
 import { DigestMd5Login } from "./digest-md5.ts";
 
-export interface IdentitySettings {
-  /** `user:digest` of the administrator; `""` if there is none. */
-  readonly superDigest: string;
+export interface IdentitySettings extends LoginRules {
   /** Further administrators, as `sasl:USER` or `x509:SUBJECT`. */
   readonly superUsers: ReadonlySet<string>;
   /** Passwords of users that log in by SASL, by name. */
@@ -36,7 +34,7 @@ export class Identification {
 
   /** An `addauth` request. Returns false if it is refused. */
   authenticate(scheme: string, credentials: string): boolean {
-    const found = authenticate(scheme, credentials, this.settings.superDigest);
+    const found = authenticate(scheme, credentials, this.settings);
     if (found !== undefined) this.add(found);
     return found !== undefined;
   }

@@ -33,6 +33,8 @@ export interface ServerSettings extends GatewaySettings {
   readonly dataLogDir: string;
   /** Further settings that `conf` prints. */
   readonly described: Configuration;
+  /** Whether a single server reports the mode `standalone`, and not `leader`. */
+  readonly allowsStandalone: boolean;
   /** Until this is true, the server only answers four-letter words. */
   readonly isMember: () => boolean;
   /** The log below the group, for metrics. */
@@ -66,6 +68,8 @@ export function serverSettings(
     enforcesQuotas: given.zookeeperEnforceQuotas,
     words: new Set(given.zookeeperWords),
     superDigest: read("--zookeeper-super-file", given.zookeeperSuperFile, (text) => text.trim()),
+    digest: given.zookeeperDigest,
+    ensembleNames: given.zookeeperEnsembleNames,
     superUsers: new Set(given.zookeeperSuperUsers),
     users: read("--zookeeper-jaas-file", given.zookeeperJaasFile, parseJaasUsers),
     requiredSchemes: new Set(given.zookeeperRequiredSchemes),
@@ -84,6 +88,7 @@ export function serverSettings(
     dataDir: "",
     dataLogDir: "",
     described: {},
+    allowsStandalone: true,
     isMember: () => true,
     log: () => undefined,
     sentSnapshots: () => 0,

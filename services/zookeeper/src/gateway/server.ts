@@ -11,6 +11,7 @@ import {
   budgetBytes,
   FramedConnection,
   type Incoming,
+  type Listener,
   openFilesLimit,
   Port,
   type PortTls,
@@ -22,7 +23,7 @@ import type { StateSize } from "@quorate/service";
 import { exportTree, importTree } from "../migration/transfer.ts";
 import type { FullRecord } from "../state/data-tree.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import { connectionIdentities } from "./credentials.ts";
+import { connectionIdentities, type LoginRules } from "./credentials.ts";
 import { diskUse } from "./disk-use.ts";
 import { Elections } from "./elections.ts";
 import { Gateway } from "./gateway.ts";
@@ -65,7 +66,7 @@ export class ZooKeeperServer {
    * with the port that was chosen for port 0.
    * @throws ListenError
    */
-  async listen(address: Address, tls?: PortTls): Promise<Address> {
+  async listen(address: Listener, tls?: PortTls): Promise<Address> {
     if (this.ports.length === 0) this.start();
     const { limits, warnings } = this.settings;
     const port = new Port({
@@ -81,11 +82,11 @@ export class ZooKeeperServer {
   }
 
   /**
-   * Listens without TLS at a further port, instead of that of the previous call; at none if `address` is undefined.
+   * Listens at a further port, instead of that of the previous call; at none if `address` is undefined.
    * Call it after {@link listen}.
    * @throws ListenError
    */
-  async listenAlso(address: Address | undefined): Promise<void> {
+  async listenAlso(address: Listener | undefined, tls?: PortTls): Promise<void> {
     const { further } = this;
     this.further = undefined;
     if (further !== undefined) {
@@ -93,7 +94,7 @@ export class ZooKeeperServer {
       await further.close();
     }
     if (address === undefined) return;
-    const listening = this.listen(address);
+    const listening = this.listen(address, tls);
     this.further = this.ports.at(-1);
     await listening;
   }
@@ -129,9 +130,8 @@ export class ZooKeeperServer {
     return this.settings.isMember();
   }
 
-  /** `user:digest` of the administrator; `""` if there is none. */
-  get superDigest(): string {
-    return this.settings.superDigest;
+  get loginRules(): LoginRules {
+    return this.settings;
   }
 
   /** Reports this server's stats to Prometheus until it is closed. */
@@ -155,7 +155,7 @@ export class ZooKeeperServer {
   get view(): ServerView {
     const { traffic, connections: clients } = this.gateway;
     const { tree, settings, elections, observers } = this;
-    const role = roleOf(settings.server, this.group);
+    const role = roleOf(settings, this.group);
     const describe = (): Configuration => this.describe();
     return {
       name: settings.server,
@@ -230,7 +230,7 @@ export class ZooKeeperServer {
   }
 }
 
-function roleOf(name: string, group: TreeGroup): Role {
+function roleOf({ server: name, allowsStandalone }: ServerSettings, group: TreeGroup): Role {
   const { role, leader, voters, learners } = group.status();
   const active = group.peers.filter((peer) => peer.active);
   const joins = (node: string): boolean =>
@@ -240,7 +240,8 @@ function roleOf(name: string, group: TreeGroup): Role {
   const [followers, joining] = [active.length - others.length, others.length - observers.length];
   const shown = { leader, voters: voters.length, followers, joining, observers };
   if (leader === undefined) return { mode: "read-only", ...shown };
-  if (voters.length + learners.length === 1) return { mode: "standalone", ...shown };
+  if (allowsStandalone && voters.length + learners.length === 1)
+    return { mode: "standalone", ...shown };
   const other = voters.includes(name) ? "follower" : "observer";
   return { mode: role === "leader" ? "leader" : other, ...shown };
 }

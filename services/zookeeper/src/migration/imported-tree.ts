@@ -47,7 +47,7 @@ export class ImportedTree {
     }
     const times = { czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: timeMs, mtime: timeMs };
     const found = this.nodes.get(path);
-    // An ephemeral node has ended with its session, and the ends of sessions are not applied.
+    // An ephemeral node has ended with its session, and older logs do not list it at that end.
     const known = found?.lifetime?.type === "ephemeral" ? undefined : found;
     // Moves a known node to the end, since the transactions may have created its parent again.
     this.nodes.delete(path);

@@ -17,6 +17,7 @@ const END = 0x42;
 const RECONFIG = 16;
 const DELETE_CONTAINER = 20;
 const ERROR = -1;
+const CLOSE_SESSION = -11;
 
 interface Header {
   readonly session: number;
@@ -42,7 +43,7 @@ export function applyTransactionLog(bytes: Uint8Array, tree: ImportedTree, after
     if (adler32(bytes.subarray(start, start + length)) !== checksum) {
       const zxid = `0x${tree.zxid.toString(16)}`;
       throw new MalformedInput(
-        `the transaction log is damaged after zxid ${zxid}: import the data directory of another server`,
+        `the transaction log is damaged after zxid ${zxid}: use the data directory of another server`,
       );
     }
     const entry = new JuteReader(bytes, start, start + length);
@@ -66,6 +67,11 @@ function apply(type: number, entry: JuteReader, header: Header, tree: ImportedTr
     case Op.delete:
     case DELETE_CONTAINER:
       return tree.delete(entry.text(), zxid);
+    case CLOSE_SESSION:
+      // Since 3.6 it lists the ephemeral nodes, which change the `pzxid` of their parents.
+      if (entry.left === 0) return;
+      for (const path of entry.vector((item) => item.text())) tree.delete(path, zxid);
+      return;
     case Op.setData:
     case RECONFIG: {
       const node = tree.nodes.get(entry.text());
@@ -82,7 +88,7 @@ function apply(type: number, entry: JuteReader, header: Header, tree: ImportedTr
     case Op.multi:
       return applyMulti(entry, header, tree);
     default:
-    // Sessions and errors affect no imported node.
+    // New sessions and errors affect no imported node.
   }
 }
 

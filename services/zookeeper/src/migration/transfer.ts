@@ -75,6 +75,16 @@ export async function importTree(
   records: Iterable<FullRecord>,
   lastZxid: number,
 ): Promise<number> {
+  let zxid = 0;
+  for (const command of loadCommands(records, lastZxid)) zxid = await execute(tree, command);
+  return zxid;
+}
+
+/** The commands that replace a tree. Their parameters are those of {@link importTree}. */
+export function* loadCommands(
+  records: Iterable<FullRecord>,
+  lastZxid: number,
+): Iterable<Uint8Array> {
   let part: "first" | "next" = "first";
   // The store continues after the greatest zxid of all records. The root of the tree replaces this one.
   const longs = [lastZxid, 0, 0, 0, 0];
@@ -82,31 +92,35 @@ export async function importTree(
     { path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] },
   ];
   let bytes = 0;
-  const send = (as: "first" | "next" | "last"): Promise<number> => {
+  const take = (as: "first" | "next" | "last"): Uint8Array => {
     const command = encodeServerCommand({ type: "load", part: as, records: batch });
     [batch, bytes] = [[], 0];
-    return new Promise((resolve, reject) => {
-      tree.execute(command, (result) => {
-        if (result?.code === Code.ok) return resolve(result.zxid);
-        if (result !== undefined) return reject(new Error(NOT_ACCEPTED));
-        // The parts before it would stay in the memory and the snapshots of all servers. In a later turn, since all
-        // commands that are pending in this one may expire together.
-        setImmediate(() => {
-          tree.execute(NOTHING, () => {});
-          reject(new Error(NOT_ACCEPTED));
-        });
-      });
-    });
+    return command;
   };
   for (const record of records) {
     const size = encode(recordCodec, record).length;
     if (batch.length > 0 && bytes + size > COMMAND_BYTES) {
-      await send(part);
+      yield take(part);
       part = "next";
     }
     batch.push(record);
     bytes += size;
   }
-  if (part === "first") await send("first");
-  return send("last");
+  if (part === "first") yield take("first");
+  yield take("last");
+}
+
+function execute(tree: ReplicatedTree, command: Uint8Array): Promise<number> {
+  return new Promise((resolve, reject) => {
+    tree.execute(command, (result) => {
+      if (result?.code === Code.ok) return resolve(result.zxid);
+      if (result !== undefined) return reject(new Error(NOT_ACCEPTED));
+      // The parts before it would stay in the memory and the snapshots of all servers. In a later turn, since all
+      // commands that are pending in this one may expire together.
+      setImmediate(() => {
+        tree.execute(NOTHING, () => {});
+        reject(new Error(NOT_ACCEPTED));
+      });
+    });
+  });
 }

@@ -1,0 +1,59 @@
+/** The settings of a node, from a `zoo.cfg` and a place, which replaces `--cluster` and `--join`. */
+
+import { RenewableTls } from "@quorate/net";
+import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/server";
+import { reasonOf, ServerError } from "@quorate/server/settings";
+import { type FromZooConfig, type Place, translate, type ZooConfig } from "@quorate/zookeeper";
+
+export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
+
+/**
+ * Returns a function with the settings of one start. Its later calls read the key stores again, and renew those for clients.
+ * @param read - Reads the `zoo.cfg` again.
+ * @throws ServerError, also the function.
+ */
+export function settingsReader(
+  place: Place,
+  zooConfig: ZooConfig,
+  read: () => ZooConfig,
+  hooks: Hooks,
+): () => CompleteSettings {
+  const { name, dataDir, clusterToken, founders, members: cluster, source } = place;
+  const lines = new Map(zooConfig.servers.map((server) => [server.id, server]));
+  const { flags, presets, listeners, compared, addressOf } = translate(zooConfig, lines);
+  refuseIncomplete(dataDir);
+  const given = nodeSettings(
+    { flags, presets, environment: process.env },
+    { listeners: { ...listeners, sharesPeerPort: false }, hostTls: zooConfig.quorumTls },
+  );
+  const clientTls = zooConfig.clientTls && new RenewableTls(zooConfig.clientTls);
+  const fromFile: FromZooConfig = { zooConfig, lines, clientTls, ...hooks };
+  const settings: CompleteSettings = {
+    ...given,
+    name,
+    dataDir,
+    clusterToken,
+    founders,
+    cluster,
+    removed: source?.removed,
+    host: listeners.peer[0]?.host ?? given.host,
+    compared,
+    addressOf,
+    certificateFiles: zooConfig.reloadedFiles,
+    ofService: new Map(given.ofService).set("zookeeper", {
+      ...given.ofService.get("zookeeper"),
+      fromFile,
+    }),
+  };
+  let calls = 0;
+  return () => {
+    if (calls++ === 0) return settings;
+    try {
+      const fresh = read();
+      if (fresh.clientTls !== undefined) clientTls?.renew(fresh.clientTls);
+      return { ...settings, hostTls: fresh.quorumTls };
+    } catch (error) {
+      throw new ServerError({ code: "settings", reason: reasonOf(error) }, error);
+    }
+  };
+}

@@ -1,0 +1,185 @@
+/** Every key and property in the administrator's guide of ZooKeeper 3.9.5, each with a value other than its default. */
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+import { inspect } from "node:util";
+
+import { Authority } from "@quorate/testkit/authority";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+
+import { jvmOptions } from "./jvm-options.ts";
+import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
+
+/** `-D` marks a property of the JVM; `z.` is short for `zookeeper.`. An entry after `&` is a precondition. */
+const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureClientPortAddress=h dataDir=DIR/. dataLogDir=/log
+  tickTime=1 maxClientCnxns=1 minSessionTimeout=1 maxSessionTimeout=99999 server.3=c:1:2 group.1=1:2 weight.1=2&group.1=1:2
+  standaloneEnabled=false reconfigEnabled=true localSessionsEnabled=true quorumListenOnAllIPs=true sslQuorum=false
+  localSessionsUpgradingEnabled=true&localSessionsEnabled=true sslQuorumReloadCertFiles=true dynamicConfigFile=DIR/dynamic
+  metricsProvider.className=a.PrometheusMetricsProvider metricsProvider.httpHost=h&metricsProvider.className=a.PrometheusMetricsProvider
+  metricsProvider.httpPort=1&metricsProvider.className=a.PrometheusMetricsProvider
+  -Dz.globalOutstandingLimit=1 -Dz.maxCnxns=1 -Dz.enforceQuota=true -Dz.4lw.commands.whitelist=* -Dz.electionPortBindRetry=0
+  -Dz.DigestAuthenticationProvider.enabled=false -Dz.DigestAuthenticationProvider.superDigest=a:b -Dz.skipACL=yes
+  -Dz.DigestAuthenticationProvider.digestAlg=SHA3-256 -Dz.X509AuthenticationProvider.superUser=CN=a -Dz.superUser=a
+  -Dz.superUser.1=a -Dz.ensembleAuthName=a -Dz.sessionRequireClientSASLAuth=true -Dz.enforce.auth.enabled=true&enforce.auth.schemes=ip
+  -Dz.enforce.auth.schemes=ip&enforce.auth.enabled=true&-Dz.enforce.auth.schemes=sasl -Dz.ssl.clientAuth=want
+  -Dz.client.certReload=true -Dz.client.portUnification=true -Dz.fips-mode=false -Dz.ssl.quorum.hostnameVerification=true
+  -Dreadonlymode.enabled=true -Djute.maxbuffer=0x200000 -Dznode.container.checkIntervalMs=1 -Dz.db.autocreate=false
+  -Djava.security.auth.login.config=DIR/jaas -Dz.root.logger=WARN -Dz.admin.snapshot.enabled=false -Dz.admin.restore.enabled=false
+  -Dz.admin.needClientAuth=true&admin.forceHttps=true -Dz.admin.forceHttps=true -Dz.admin.portUnification=true
+  -Dz.admin.enableServer=false -Dz.admin.serverAddress=h -Dz.admin.serverPort=1 -Dz.admin.commandURL=/a
+  ${both(`keyStore.location=DIR/other keyStore.password=a keyStore.passwordPath=DIR/jaas trustStore.location=DIR/other
+    protocol=TLSv1.2 enabledProtocols=TLSv1.3 ciphersuites=TLS_AES_128_GCM_SHA256`)}`;
+
+/** After `|` is what the reason contains in place of the key. */
+const REJECTED = `electionAlg=1 oraclePath=/a metricsProvider.className=a.B -Dz.emulate353TTLNodes=true -Dz.audit.enable=true
+  -Dz.connection_throttle_tokens=1 -Dz.leaderServes=no -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B -Dz.allowSaslFailedClients=true
+  -Dz.ssl.clientHostnameVerification=true -Dz.ssl.quorum.clientAuth=none -Dznode.container.maxNeverUsedIntervalMs=1
+  -Djute.maxbuffer=50000000 -Dz.DigestAuthenticationProvider.digestAlg=RipeMD160 -Dz.datadir.autocreate=false&dataLogDir=DIR/none
+  ${both(`context.supplier.class=a.B crl=true ocsp=true enabledProtocols=TLSv1.1 keyStore.type=BCFKS|neither trustStore.type=BCFKS|neither
+    trustStore.passwordPath=DIR/none|none trustStore.password=wrong&PREFIX.trustStore.location=DIR/jks`)}`;
+
+const REPORTED = `observerMasterPort autopurge.snapRetainCount autopurge.purgeInterval syncEnabled clientPortListenBacklog initLimit
+  syncLimit connectToLearnerMasterLimit peerType portUnification metricsProvider.exportJvmInfo metricsProvider.numWorkerThreads
+  metricsProvider.maxQueueSize metricsProvider.workerShutdownTimeoutMs -Dznode.container.maxPerMinute -Dlearner.closeSocketAsync
+  -Dleader.closeSocketAsync -Dlearner.asyncSending
+  ${`preAllocSize snapCount commitLogCount snapSizeLimitInKb txnLogSizeLimitInKb fsync.warningthresholdms maxResponseCacheSize
+  maxGetChildrenResponseCacheSize observer.syncEnabled extendedTypesEnabled watchManagerName watcherCleanThreadsNum
+  watcherCleanThreshold watcherCleanIntervalInSeconds maxInProcessingDeadWatchers bitHashCacheSize fastleader.minNotificationInterval
+  fastleader.maxNotificationInterval connection_throttle_fill_time connection_throttle_fill_count connection_throttle_freeze_time
+  connection_throttle_drop_increase connection_throttle_drop_decrease connection_throttle_decrease_ratio
+  connection_throttle_weight_enabled connection_throttle_global_session_weight connection_throttle_local_session_weight
+  connection_throttle_renew_session_weight serverCnxnFactory clientCnxnSocket flushDelay maxWriteQueuePollTime maxBatchSize
+  request_throttle_max_requests request_throttle_stall_time request_throttle_drop_stale request_stale_latency_check
+  request_stale_connection_check request_throttler.shutdownTimeout netty.advancedFlowControl.enabled enableEagerACLCheck
+  leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs digest.enabled snapshot.compression.method snapshot.trust.empty
+  audit.impl.class largeRequestMaxBytes largeRequestThreshold netty.server.outstandingHandshake.limit
+  netty.server.earlyDropSecureConnectionHandshakes throttled_op_wait_time learner.closeSocketAsync leader.closeSocketAsync
+  learner.asyncSending forward_learner_requests_to_commit_processor_disabled serializeLastProcessedZxid.enabled
+  leader.maxTimeToWaitForEpoch cnxTimeout quorumCnxnTimeoutMs tcpKeepAlive clientTcpKeepAlive observer.reconnectDelayMs
+  observer.election.DelayMs IPAuthenticationProvider.usexforwardedfor ssl.hostnameVerification ssl.quorum.clientHostnameVerification
+  ssl.allowReverseDnsLookup ssl.quorum.allowReverseDnsLookup ssl.handshakeDetectionTimeoutMillis
+  ssl.quorum.handshakeDetectionTimeoutMillis ssl.sslProvider kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal
+  kerberos.canonicalizeHostNames multiAddress.enabled multiAddress.reachabilityCheckTimeoutMs multiAddress.reachabilityCheckEnabled
+  follower.skipLearnerRequestToNextProcessor forceSync jute.maxbuffer.extrasize nio.numSelectorThreads nio.numWorkerThreads
+  commitProcessor.numWorkerThreads commitProcessor.maxReadBatchSize commitProcessor.maxCommitBatchSize messageTracker.BufferSize
+  messageTracker.Enabled admin.rateLimiterIntervalInMS admin.idleTimeout log.dir log.file`.replaceAll(
+    /\S+/g,
+    "-Dz.$&",
+  )}`;
+
+const BASE = `dataDir=DIR clientPort=2181 secureClientPort=2281 sslQuorum=true server.1=a:1:2 server.2=b:1:2
+  ${both("keyStore.location=DIR/store trustStore.location=DIR/store")}`;
+
+/** Keys for clients, and for the quorum. */
+function both(entries: string): string {
+  return ["ssl", "ssl.quorum"]
+    .map((prefix) => entries.replaceAll(/\S+/g, `-Dz.${prefix}.$&`).replaceAll("PREFIX", prefix))
+    .join(" ");
+}
+
+function keyOf(entry: string): string {
+  return /^(?:-D(?:z\.)?)?([^=&]+)/.exec(entry)![1]!;
+}
+
+/** Each entry, and one that is a property also as a key of the file. */
+function casesOf(table: string): readonly string[] {
+  return table
+    .match(/\S+/g)!
+    .flatMap((entry) => [...new Set([entry, entry.replace(/^-D(z\.)?/, "")])]);
+}
+
+/** Returns a function that reads a configuration with further entries, of which the first takes precedence. */
+function prepare(t: TestContext): (entries: string) => ZooConfig {
+  const directory = temporaryDirectory(t);
+  const write = (name: string, text: string | Buffer) =>
+    writeFileSync(path.join(directory, name), text);
+  for (const name of ["store", "other"]) {
+    const { key, cert } = new Authority(name).issue({ names: ["a"] });
+    write(name, key + cert);
+  }
+  write("myid", "1");
+  write("jaas", 'Server { M required user_a="b"; };');
+  write("jks", Buffer.from("feedfeed".padEnd(80, "0"), "hex"));
+  write("dynamic", "server.1=a:3:4");
+  return (entries) => {
+    const all = [...BASE.match(/\S+/g)!, ...entries.split("&").toReversed()].map((entry) => {
+      return entry.replace("DIR", directory).replace("-Dz.", "-Dzookeeper.");
+    });
+    write("zoo.cfg", all.filter((entry) => !entry.startsWith("-D")).join("\n"));
+    const file = path.join(directory, "zoo.cfg");
+    const SERVER_JVMFLAGS = all.filter((entry) => entry.startsWith("-D")).join(" ");
+    return readZooConfig(file, jvmOptions(file, { SERVER_JVMFLAGS }));
+  };
+}
+
+test("each supported key changes the configuration, and is not reported", (t) => {
+  const read = prepare(t);
+  const shown = (config: ZooConfig): string => inspect({ ...config, notes: [] }, { depth: 5 });
+  for (const entry of casesOf(EFFECTIVE)) {
+    const config = read(entry);
+    assert.notEqual(shown(config), shown(read(entry.split("&").slice(1).join("&"))), entry);
+    assert.ok(!config.notes.some((note) => note.includes(`${keyOf(entry)}: no effect`)), entry);
+  }
+});
+
+test("each unsupported key is rejected with a reason", (t) => {
+  const read = prepare(t);
+  for (const each of casesOf(REJECTED)) {
+    const [entry = "", named = keyOf(each)] = each.split("|");
+    assert.throws(() => read(entry), { name: "ZooConfigError", message: new RegExp(named) }, entry);
+  }
+});
+
+test("each key for a part that this server lacks is reported with a reason", (t) => {
+  const read = prepare(t);
+  for (const entry of casesOf(REPORTED)) {
+    const note = read(`${entry}=1`).notes.at(-1)!;
+    assert.ok(note.startsWith(`${keyOf(entry)}: no effect: `), note);
+    assert.doesNotMatch(note, /no such key|is off$(?<!^audit.*)/);
+  }
+});
+
+test("what ZooKeeper would not read has no effect, and is reported", (t) => {
+  const read = prepare(t);
+  for (const entry of [
+    "zookeeper.skipACL=yes",
+    "-DskipACL=yes",
+    "-Dz.reconfigEnabled=true",
+    "skipAcl=yes",
+  ]) {
+    const { flags, notes } = read(entry);
+    assert.deepEqual([flags.zookeeperSkipAcl, flags.zookeeperReconfig], [false, false]);
+    assert.match(
+      notes.at(-1)!,
+      /(skipACL|reconfigEnabled): no effect: ZooKeeper 3.9 has no such key/i,
+    );
+  }
+});
+
+test("options of the JVM come from the variables and scripts of zkServer.sh, in its order", (t) => {
+  const directory = temporaryDirectory(t);
+  const file = path.join(directory, "zoo.cfg");
+  writeFileSync(file, `dataDir=${directory}\nclientPort=1\nmaxCnxns=4`);
+  const script =
+    'echo noise\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Djute.maxbuffer=2 -Dzookeeper.skipACL=yes"';
+  writeFileSync(path.join(directory, "java.env"), script);
+  const options = jvmOptions(file, {
+    PATH: process.env["PATH"],
+    SERVER_JVMFLAGS: "-XX:+UseG1GC -Dzookeeper.maxCnxns=1",
+    JVMFLAGS: " -Djute.maxbuffer=3\n-javaagent:exporter.jar=7071:rules.yml",
+    ZK_SERVER_HEAP: "512",
+    JMXPORT: "9999",
+  });
+  const { flags, notes } = readZooConfig(file, options);
+  const { zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections } = flags;
+  assert.deepEqual(
+    [zookeeperMaxPacketBytes, zookeeperSkipAcl, zookeeperMaxConnections],
+    [3, true, 4],
+  );
+  assert.match(
+    notes.join(),
+    /^-Xmx512m, -XX:\+UseG1GC, -javaagent:exporter.jar, -Dcom.sun.*: no effect: there is no JVM/,
+  );
+});

@@ -1,0 +1,131 @@
+/** The ports that a `zoo.cfg` opens for clients, the AdminServer and Prometheus. */
+
+import { networkInterfaces } from "node:os";
+import type { TlsOptions } from "node:tls";
+
+import { type Address, formatAddress, type Listener } from "@quorate/net";
+
+import { hasWildcards } from "../ensemble/configured-servers.ts";
+import { ZooConfigError } from "./config-error.ts";
+import type { Settings } from "./settings.ts";
+import { readTlsOptions } from "./tls-options.ts";
+
+interface AdminServer {
+  readonly listener: Listener;
+  readonly tls: TlsOptions | undefined;
+  /** The path of its list of commands. */
+  readonly root: string;
+  /** Of the commands `snapshot` and `restore`. */
+  readonly disabled: readonly string[];
+}
+
+export interface PortSettings {
+  /** `clientPort`, which also accepts TLS with `client.portUnification`. */
+  readonly client: Listener | undefined;
+  /** `secureClientPort`. */
+  readonly secure: Address | undefined;
+  /** For both; undefined if neither has TLS. */
+  readonly clientTls: TlsOptions | undefined;
+  readonly admin: AdminServer | undefined;
+  readonly metrics: Address | undefined;
+  /** The host at which a port listens instead of `0.0.0.0`. As in Java, that includes IPv6. */
+  readonly anyHost: string;
+}
+
+const ANY = "0.0.0.0";
+
+/**
+ * @param ofLine - The address for clients in this server's line `server.N`.
+ * @throws ZooConfigError
+ */
+export function readPorts(settings: Settings, ofLine: Address | undefined): PortSettings {
+  const plain = readClientAddress(settings, ofLine);
+  const secure = readAddress(settings, "secureClientPort");
+  if (plain === undefined && secure === undefined) {
+    throw new ZooConfigError("there is no port for clients: set clientPort or secureClientPort");
+  }
+  const isUnified = settings.isTrue("client.portUnification");
+  const user = secure === undefined ? "client.portUnification=true" : "secureClientPort";
+  const interfaces = Object.values(networkInterfaces()).flat();
+  const hasIPv6 = interfaces.some((each) => each?.family === "IPv6");
+  return {
+    client: plain && { ...plain, encryption: isUnified ? "optional" : "none" },
+    secure,
+    clientTls: isUnified || secure !== undefined ? readClientTls(settings, user) : undefined,
+    admin: readAdminServer(settings),
+    metrics: readMetrics(settings),
+    anyHost: !settings.isTrue("java.net.preferIPv4Stack") && hasIPv6 ? "::" : ANY,
+  };
+}
+
+/** The same address, for `listen`. */
+export function toBind<A extends Address>(address: A, { anyHost }: PortSettings): A {
+  return address.host === ANY ? { ...address, host: anyHost } : address;
+}
+
+function readClientAddress(settings: Settings, ofLine: Address | undefined): Address | undefined {
+  const given = readAddress(settings, "clientPort");
+  if (given === undefined || ofLine === undefined) return ofLine ?? given;
+  if (given.port === ofLine.port) return hasWildcards([given]) ? ofLine : given;
+  throw new ZooConfigError(
+    `clientPort=${given.port} contradicts ${formatAddress(ofLine)} in this server's line: remove one of them`,
+  );
+}
+
+function readAddress(settings: Settings, key: string): Address | undefined {
+  const port = settings.optionalNumber(key);
+  if (port !== undefined) return { host: hostOf(settings, `${key}Address`), port };
+  if (settings.has(`${key}Address`)) throw new ZooConfigError(`${key}Address needs ${key}`);
+  return undefined;
+}
+
+function hostOf(settings: Settings, key: string): string {
+  return settings.text(key, ANY).replace(/^\[(.*)\]$/, "$1");
+}
+
+/** As in ZooKeeper, clients need a certificate unless `ssl.clientAuth` says otherwise. */
+function readClientTls(settings: Settings, user: string): TlsOptions {
+  const text = settings.text("ssl.clientAuth") || "need";
+  const mode = text.toLowerCase();
+  if (!["need", "want", "none"].includes(mode)) {
+    throw new ZooConfigError(`ssl.clientAuth=${text}: use need, want or none`);
+  }
+  const requestCert = mode !== "none";
+  const what = requestCert ? `${user} without ssl.clientAuth=none` : user;
+  const options = readTlsOptions(settings, "ssl", what, requestCert);
+  return { ...options, requestCert, rejectUnauthorized: mode === "need" };
+}
+
+/** As in ZooKeeper, it has the certificates of the quorum. */
+function readAdminServer(settings: Settings): AdminServer | undefined {
+  const address = {
+    host: hostOf(settings, "admin.serverAddress"),
+    port: settings.number("admin.serverPort", 8080),
+  };
+  const root = settings.text("admin.commandURL", "/commands");
+  const disabled = ["snapshot", "restore"].filter(
+    (name) => !settings.isTrue(`admin.${name}.enabled`, true),
+  );
+  const [secured] = ["admin.forceHttps", "admin.portUnification"].filter((key) =>
+    settings.isTrue(key),
+  );
+  if (!settings.isTrue("admin.enableServer", true)) return undefined;
+  if (secured === undefined) return { listener: address, tls: undefined, root, disabled };
+  const requestCert = settings.isTrue("admin.needClientAuth");
+  const options = readTlsOptions(settings, "ssl.quorum", `${secured}=true`, requestCert);
+  const encryption = secured === "admin.forceHttps" ? "required" : "optional";
+  return { listener: { ...address, encryption }, tls: { ...options, requestCert }, root, disabled };
+}
+
+function readMetrics(settings: Settings): Address | undefined {
+  const address = {
+    host: hostOf(settings, "metricsProvider.httpHost"),
+    port: settings.number("metricsProvider.httpPort", 7000),
+  };
+  const provider = settings.text("metricsProvider.className");
+  if (provider.endsWith("PrometheusMetricsProvider")) return address;
+  if (/^$|\.(Default|Null)MetricsProvider$/.test(provider)) return undefined;
+  throw new ZooConfigError(
+    `metricsProvider.className=${provider} is not supported: Java classes cannot be loaded`,
+  );
+}

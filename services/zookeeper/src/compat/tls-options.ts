@@ -1,0 +1,70 @@
+/** The keys `ssl.*` for clients and `ssl.quorum.*` for other servers and the AdminServer, as options of node:tls. */
+
+import type { SecureContextOptions, SecureVersion } from "node:tls";
+
+import { openSslCipher } from "@quorate/net";
+
+import { ZooConfigError } from "./config-error.ts";
+import { readKeyStore, readTrustStore, type TlsPrefix } from "./key-stores.ts";
+import type { Settings } from "./settings.ts";
+
+/** Those that Java has not disabled. */
+const VERSIONS: readonly SecureVersion[] = ["TLSv1.2", "TLSv1.3"];
+
+/**
+ * @param user - The key that needs TLS, for messages.
+ * @param checksPeers - Whether a trust store is required.
+ * @throws ZooConfigError
+ */
+export function readTlsOptions(
+  settings: Settings,
+  prefix: TlsPrefix,
+  user: string,
+  checksPeers: boolean,
+): SecureContextOptions {
+  const identity = readKeyStore(settings, prefix);
+  if (identity === undefined) throw new ZooConfigError(`${user} needs ${prefix}.keyStore.location`);
+  const ca = readTrustStore(settings, prefix);
+  if (checksPeers && ca === undefined) {
+    throw new ZooConfigError(
+      `${user} needs ${prefix}.trustStore.location to check the certificates of the other ends`,
+    );
+  }
+  const suites = readCipherSuites(settings, prefix);
+  const versions = readVersions(settings, prefix).filter((version) => {
+    return suites?.some((suite) => suite.startsWith("TLS_") === (version === "TLSv1.3")) ?? true;
+  });
+  if (versions.length === 0) {
+    throw new ZooConfigError(
+      `${prefix}.protocol, ${prefix}.enabledProtocols and ${prefix}.ciphersuites leave no cipher suite of ${VERSIONS.join(" or ")}`,
+    );
+  }
+  return {
+    ...identity,
+    ca,
+    // As in Java, a trusted certificate need not be a root.
+    allowPartialTrustChain: true,
+    minVersion: versions[0],
+    maxVersion: versions.at(-1),
+    ...(suites && { ciphers: suites.join(":") }),
+  };
+}
+
+function readVersions(settings: Settings, prefix: TlsPrefix): readonly SecureVersion[] {
+  const protocol = settings.text(`${prefix}.protocol`, "TLS");
+  const enabled = settings.list(`${prefix}.enabledProtocols`);
+  return VERSIONS.filter((version) => {
+    // As in ZooKeeper, `protocol` is the only version for clients, and the highest for the quorum.
+    const fits = prefix === "ssl" ? version === protocol : version <= protocol;
+    return enabled?.includes(version) ?? (protocol === "TLS" || fits);
+  });
+}
+
+/** By the names of OpenSSL; undefined for the default. */
+function readCipherSuites(settings: Settings, prefix: TlsPrefix): readonly string[] | undefined {
+  const key = `${prefix}.ciphersuites`;
+  const listed = settings.list(key);
+  const unknown = listed?.filter((suite) => openSslCipher(suite) === undefined) ?? [];
+  if (unknown.length > 0) settings.note(`${key}: OpenSSL does not offer ${unknown.join(", ")}`);
+  return listed?.flatMap((suite) => openSslCipher(suite) ?? []);
+}

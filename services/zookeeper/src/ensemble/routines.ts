@@ -1,0 +1,227 @@
+/**
+ * The routines with which operators of ZooKeeper change an ensemble: they edit `zoo.cfg` and restart the servers in turn,
+ * or start a server with an empty disk. Each becomes a change of `/zookeeper/config` or of the members of the log, so
+ * that quorums always intersect.
+ *
+ * A server without a leader announces itself at the election ports of the others. If it is new, they add it as an
+ * observer. If it has lost its disk, they remove its former member, and the `Reconciler` adds it under its next name. If
+ * it has moved, they connect to its new address.
+ */
+
+import type { IncomingMessage } from "node:http";
+
+import { members } from "@quorate/consensus";
+import { type Group, HostError } from "@quorate/host";
+import { type HttpResponse, json, type Route } from "@quorate/http";
+import type { NodeId } from "@quorate/kernel";
+import type { ServiceHost } from "@quorate/service";
+
+import { ZooConfigError } from "../compat/config-error.ts";
+import { encodeServerCommand } from "../state/commands.ts";
+import type { StoreResult } from "../state/results.ts";
+import type { ZooKeeperStore } from "../state/store.ts";
+import {
+  type ConfiguredServer,
+  hasValidAddresses,
+  hasWildcards,
+  lineOf,
+  parseLines,
+  serversIn,
+} from "./configured-servers.ts";
+import { isRunning, requestAt } from "./election-port.ts";
+import { byNumber, LISTING, listingOf, nextServers } from "./listed-servers.ts";
+import { memberName, nextName, serverId } from "./member-names.ts";
+
+export interface RoutinesOptions {
+  /** The lines of `zoo.cfg` by number. The node connects to these addresses, and a server that has moved changes its own. */
+  readonly lines: Map<number, ConfiguredServer>;
+  /** The lines `group.N` and `weight.N`. With them, only addresses change. */
+  readonly groupLines: readonly string[];
+  /** If so, the files change nothing. */
+  readonly allowsReconfig: boolean;
+  /** The server must stop. */
+  readonly onFatal: (error: Error) => void;
+}
+
+const ANNOUNCE = "/zookeeper/announce";
+const STEP_MS = 500;
+/** A server announces itself after this number of steps without a leader, so that an election needs no handshakes. */
+const ANNOUNCE_STEPS = 4;
+/** A server that is not listed is removed after it was unreachable for this time. */
+const GONE_MS = 10_000;
+
+export class Routines {
+  readonly routes: ReadonlyMap<string, Route> = new Map([
+    [ANNOUNCE, { method: "POST", answer: (request) => this.onAnnouncement(request) }],
+  ]);
+  private readonly host: ServiceHost;
+  private readonly group: Group<StoreResult>;
+  private readonly store: ZooKeeperStore;
+  private readonly options: RoutinesOptions;
+  /** Since when each member has been unreachable, in milliseconds of the monotonic clock. */
+  private readonly downSince = new Map<NodeId, number>();
+  private isBusy = false;
+  /** The latest warning, which is not repeated. */
+  private warning = "";
+  private stop: (() => void) | undefined;
+
+  constructor(
+    host: ServiceHost,
+    group: Group<StoreResult>,
+    store: ZooKeeperStore,
+    options: RoutinesOptions,
+  ) {
+    this.host = host;
+    this.group = group;
+    this.store = store;
+    this.options = options;
+  }
+
+  start(): void {
+    let leaderless = 0;
+    this.stop = this.host.clock.every(STEP_MS, () => {
+      leaderless = this.group.status().leader === undefined ? leaderless + 1 : 0;
+      if (leaderless === 0) this.exclusively(() => this.followFiles());
+      else if (leaderless % ANNOUNCE_STEPS === 0) this.announce();
+    });
+  }
+
+  close(): void {
+    this.stop?.();
+    this.stop = undefined;
+  }
+
+  /** Skips `work` while other work runs. Both steps and announcements are repeated, also after a failure. */
+  private exclusively(work: () => Promise<unknown>): void {
+    if (this.isBusy || this.stop === undefined) return;
+    this.isBusy = true;
+    work()
+      .catch((error: unknown) => error instanceof HostError || this.host.fail(error))
+      .finally(() => (this.isBusy = false));
+  }
+
+  private announce(): void {
+    const { name } = this.host.node;
+    const own = this.options.lines.get(serverId(name)!)!;
+    const path = `${ANNOUNCE}?${new URLSearchParams({ name, line: lineOf(own) }).toString()}`;
+    for (const server of this.options.lines.values()) {
+      if (server === own) continue;
+      requestAt(server, "POST", path, this.host.requestTls()).then(
+        (response) => response.resume(),
+        () => {},
+      );
+    }
+  }
+
+  private onAnnouncement({ url = "", socket }: IncomingMessage): HttpResponse {
+    const parameters = new URLSearchParams(url.split("?")[1]);
+    const name = parameters.get("name") ?? "";
+    const [line] = parseLines([parameters.get("line") ?? ""]) ?? [];
+    if (line === undefined || !hasValidAddresses(line) || serverId(name) !== line.id) {
+      return json(400, { error: "an announcement needs the name and the line of a server" });
+    }
+    const from = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    this.exclusively(() => this.admit(name, line, from));
+    return json(202, {});
+  }
+
+  /** @param from - The host from which the server has connected. */
+  private async admit(name: NodeId, line: ConfiguredServer, from: string): Promise<void> {
+    const { group, store, host, options } = this;
+    const { configuration, configurationIndex: basedOn } = group.log;
+    const member = memberName(line.id, members(configuration));
+    if (member === host.node.name || host.node.peers.get(member ?? name) === true) return;
+    this.downSince.delete(member ?? name);
+    if (!options.allowsReconfig) await this.locate(line);
+    if (group.status().leader === undefined) return;
+    if (member !== undefined && name === nextName(line.id, [...configuration.removed, member])) {
+      await group.reconfigure([{ type: "remove", node: member }], { basedOn });
+      return host.logger.warn(`server ${line.id} has lost its data, and joins again as ${name}`);
+    }
+    const present = serversIn(store.configuration);
+    if (!this.followsFiles || present.some(({ id }) => id === line.id)) return;
+    const guest = { ...line, isObserver: true, ...(hasWildcards([line]) && { host: from }) };
+    await this.write(byNumber([...present, guest]));
+  }
+
+  /** The own line of a server behind a proxy differs from that of the others, too. So the former address must be dead. */
+  private async locate(line: ConfiguredServer): Promise<void> {
+    const { lines } = this.options;
+    const known = lines.get(line.id);
+    if (known === undefined || hasWildcards([line])) return;
+    if (known.host === line.host && known.electionPort === line.electionPort) return;
+    if (await isRunning(known, this.host.requestTls())) return;
+    lines.set(line.id, { ...line, isObserver: known.isObserver });
+    this.host.logger.warn(`server ${line.id} has moved: write ${lineOf(line)} into zoo.cfg`);
+  }
+
+  private async followFiles(): Promise<void> {
+    const { group, store, options } = this;
+    const listed = [...options.lines.values()];
+    this.checkStrangers(listed);
+    if (options.allowsReconfig || !store.isConfigured) return;
+    const listing = listingOf(listed);
+    const { voters } = group.log.configuration;
+    const agreeing = voters.filter(
+      (voter) => this.listingAt(voter) === this.listingAt(this.host.node.name),
+    );
+    const isAgreed = this.followsFiles && agreeing.length > voters.length / 2;
+    const gone = this.findGone();
+    const present = serversIn(store.configuration);
+    const isGone = (id: number): boolean => memberName(id, gone) !== undefined;
+    const next = nextServers(present, listed, { isAgreed, isLeader: group.isLeader, isGone });
+    if (next.map(lineOf).join() !== byNumber(present).map(lineOf).join()) await this.write(next);
+    else if (!isAgreed && listing !== listingOf(present)) this.warnOfList(listing, present);
+  }
+
+  private get followsFiles(): boolean {
+    const { allowsReconfig, groupLines } = this.options;
+    return !allowsReconfig && groupLines.length === 0 && this.store.isConfigured;
+  }
+
+  /** New servers found an ensemble of their own if they are a majority of their list, and reach no member. */
+  private checkStrangers(listed: readonly ConfiguredServer[]): void {
+    const participants = listed.filter(({ isObserver }) => !isObserver);
+    const strangers = [...(this.host.node.metrics.traffic?.links ?? [])]
+      .filter(([, { answer }]) => answer?.type === "refused" && answer.reason === "cluster")
+      .map(([name]) => serverId(name))
+      .filter((id) => participants.some((server) => server.id === id));
+    if (strangers.length <= participants.length / 2) return;
+    const reason = `the servers ${strangers.join(", ")} have founded another ensemble: stop them, delete their directories quorate, and start them after this server`;
+    this.options.onFatal(new ZooConfigError(reason));
+  }
+
+  /** The list with which a member runs, from its latest handshake. */
+  private listingAt(member: NodeId): string | undefined {
+    const { name, settings, metrics } = this.host.node;
+    const answer = metrics.traffic?.links.get(member)?.answer;
+    const shared = member === name ? settings : answer?.type === "welcome" ? answer.settings : [];
+    return shared.find((setting) => setting.name === LISTING)?.value;
+  }
+
+  private findGone(): readonly NodeId[] {
+    const now = this.host.clock.now();
+    for (const [peer, isUp] of this.host.node.peers) {
+      if (isUp) this.downSince.delete(peer);
+      else if (!this.downSince.has(peer)) this.downSince.set(peer, now);
+    }
+    const { learners } = this.group.log.configuration;
+    return learners.filter((peer) => now - (this.downSince.get(peer) ?? now) >= GONE_MS);
+  }
+
+  /** Has no effect if another server has changed the list meanwhile. */
+  private async write(servers: readonly ConfiguredServer[]): Promise<void> {
+    const config = [...servers.map(lineOf), ...this.options.groupLines].join("\n");
+    const version = this.store.configurationVersion;
+    await this.group.execute(encodeServerCommand({ type: "reconfigure", config, version }));
+  }
+
+  private warnOfList(listing: string, present: readonly ConfiguredServer[]): void {
+    const remedy = this.followsFiles
+      ? "the list takes effect when a majority of the participants runs with it"
+      : "the members of an ensemble with group.N cannot change";
+    const warning = `zoo.cfg lists the servers ${listing}, but the members are ${listingOf(present)}: ${remedy}`;
+    if (warning !== this.warning) this.host.logger.warn(warning);
+    this.warning = warning;
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Converts ZooKeeper's files (`version-2`) into the directory of a node, and back, while no server runs.
+ *
+ * Each founder converts its own files. The token of the cluster is a hash of the tree, so only servers with equal trees
+ * accept each other. A majority of equal trees has every committed transaction, since each was on the disks of a majority.
+ * The other servers then join with an empty log.
+ */
+
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+
+import { firstState, readSurvivor, writeMember } from "@quorate/host";
+import { reasonOf } from "@quorate/service/settings";
+import { replaceFile, syncDirectorySync } from "@quorate/storage";
+
+import { ZooConfigError } from "../compat/config-error.ts";
+import type { Place } from "../compat/place.ts";
+import type { ZooConfig } from "../compat/zoo-config.ts";
+import { zookeeper } from "../service.ts";
+import { CONFIG_NODE, ZooKeeperStore } from "../state/store.ts";
+import { readDataDirectory } from "./data-directory.ts";
+import { exportTree, loadCommands } from "./transfer.ts";
+
+/** The beginning of the token of an ensemble that continues ZooKeeper's data. */
+export const CONVERTED = "converted-";
+const FOLDER = "version-2";
+/** Lists the files of ZooKeeper that the ensemble has replaced. */
+const REPLACED = "quorate.replaced";
+/** The zxids of an epoch. */
+const EPOCH = 2 ** 32;
+
+/** ZooKeeper's snapshots and logs that no ensemble of Quorate has replaced. `snapshot.0` is an empty tree. */
+export function unconvertedFiles(config: ZooConfig): readonly string[] {
+  const list = path.join(config.dataLogDir, REPLACED);
+  const replaced = fs.existsSync(list) ? fs.readFileSync(list, "utf8").split("\n") : [];
+  return originalFiles(config).filter((name) => !replaced.includes(name));
+}
+
+/** The files stay as they are, and are not converted again. */
+export function markConverted(config: ZooConfig): void {
+  const files = originalFiles(config);
+  if (files.length > 0) replaceFile(path.join(config.dataLogDir, REPLACED), files.join("\n"));
+}
+
+/**
+ * Writes the directory of a founder, unless it exists. Resolves to the place with the token of the tree.
+ * @throws ZooConfigError if the files are damaged; StorageError
+ */
+export async function convert(config: ZooConfig, place: Place): Promise<Place> {
+  const tree = await readDataDirectory(config.dataDir, config.dataLogDir).catch(
+    (error: unknown) => {
+      throw new ZooConfigError(`cannot convert the data of ZooKeeper: ${reasonOf(error)}`);
+    },
+  );
+  // Neither the order of the nodes nor the last transactions of sessions must matter.
+  const records = [...tree.records()]
+    .filter((record) => record.path !== CONFIG_NODE)
+    .toSorted((a, b) => (a.path < b.path ? -1 : 1));
+  const machine = new ZooKeeperStore();
+  const hash = createHash("sha256");
+  for (const command of loadCommands(records, (Math.floor(tree.zxid / EPOCH) + 1) * EPOCH)) {
+    hash.update(command);
+    machine.apply(command, { index: 0, timeMs: 0 });
+  }
+  const clusterToken = `${CONVERTED}${hash.digest("hex").slice(0, 32)}-${place.clusterToken}`;
+  const { name, dataDir } = place;
+  if (!fs.existsSync(dataDir)) {
+    const fresh = `${dataDir}.tmp`;
+    fs.rmSync(fresh, { recursive: true, force: true });
+    const founders = place.founders.map((founder) => founder.name);
+    const state = firstState(zookeeper.groupId, { name: zookeeper.name, machine }, config.engine);
+    await writeMember({ name, dataDir: fresh, founders, clusterToken }, [state]);
+    move(fresh, dataDir);
+  }
+  return { ...place, clusterToken };
+}
+
+/**
+ * Replaces `version-2` by a snapshot of the tree in the directory of a stopped node. That directory and the former files
+ * are set aside. Resolves to the path of the snapshot, which ends with its zxid.
+ * @throws ZooConfigError if entries are damaged; StorageError if the node runs.
+ */
+export async function convertBack(config: ZooConfig, directory: string): Promise<string> {
+  const machine = new ZooKeeperStore();
+  const survivor = await readSurvivor(directory, (id) => {
+    return id === zookeeper.groupId ? { name: zookeeper.name, machine } : undefined;
+  });
+  const folder = path.join(config.dataDir, FOLDER);
+  const name = `snapshot.${machine.zxid.toString(16)}`;
+  const fresh = path.join(config.dataDir, "snapshot.tmp");
+  try {
+    if (survivor.groups.some(({ lost, discarded }) => lost > 0 || discarded !== "")) {
+      throw new ZooConfigError(`${directory} is damaged: convert the data of another server`);
+    }
+    // Without the zxid at its end, ZooKeeper reads the file with any `digest.enabled`.
+    await fs.promises.writeFile(fresh, exportTree(machine, false), { flush: true });
+  } finally {
+    await survivor.close();
+  }
+  for (const each of foldersOf(config)) {
+    if (fs.existsSync(each)) setAside(each);
+    fs.mkdirSync(each);
+  }
+  move(fresh, path.join(folder, name));
+  fs.rmSync(path.join(config.dataLogDir, REPLACED), { force: true });
+  setAside(directory);
+  return path.join(folder, name);
+}
+
+/** Renames a directory that is no longer used. Returns its new path. */
+export function setAside(directory: string): string {
+  const aside = `${directory}.old-${Date.now()}`;
+  move(directory, aside);
+  return aside;
+}
+
+function move(from: string, to: string): void {
+  fs.renameSync(from, to);
+  syncDirectorySync(path.dirname(to));
+}
+
+function originalFiles(config: ZooConfig): readonly string[] {
+  return foldersOf(config)
+    .flatMap((folder) => (fs.existsSync(folder) ? fs.readdirSync(folder) : []))
+    .filter((name) => /^(log|snapshot)\.[1-9a-f]/.test(name));
+}
+
+function foldersOf({ dataDir, dataLogDir }: ZooConfig): readonly string[] {
+  return [...new Set([dataDir, dataLogDir].map((directory) => path.resolve(directory, FOLDER)))];
+}

@@ -1,0 +1,82 @@
+/** Routines with a single server, with half of the servers, and with new addresses, while a client writes. */
+
+import assert from "node:assert/strict";
+import path from "node:path";
+import { test } from "node:test";
+
+import { quorate } from "@quorate/testkit/node-process";
+import { until } from "@quorate/testkit/wait";
+
+import { Operated, THREE } from "./operated-ensemble.ts";
+
+test("five founders become three if two are stopped first", async (t) => {
+  const ensemble = await Operated.start(t, 5);
+  await Promise.all([4, 5].map((id) => ensemble.kill(id)));
+  await ensemble.roll(THREE, THREE);
+  await ensemble.hasVoters(1, "1 2 3");
+  await ensemble.kill(3);
+  await ensemble.keepsAll([1, 2]);
+});
+
+test("one server becomes three, and one again by way of observers", async (t) => {
+  const ensemble = await Operated.start(t, 1);
+  await ensemble.roll(THREE, THREE);
+  await ensemble.hasVoters(2, "1 2 3");
+  await ensemble.kill(1);
+  await ensemble.keepsAll([2, 3]);
+
+  await ensemble.roll([1, 2], THREE, (id) => `${ensemble.member(id)}${id > 1 ? ":observer" : ""}`);
+  await ensemble.hasVoters(1, "1");
+  await Promise.all([2, 3].map((id) => ensemble.kill(id)));
+  await ensemble.roll([1], [1]);
+  await ensemble.keepsAll([1]);
+});
+
+test("a single server does not serve beside an ensemble that two new servers have founded", async (t) => {
+  const ensemble = await Operated.start(t, 1);
+  await ensemble.kill(1);
+  for (const id of THREE) ensemble.configure(id, THREE, []);
+  for (const id of [2, 3]) ensemble.launch(id);
+  await ensemble.hasMode(2, /Mode: /);
+  ensemble.launch(1);
+  assert.equal(await ensemble.process(1).ended(), 2);
+  assert.match(ensemble.log(1), /the servers 2, 3 have founded another ensemble/);
+});
+
+test("two empty disks make no quorum, until the last server is recovered", async (t) => {
+  const ensemble = await Operated.start(t, 3);
+  await ensemble.keepsAll([1]);
+  await Promise.all([2, 3].map((id) => ensemble.kill(id)));
+  for (const id of [2, 3]) await ensemble.replaceDisk(id);
+  for (const id of [2, 3]) await ensemble.logs(id, new RegExp(`${id}\\+2 serves`));
+  for (const id of THREE) await ensemble.hasMode(id, /not currently serving/);
+  await ensemble.killAll();
+  const directory = path.join(ensemble.dataDir(1), "quorate");
+  const flags = ["--as=1", `--data-dir=${directory}`];
+  const { status, stderr } = await quorate("recover", ...flags);
+  assert.equal(status, 0, stderr);
+  await ensemble.roll(THREE, THREE);
+  await ensemble.hasVoters(3, "1 2 3");
+  await ensemble.keepsAll(THREE);
+});
+
+test("a server moves before the others are restarted, and all move at once", async (t) => {
+  const ensemble = await Operated.start(t, 3);
+  const moved = (id: number): string => ensemble.member(id === 3 ? 6 : id);
+  await ensemble.roll([3, 1, 2], THREE, moved);
+  await until(async () => (await ensemble.word(1, "conf")).includes(`server.3=${moved(3)}`));
+  // The log has the address of a member that was added.
+  for (const [id, voters] of [
+    [1, "1+2 2 3"],
+    [2, "1+2 2+2 3"],
+  ] as const) {
+    await ensemble.replaceDisk(id);
+    await ensemble.hasVoters(id, voters);
+  }
+  await ensemble.killAll();
+  for (const id of THREE) {
+    ensemble.configure(id, THREE, [], (member) => ensemble.member(member + 10));
+    ensemble.launch(id);
+  }
+  await ensemble.keepsAll(THREE);
+});

@@ -1,0 +1,60 @@
+/** ZooKeeper's routines without `reconfigEnabled`: edited files, restarts in turn and empty disks, while a client writes. */
+
+import assert from "node:assert/strict";
+import { cpSync, rmSync, statSync } from "node:fs";
+import { test } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { FIVE, Operated, THREE } from "./operated-ensemble.ts";
+
+test("three servers become five, and five become three with further four-letter words", async (t) => {
+  const ensemble = await Operated.start(t, 3);
+  await ensemble.roll([4, 5, 1], FIVE);
+  await ensemble.logs(
+    1,
+    /lists the servers 1, 2, 3, 4, 5, but the members are 1, 2, 3, 4 \(observer\)/,
+  );
+  await ensemble.hasVoters(1, "1 2 3");
+  await ensemble.roll([2, 3], FIVE);
+  await ensemble.hasVoters(3, "1 2 3 4 5");
+  await Promise.all([1, 2].map((id) => ensemble.kill(id)));
+  await ensemble.keepsAll([3, 4, 5]);
+
+  assert.match(await ensemble.word(3, "cons"), /not in the whitelist/);
+  ensemble.settings = ["4lw.commands.whitelist=cons, conf"];
+  await ensemble.roll(THREE, THREE);
+  assert.match(await ensemble.word(3, "cons"), /queued=/);
+  await ensemble.hasVoters(1, "1 2 3");
+  await Promise.all([3, 4, 5].map((id) => ensemble.kill(id)));
+  await ensemble.keepsAll([1, 2]);
+  await until("the stopped servers are removed", async () => {
+    return (
+      (await ensemble.word(1, "conf")).match(/^server\.\d/gm)?.join() ===
+      "server.1,server.2,server.3"
+    );
+  });
+});
+
+test("each server in turn returns with an empty disk, and one with an old copy", async (t) => {
+  const ensemble = await Operated.start(t, 3);
+  for (const [id, voters] of [
+    [1, "1+2 2 3"],
+    [2, "1+2 2+2 3"],
+    [1, "1+3 2+2 3"],
+  ] as const) {
+    await ensemble.replaceDisk(id);
+    await ensemble.hasVoters(id, voters);
+  }
+  const [data, copy] = [ensemble.dataDir(3), `${ensemble.dataDir(3)}-copy`];
+  await ensemble.kill(3);
+  cpSync(data, copy, { recursive: true, filter: (file) => !statSync(file).isSocket() });
+  await ensemble.restart(3);
+  await ensemble.keepsAll([3]);
+  await ensemble.kill(3);
+  rmSync(data, { recursive: true });
+  cpSync(copy, data, { recursive: true });
+  ensemble.launch(3);
+  await ensemble.hasVoters(3, "1+3 2+2 3+2");
+  await ensemble.keepsAll(THREE);
+});
