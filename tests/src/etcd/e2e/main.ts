@@ -1,6 +1,6 @@
 /**
  * Runs etcd's own end-to-end tests with `quorate etcd` as the binary. Fails unless the failures are those of
- * `tests/differences.yaml`. The tests use fixed ports of localhost: 2379, 2380, and from 20000 on.
+ * `tests/differences.yaml`. The tests use fixed ports of localhost: 2379, 2380, and from 10000 and 20000 on.
  *
  *     npm run test:etcd [-- PATTERN]
  */
