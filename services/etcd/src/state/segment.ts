@@ -166,8 +166,10 @@ export class Segment {
     let { count } = this;
     while (this.modAt(count - 1) > revision) count--;
     const history = this.history?.slice(0, count * HISTORY);
-    for (let at = UNTIL; history !== undefined && at < history.length; at += HISTORY) {
-      if (history[at]! > revision) history[at] = 0;
+    if (history !== undefined) {
+      for (let at = UNTIL; at < history.length; at += HISTORY) {
+        if (history[at]! > revision) history[at] = 0;
+      }
     }
     return {
       first: this.first,
