@@ -17,7 +17,6 @@ import { hashBytes, hashText, mix } from "./checksum.ts";
 import { type KeyId, KeyTable } from "./key-table.ts";
 import { LeaseTable } from "./leases.ts";
 import { ChangeLog, isPut, type Place } from "./log.ts";
-import type { Pin } from "./pin.ts";
 import { PreparedTable } from "./prepared.ts";
 import { type Change, STEP_COST } from "./segment.ts";
 import { KeyTree } from "./tree.ts";
@@ -52,8 +51,8 @@ export class Keyspace {
   liveBytes = 0;
   /** Number of open snapshots. While there are any, nothing is removed from the log. */
   pins = 0;
-  /** Other readers that take many steps. They keep only what is compacted after they began. */
-  readonly readers: Set<Pin> = new Set();
+  /** Other readers that take many steps, each with a `Pin`. They keep only what is compacted after they began. */
+  readonly readers: Set<{ readonly isInTheWay: boolean; isLost: boolean }> = new Set();
   /** Keys that were examined since the last pause, by any command or reader. */
   private examined = 0;
 
