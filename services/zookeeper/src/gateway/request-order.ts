@@ -7,6 +7,7 @@
  * A read is a barrier, too, if it arrives while a large command is being applied, or until its data is loaded from the disk.
  */
 
+import { Code } from "../state/errors.ts";
 import type { StoreResult } from "../state/results.ts";
 import type { JuteReader } from "../wire/reader.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
@@ -31,7 +32,7 @@ export interface PendingRequest {
 interface Replier {
   /** Sends the reply to a request, for a read from the present tree. */
   answer(request: PendingRequest): void;
-  /** A write has an unknown outcome. */
+  /** A write has an unknown outcome, or its session has moved. */
   abort(): void;
 }
 
@@ -93,7 +94,8 @@ export class RequestOrder {
 
   private execute(request: PendingRequest, command: Uint8Array): void {
     this.tree.execute(command, (result) => {
-      if (result === undefined) return this.replier.abort();
+      // As in ZooKeeper, a connection that has lost its session gets no reply: clients retry after a disconnection.
+      if (result === undefined || result.code === Code.sessionMoved) return this.replier.abort();
       request.result = result;
       this.finish(request);
     });
