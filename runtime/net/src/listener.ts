@@ -7,6 +7,12 @@ import path from "node:path";
 
 import { type Address, formatAddress, type ServerUrl, socketPath } from "./address.ts";
 
+/**
+ * Connections that may wait to be accepted; the system lowers it to its own limit. All clients of a failed member arrive
+ * at once, and those beyond Node's default of 511 would wait a second or more for their next attempt.
+ */
+const BACKLOG = 65_535;
+
 export interface Listener extends Address {
   /** With `optional`, the first byte of each connection decides. Default: `required` if the port has certificates. */
   readonly encryption?: "none" | "optional" | "required";
@@ -61,7 +67,7 @@ export async function bind(server: net.Server, address: Address): Promise<Addres
   try {
     const options = netOptions(address);
     if ("path" in options) await removeStale(options.path);
-    await once(server.listen(options), "listening");
+    await once(server.listen({ ...options, backlog: BACKLOG }), "listening");
   } catch (error) {
     throw new ListenError(address, error as NodeJS.ErrnoException);
   }
