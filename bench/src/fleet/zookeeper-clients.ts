@@ -25,7 +25,7 @@ export const zookeeper: Protocol = {
     const options = { ...session, onEvent: () => {}, onClose: () => {} };
     const open = async (at: string) => (await zk.ClientConnection.open(at, options)).connection;
     const link = new Link(endpoints, 0, open);
-    const call = (operation: zk.Operation) => link.use((each) => each.request(operation));
+    const call = (operation: zk.Operation) => link.use((each) => request(each, operation));
     return {
       prepare: async () => {
         for (const path of [REGISTRY, SHARED_KEY]) await call(zk.create(path));
@@ -115,8 +115,15 @@ class ZooKeeperClient implements Client {
   }
 
   private async call(operation: zk.Operation): Promise<zk.Reply> {
-    const reply = await this.link.use((connection) => connection.request(operation));
+    const reply = await this.link.use((connection) => request(connection, operation));
     this.lastZxid = Math.max(this.lastZxid, reply.zxid);
     return reply;
   }
+}
+
+/** @throws Error for any code but that of a creation that was repeated */
+async function request(connection: zk.ClientConnection, operation: zk.Operation): Promise<zk.Reply> {
+  const reply = await connection.request(operation);
+  if (reply.code !== zk.Code.ok && reply.code !== zk.Code.nodeExists) throw new Error(`code ${reply.code}`);
+  return reply;
 }
