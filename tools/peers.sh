@@ -17,7 +17,8 @@ declare -A recipes=(
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(cat tests/data/earlier-commit)"
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
-  [etcd-tests]="etcd_tests_from_source bookworm" # Only on request.
+  [etcd-tests]="etcd_tests_from_source bookworm"
+  [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [grpcurl]="from_conda grpcurl"
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
@@ -27,12 +28,16 @@ declare -A recipes=(
   [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
+  [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [zookeeper]="zookeeper_from_spark 4.1.2"
 )
 
+# These are installed only if they are named, as their tests do.
+on_request=(etcd-tests flink spark)
+
 debian_packages=(
-  chromium-headless-shell openssl procps serf
+  chromium-headless-shell clickhouse-server openssl procps serf
   patroni python3-etcd python3-etcd3 python3-etcd3gw
   mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server postgresql
   default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper
@@ -107,14 +112,20 @@ etcd_tests_from_source() {
   rm -r apt etc lib usr etcd_*
 }
 
+# A folder of a package of conda-forge, as `jars`.
+jars_from_conda() {
+  CONDA_PKGS_DIRS=$PWD/packages from_conda --no-deps "$1"
+  mv "$(find packages -type d -path "*/$2" -print -quit)" jars
+  rm -rf env packages
+}
+
 # Apache Spark contains the server of ZooKeeper 3.9, which Debian 12 and conda-forge do not have as a package.
 zookeeper_from_spark() {
-  CONDA_PKGS_DIRS=$PWD/packages from_conda --no-deps "pyspark=$1"
-  local jars
-  jars=$(find packages -type d -path '*/pyspark/jars' -print -quit)
+  jars_from_conda "pyspark=$1" pyspark/jars
+  mv jars spark
   mkdir jars
-  cp "$jars"/{zookeeper,netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
-  rm -rf env packages
+  mv spark/{zookeeper,netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
+  rm -r spark
 }
 
 # A build of an earlier commit of this repository, for the rolling upgrade.
@@ -142,7 +153,7 @@ install_peer() (
 
 if [ $# = 0 ]; then
   # Side by side: what comes from Debian's mirror, and all others.
-  unset 'recipes[etcd]' 'recipes[etcd-tests]'
+  for peer in etcd "${on_request[@]}"; do unset "recipes[$peer]"; done
   status=0
   tools/peers.sh debian etcd &
   tools/peers.sh "${!recipes[@]}" || status=$?

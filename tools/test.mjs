@@ -49,7 +49,7 @@ const SUITES = {
     },
   },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
-  // Each real application of the files that the sample omits is also used by another file.
+  // Except for Flink and Spark, each real application of the files that the sample omits is also used by another file.
   clients: {
     kind: "clients",
     sample: {
@@ -62,6 +62,8 @@ const SUITES = {
         "ethereum/proof-of-authority.",
         "ethereum/proof-of-work.",
         "participants/mariadb-engines.",
+        "zookeeper/applications/flink.",
+        "zookeeper/applications/spark.",
         "zookeeper/kazoo-handlers.",
       ],
     },

@@ -1,8 +1,10 @@
 /** Where `npm run peers` installs the programs that are not among the system's packages. */
 
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 
 /** Root starts MySQL as another user, which cannot read root's home directory. */
 const CACHE = process.getuid?.() === 0 ? "/var/cache" : path.join(os.homedir(), ".cache");
@@ -27,4 +29,10 @@ export function peerFile(peer: string, file: string): string {
 /** The path of a program of etcd 3.5. @throws Error if it is not installed. */
 export function etcdProgram(name: "etcd" | "etcdctl" | "etcdutl"): string {
   return peerFile("etcd", `usr/bin/${name}`);
+}
+
+/** Installs one of the large peers, which `npm run peers` omits, unless it is there. */
+export function installPeer(peer: string): void {
+  const script = fileURLToPath(new URL("../../../tools/peers.sh", import.meta.url));
+  execFileSync(script, [peer], { stdio: ["ignore", "ignore", "inherit"] });
 }

@@ -6,100 +6,9 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
-import { DatabaseProcess } from "@quorate/testkit/peers/database-process";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
-import { run } from "@quorate/testkit/programs";
+import { bothRun, type Member, members, primaryOf, Replica } from "@quorate/testkit/peers/patroni";
 import { until } from "@quorate/testkit/wait";
-
-const SERVERS = "/usr/lib/postgresql";
-/** For the first start and for a fail-over, which waits until the lease of the old primary expires. */
-const LONG_MS = 90_000;
-
-interface Member {
-  readonly Member: string;
-  readonly Role: string;
-  readonly State: string;
-}
-
-/** A PostgreSQL server under Patroni's control. */
-class Replica {
-  readonly name: string;
-  readonly config: string;
-  private readonly process = new DatabaseProcess("postgres");
-
-  constructor(cluster: Cluster, number: number) {
-    this.name = `pg${number}`;
-    const { directory } = this.process;
-    this.config = path.join(directory, "patroni.json");
-    const [api, sql] = [8000 + number, 5400 + number].map((port) => `${cluster.host}:${port}`);
-    const version = fs.readdirSync(SERVERS).toSorted((a, b) => Number(b) - Number(a))[0]!;
-    const config = {
-      scope: "demo",
-      name: this.name,
-      restapi: { listen: api, connect_address: api },
-      etcd3: { hosts: cluster.endpoints().join(",") },
-      bootstrap: {
-        dcs: { ttl: 20, loop_wait: 1, retry_timeout: 5 },
-        initdb: [{ encoding: "UTF8" }, { locale: "C" }],
-        pg_hba: ["host all all 127.0.0.0/8 trust", "host replication all 127.0.0.0/8 trust"],
-      },
-      postgresql: {
-        listen: sql,
-        connect_address: sql,
-        data_dir: path.join(directory, "data"),
-        bin_dir: path.join(SERVERS, version, "bin"),
-        pgpass: path.join(directory, "pgpass"),
-        parameters: { unix_socket_directories: directory },
-        authentication: {
-          superuser: { username: "postgres", password: "secret" },
-          replication: { username: "replicator", password: "secret" },
-        },
-      },
-    };
-    fs.writeFileSync(this.config, JSON.stringify(config));
-    this.process.start("patroni", [this.config]);
-  }
-
-  /** Empty once the server has been removed. */
-  get log(): string {
-    return fs.existsSync(this.process.directory) ? this.process.log : "";
-  }
-
-  /** Kills Patroni and the server. */
-  async remove(): Promise<void> {
-    await this.process.end("SIGKILL");
-    const file = path.join(this.process.directory, "data", "postmaster.pid");
-    if (fs.existsSync(file)) {
-      const pid = Number(fs.readFileSync(file, "utf8").split("\n")[0]);
-      process.kill(pid, "SIGKILL");
-    }
-    await this.process.remove();
-  }
-}
-
-/** Resolves to the members when `holds` is true. */
-function members(
-  { config }: Replica,
-  what: string,
-  holds: (members: readonly Member[]) => boolean,
-): Promise<readonly Member[]> {
-  const attempt = async (): Promise<readonly Member[] | undefined> => {
-    const { stdout } = await run("patronictl", ["-c", config, "list", "-f", "json"]);
-    const list = JSON.parse(stdout) as readonly Member[];
-    return holds(list) ? list : undefined;
-  };
-  return until(what, attempt, LONG_MS);
-}
-
-function primaryOf(list: readonly Member[]): string | undefined {
-  return list.find(({ Role, State }) => Role === "Leader" && State === "running")?.Member;
-}
-
-/** Later releases of Patroni list a connected replica as "streaming". */
-function bothRun(list: readonly Member[]): boolean {
-  const running = list.filter(({ State }) => ["running", "streaming"].includes(State));
-  return primaryOf(list) !== undefined && running.length === 2;
-}
 
 /** The node to which Patroni sends its requests. It chooses one at random, and another after a failure. */
 function nodeOf(cluster: Cluster, { log }: Replica): NodeName {
@@ -160,7 +69,8 @@ async function survivesFaults(cluster: Cluster, primary: Replica): Promise<void>
 
 test("the primary stays while its node is killed, paused and cut off, and a replica takes over while its own node is cut off", () =>
   withCluster({ proxied: true }, async (cluster) => {
-    const replicas = [new Replica(cluster, 1), new Replica(cluster, 2)];
+    const store = { etcd3: { hosts: cluster.endpoints().join(",") } };
+    const replicas = [1, 2].map((number) => new Replica(cluster.host, number, store));
     try {
       const first = primaryOf(await members(replicas[0]!, "both servers run", bothRun));
       const primary = replicas.find(({ name }) => name === first)!;
