@@ -138,6 +138,7 @@ const LAYERS = {
     "services/chubby",
     "services/etcd",
     "services/transactions",
+    "services/zookeeper",
   ],
   testkit: ["runtime/host", "runtime/http", "runtime/net", "runtime/service"],
   tests: [
