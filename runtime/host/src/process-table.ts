@@ -77,7 +77,7 @@ export class ProcessTable {
 
   private end(hosted: Hosted): void {
     hosted.stop();
-    this.closing = Promise.all([this.closing, hosted.close()]).then(() => {});
+    this.closing = Promise.all([this.closing, hosted.close()]);
   }
 
   /** Recovers and starts the processes that have replaced suspended ones with these ids. */

@@ -89,14 +89,16 @@ test("large values are on disk where lmdb is installed, and in memory where it i
     const [, address] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
     await installed.succeeds(`node large.mjs ${address}`);
     await node.terminate();
-    return node.lines.join("\n");
+    return node.stderr;
   };
   assert.match(await fill(), /large values stay in memory, since the package lmdb cannot be/);
 
   const link = path.join(installed.directory, "node_modules/lmdb");
   fs.symlinkSync(path.join(ROOT, "node_modules/lmdb"), link);
   assert.doesNotMatch(await fill().finally(() => fs.rmSync(link)), /lmdb/);
-  await serve().prints(/the values in \S+ cannot be read, since the package lmdb/, COMMAND_MS);
+  const refusing = serve();
+  const refusal = /the values in \S+ cannot be read, since the package lmdb/;
+  await refusing.until("it refuses", () => refusal.test(refusing.stderr), COMMAND_MS);
 });
 
 test("the package requires drivers with the functions that transactions use", () => {

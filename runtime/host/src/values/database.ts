@@ -7,9 +7,10 @@
 
 import fs from "node:fs";
 import { dirname } from "node:path";
+import { promisify } from "node:util";
 
 import type { ValueRef, ValueSizes } from "@quorate/consensus";
-import { diskError, loadLmdb, StorageError, syncDirectorySync } from "@quorate/storage";
+import { diskError, loadLmdb, nodeDisk, StorageError, syncDirectorySync } from "@quorate/storage";
 
 export const LOCK_SUFFIX = "-lock";
 /** Enough for the default number of readers. */
@@ -107,7 +108,8 @@ export class Database {
     await this.close();
     await fs.promises.rm(this.path, { force: true });
     await fs.promises.rm(this.path + LOCK_SUFFIX, { force: true });
-    syncDirectorySync(dirname(this.path));
+    // After a large file, this may take long.
+    await promisify(nodeDisk.syncDirectory.bind(nodeDisk))(dirname(this.path));
   }
 }
 

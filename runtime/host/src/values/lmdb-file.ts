@@ -118,7 +118,7 @@ export class LmdbFile implements ValueFile {
     if (this.copy !== undefined) return this.copy.done;
     let settle!: Copy["settle"];
     const done = new Promise<void>((resolve, reject) => {
-      settle = (error) => (error === undefined ? resolve() : reject(error as Error));
+      settle = (error) => (error === undefined ? resolve() : reject(error));
     });
     this.copy = { done, settle, lastRef: 0 };
     this.wake();
