@@ -23,8 +23,10 @@ import { WebSocketClient } from "./websocket.ts";
 const COUNT = Number(process.env["QUORATE_BENCH_DOCUMENTS"] ?? 20_000);
 const PARAGRAPHS = 20;
 const AT_ONCE = 50;
-/** A node closes a document after 30 s without an edit. */
-const IDLE_MS = 60_000;
+/** Time for a checkpoint and for the garbage collector, after the node has closed all documents. */
+const SETTLE_MS = 30_000;
+/** No open document is as small. */
+const CLOSED_BYTES = 1000;
 /** Messages of y-protocols: a question for the whole document, and the beginning of an update. */
 const ASK = Buffer.of(0, 0, 1, 0);
 const UPDATE = Buffer.of(0, 2);
@@ -57,6 +59,11 @@ async function measure(checkout?: string) {
     await nodes.serving("n1");
     return nodes.pids[0]!;
   };
+  const hasOpenDocuments = async (): Promise<boolean> => {
+    const metrics = await (await fetch(`http://${nodes.http("n1")}/metrics`)).text();
+    const [, memory = Infinity] = /^quorate_documents_memory (.*)/m.exec(metrics) ?? [];
+    return Number(memory) > COUNT * CLOSED_BYTES;
+  };
   try {
     let pid = await started();
     const empty = { "empty, MB": anonymousMegabytes(pid), "first start, CPU s": cpuSeconds([pid]) };
@@ -65,7 +72,8 @@ async function measure(checkout?: string) {
       while (next < COUNT) await exchange(urlOf(next++), edit);
     };
     await Promise.all(Array.from({ length: AT_ONCE }, write));
-    await pause(IDLE_MS);
+    while (await hasOpenDocuments()) await pause(1000);
+    await pause(SETTLE_MS);
     const idle = { "writing, CPU s": cpuSeconds([pid]), "idle, MB": anonymousMegabytes(pid) };
     await nodes.kill("n1");
     nodes.launch("n1");
