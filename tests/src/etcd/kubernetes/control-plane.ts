@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import https from "node:https";
 import path from "node:path";
 
 import { ownAddress } from "@quorate/testkit/addresses";
@@ -75,6 +76,18 @@ export class ControlPlane {
     );
     assert.equal(status, 0, `kubectl ${args.join(" ")}: ${stderr}`);
     return stdout;
+  }
+
+  /** Sends one request, which kubectl would repeat, and returns its status. */
+  request(method: string, url: string, body?: object): Promise<number> {
+    const headers = { authorization: "Bearer secret", "content-type": "application/json" };
+    const options = { method, headers, rejectUnauthorized: false };
+    return new Promise((resolve, reject) => {
+      const request = https.request(`https://${this.host}:6443${url}`, options, (response) => {
+        response.resume().on("close", () => resolve(response.statusCode!));
+      });
+      request.on("error", reject).end(JSON.stringify(body));
+    });
   }
 
   /** Starts a command that keeps running. */

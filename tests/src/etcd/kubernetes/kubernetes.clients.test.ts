@@ -11,6 +11,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { readDeployment } from "../../node/deployment.ts";
 import { ControlPlane, LONG_MS } from "./control-plane.ts";
+import { MEGABYTES, restartsWithSecrets } from "./large-secrets.ts";
 import { StackedMember } from "./stacked-member.ts";
 
 void describe("Kubernetes", () => {
@@ -74,6 +75,9 @@ void describe("Kubernetes", () => {
     const metrics = await plane.kubectl(["get", "--raw", "/metrics"]);
     assert.match(metrics, /watch_cache_consistent_read_total\{fallback="false",.*success="true"/);
   });
+
+  test(`it restarts with ${MEGABYTES} MB of Secrets (QUORATE_SECRETS_MB), and serves watches while leaders are killed`, () =>
+    restartsWithSecrets(plane, members));
 
   test("a backup is saved and a member is removed with kubeadm's certificates", async () => {
     const file = path.join(directory, "backup.db");

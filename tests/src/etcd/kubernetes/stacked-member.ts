@@ -110,6 +110,14 @@ export class StackedMember {
     });
   }
 
+  /** The value of a metric without labels. */
+  async metric(name: string): Promise<number> {
+    const response = await fetch(
+      `http://${this.host}:${this.container!.ports[0].containerPort}/metrics`,
+    );
+    return Number(new RegExp(`^${name} (.+)`, "m").exec(await response.text())![1]);
+  }
+
   /** What the member has written to its standard error since its last start. */
   get log(): string {
     return this.process?.stderr ?? "";
