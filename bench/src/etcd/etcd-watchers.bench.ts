@@ -1,95 +1,145 @@
 /**
- * Time from a put to the event at the last of 10,000 watchers of its key, on 100 connections to the leader, beside a real
- * etcd.
+ * What 10,000 watchers cost the leader, beside a real etcd: for puts of other keys, and for a put of the key that all watch.
  *
  *     npm run bench -w bench -- etcd-watchers
+ *
+ * `QUORATE_BENCH_CONNECTIONS` is the number of connections of the watchers of one key. By default each has its own.
  */
 
-import { METHODS, watchCreateRequest } from "@quorate/etcd/wire";
-import { GrpcConnection } from "@quorate/grpc/client";
+import { METHODS, type WatchCreateRequest, watchCreateRequest } from "@quorate/etcd/wire";
+import type { GrpcConnection } from "@quorate/grpc/client";
 
-import { type Cluster, hasEtcd, startEtcd, startQuorate, HOST } from "../clusters.ts";
+import { type Cluster, cpuSeconds, hasEtcd, HOST, startEtcd, startQuorate } from "../clusters.ts";
 import { report, type Row } from "../report.ts";
+import { connect } from "./etcd-fill.ts";
+import { putRequest } from "./etcd-requests.ts";
+import { runLoad } from "./h2-load.ts";
 
-const CONNECTIONS = 100;
-const WATCHERS_EACH = 100;
-const ROUNDS = 15;
+const WATCHERS = 10_000;
+const CONNECTIONS = Number(process.env["QUORATE_BENCH_CONNECTIONS"] ?? WATCHERS);
+const CONNECTING_AT_ONCE = 50;
+const LOAD_ROUNDS = 3;
+const LOAD_MS = 2000;
+const EVENT_ROUNDS = 15;
 const CALL_MS = 30_000;
 const KEY = Buffer.from("watched");
 
-/** Counts the events of all watchers. */
-class Events {
+/** Watchers at the leader, which count their events together. */
+class Watchers {
+  private readonly connections: GrpcConnection[] = [];
   private left = 0;
   private onLast = (): void => {};
 
-  expect(count: number): Promise<void> {
-    this.left = count;
+  /** Resolves when all have been created. */
+  async open(cluster: Cluster, connections: number, targetOf: (i: number) => Partial<WatchCreateRequest>): Promise<this> {
+    const leader = await cluster.leader();
+    const each = WATCHERS / connections;
+    let next = 0;
+    const work = async (): Promise<void> => {
+      while (next < connections) {
+        const first = each * next++;
+        await this.watch(await connect(cluster, leader), Array.from({ length: each }, (_, i) => targetOf(first + i)));
+      }
+    };
+    await Promise.all(Array.from({ length: CONNECTING_AT_ONCE }, work));
+    return this;
+  }
+
+  /** Resolves when each has received an event. */
+  expect(): Promise<void> {
+    this.left = WATCHERS;
     return new Promise((resolve) => (this.onLast = resolve));
   }
 
-  add(count: number): void {
-    this.left -= count;
-    if (this.left === 0) this.onLast();
+  close(): void {
+    for (const connection of this.connections) connection.close();
+  }
+
+  private watch(connection: GrpcConnection, targets: readonly Partial<WatchCreateRequest>[]): Promise<void> {
+    this.connections.push(connection);
+    const { send, responses } = connection.stream(METHODS.watch);
+    for (const target of targets) send({ requestUnion: { type: "createRequest", value: watchCreateRequest.create(target) } });
+    let created = 0;
+    return new Promise<void>((resolve) => {
+      void (async () => {
+        for await (const response of responses) {
+          if (response.created && ++created === targets.length) resolve();
+          this.left -= response.events.length;
+          if (this.left === 0) this.onLast();
+        }
+      })();
+    });
   }
 }
 
-/** Starts the watchers of one connection; resolves when all have been created. */
-async function watch(connection: GrpcConnection, events: Events): Promise<void> {
-  const { send, responses } = connection.stream(METHODS.watch);
-  for (let i = 0; i < WATCHERS_EACH; i++) {
-    send({ requestUnion: { type: "createRequest", value: watchCreateRequest.create({ key: KEY }) } });
-  }
-  let created = 0;
-  await new Promise<void>((resolve) => {
-    void (async () => {
-      for await (const response of responses) {
-        if (response.created && ++created === WATCHERS_EACH) resolve();
-        events.add(response.events.length);
-      }
-    })();
-  });
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
-async function measure(cluster: Cluster): Promise<Row> {
-  await cluster.ready;
-  const endpoint = `${HOST}:${cluster.ports[await cluster.leader()]!}`;
-  const open = () => GrpcConnection.open(endpoint, { timeoutMs: CALL_MS });
-  const events = new Events();
-  const connections: GrpcConnection[] = [];
-  for (let i = 0; i < CONNECTIONS; i++) {
-    const connection = await open();
-    connections.push(connection);
-    await watch(connection, events);
+/** Microseconds of the leader's processor time for a put of one of 64 clients. */
+async function putCost(cluster: Cluster): Promise<number> {
+  const leader = await cluster.leader();
+  const pids = [cluster.pids()[leader]!];
+  const call = { path: METHODS.put.path, request: putRequest("/nodes/5000-other", 100) };
+  const before = cpuSeconds(pids);
+  const { calls, errors } = await runLoad({ host: HOST, port: cluster.ports[leader]!, ...call, clients: 64, durationMs: LOAD_MS });
+  return (1e6 * (cpuSeconds(pids) - before)) / (calls - errors);
+}
+
+async function besideOthers(cluster: Cluster): Promise<Row> {
+  const prefixOf = (i: number) => ({ key: Buffer.from(`/nodes/${i}/`), rangeEnd: Buffer.from(`/nodes/${i}0`) });
+  const [alone, beside]: [number[], number[]] = [[], []];
+  await putCost(cluster);
+  for (let round = 0; round < LOAD_ROUNDS; round++) {
+    alone.push(await putCost(cluster));
+    const watchers = await new Watchers().open(cluster, 10, prefixOf);
+    beside.push(await putCost(cluster));
+    watchers.close();
+    // The server removes them during this load.
+    await putCost(cluster);
   }
-  const writer = await open();
-  const times: number[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
-    const last = events.expect(CONNECTIONS * WATCHERS_EACH);
-    const began = performance.now();
-    const request = METHODS.put.request.create({ key: KEY, value: Buffer.from(String(round)) });
-    await writer.unary(METHODS.put, request, { timeoutMs: CALL_MS });
-    await last;
-    times.push(performance.now() - began);
-  }
-  for (const connection of [writer, ...connections]) connection.close();
-  times.sort((a, b) => a - b);
   return {
     server: cluster.name,
-    watchers: CONNECTIONS * WATCHERS_EACH,
-    "least ms": Math.round(times[0]!),
-    "median ms": Math.round(times[ROUNDS >> 1]!),
-    "most ms": Math.round(times.at(-1)!),
+    "µs without": median(alone).toFixed(1),
+    "µs with": median(beside).toFixed(1),
+    ratio: (median(beside) / median(alone)).toFixed(2),
   };
 }
 
-const rows: Row[] = [];
-for (const start of [startQuorate, startEtcd]) {
+async function seenByAll(cluster: Cluster): Promise<Row> {
+  const leader = await cluster.leader();
+  const pids = [cluster.pids()[leader]!];
+  const watchers = await new Watchers().open(cluster, CONNECTIONS, () => ({ key: KEY }));
+  const writer = await connect(cluster, leader);
+  const times: number[] = [];
+  const before = cpuSeconds(pids);
+  for (let round = 0; round < EVENT_ROUNDS; round++) {
+    const last = watchers.expect();
+    const began = performance.now();
+    await writer.unary(METHODS.put, METHODS.put.request.create({ key: KEY, value: Buffer.alloc(1000, round) }), { timeoutMs: CALL_MS });
+    await last;
+    times.push(performance.now() - began);
+  }
+  const seconds = cpuSeconds(pids) - before;
+  for (const each of [writer, watchers]) each.close();
+  return {
+    server: cluster.name,
+    "median ms until the last": Math.round(median(times)),
+    "processor ms of the leader": Math.round((1000 * seconds) / EVENT_ROUNDS),
+  };
+}
+
+const [others, all]: [Row[], Row[]] = [[], []];
+for (const start of [() => startQuorate({ services: "etcd" }), startEtcd]) {
   if (start === startEtcd && !hasEtcd()) continue;
   const cluster = start();
   try {
-    rows.push(await measure(cluster));
+    await cluster.ready;
+    others.push(await besideOthers(cluster));
+    all.push(await seenByAll(cluster));
   } finally {
     await cluster.stop();
   }
 }
-report("A put seen by all watchers of its key", rows);
+report(`Processor time of the leader for a put, beside ${WATCHERS} watchers of other prefixes`, others);
+report(`A put seen by ${WATCHERS} watchers of its key, on ${CONNECTIONS} connections`, all);
