@@ -1,5 +1,6 @@
 /** Commands and reads for calls, and the conversion of their outcomes to etcd's errors. */
 
+import { ValueLost } from "@quorate/consensus";
 import { type GroupCalls, type Outcome, type Refusal } from "@quorate/service";
 import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 
@@ -9,6 +10,7 @@ import { TAG } from "../state/commands.ts";
 import { type Failure, FAILURES } from "../state/errors.ts";
 import { type EtcdResult } from "../state/results.ts";
 import { type Callers, type Need } from "./auth/callers.ts";
+import { abort } from "./long-work.ts";
 
 type Answer = readonly [StatusCode, string];
 
@@ -107,7 +109,13 @@ export class Calls {
 
   /** Answers a read from the current state of this member. */
   readNow(call: ServerCall, need: Need | undefined, respond: () => void): void {
-    if (need === undefined || !this.refuses(call, need)) respond();
+    if (need !== undefined && this.refuses(call, need)) return;
+    try {
+      respond();
+    } catch (error) {
+      if (!(error instanceof ValueLost)) throw error;
+      abort(call, error);
+    }
   }
 
   /** Ends a call if its user lacks a permission, and returns whether it did. */

@@ -2,6 +2,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { ValueLost } from "@quorate/consensus";
+
+import { Keyspace } from "../state/keyspace.ts";
 import {
   bytesOf,
   compareMessage,
@@ -176,6 +179,16 @@ test("malformed requests are internal errors", async () => {
     code: 13,
     details: /^grpc: error unmarshalling request: /,
   });
+});
+
+test("a read of a damaged value is unavailable, so that its client asks another member", async (t) => {
+  await leader.put("damaged", "v");
+  t.mock.method(Keyspace.prototype, "keyValueAt", () => {
+    throw new ValueLost("a value has a wrong checksum");
+  });
+  for (const serializable of [false, true]) {
+    await assert.rejects(leader.range("damaged", { serializable }), { code: 14 });
+  }
 });
 
 test("without a majority, calls time out, and calls that require a leader fail at once", async () => {
