@@ -36,7 +36,7 @@ export class ControlPlane {
   }
 
   /** Resolves when the API server is ready. */
-  async start(members: readonly StackedMember[]): Promise<void> {
+  async start(members: readonly StackedMember[], withinMs: number = LONG_MS): Promise<void> {
     const certificate = (name: string): string => members[0]!.certificate(name);
     const server = new Program(peerFile("kubernetes", "env/bin/kube-apiserver"), [
       `--etcd-servers=${members.map(({ clientUrl }) => clientUrl).join()}`,
@@ -60,7 +60,7 @@ export class ControlPlane {
       assert.ok(!server.isEnded, server.stderr);
       return this.kubectl(["get", "--raw", "/readyz"]);
     };
-    await until("the API server is ready", isReady, LONG_MS);
+    await until("the API server is ready", isReady, withinMs);
     const flags = [`--kubeconfig=${this.kubeconfig}`, "--secure-port=0", "--leader-elect=false"];
     this.processes.push(
       new Program(peerFile("kubernetes", "env/bin/kube-controller-manager"), flags),

@@ -39,7 +39,7 @@ export async function restartsWithSecrets(
     await until("the list has begun", async () => (await reading()) > before + 5e6, WAIT_MS);
     await restartLeader(members);
   };
-  await Promise.all([plane.start(members), killDuringList()]);
+  await Promise.all([plane.start(members, WAIT_MS), killDuringList()]);
 
   // As Helm and a kubelet ask. Both get 429 until the cache is filled.
   const byLabel = "/api/v1/namespaces/empty/secrets?labelSelector=owner%3Dhelm";
