@@ -4,7 +4,7 @@ export { AtomicKeyspace } from "./gateway/atomic-keyspace.ts";
 export { readTokenOptions, type TokenOptions } from "./gateway/auth/token-options.ts";
 export { type Retention } from "./gateway/auto-compaction.ts";
 export { type MemberUrls } from "./gateway/members.ts";
-export { type Event } from "./state/changes.ts";
+export { type Event } from "./wire/watch-responses.ts";
 export {
   checkDeleteRange,
   checkLeaseTtl,

@@ -185,7 +185,10 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     trio.simulation.runFor(500);
     assert.deepEqual([trio.results, trio.machine("a").isUnfinished], [[2, 4, 6, 8], true]);
     trio.simulation.runFor(5000);
-    assert.deepEqual(trio.results.slice(4).toSorted(), [1, 3, 5, 7]);
+    assert.deepEqual(
+      trio.results.slice(4).toSorted((a, b) => Number(a) - Number(b)),
+      [1, 3, 5, 7],
+    );
   });
 
   test(`replica-S19: on ${engine}, a snapshot for another member waits for the last slice`, () => {

@@ -49,13 +49,18 @@ export class KvResponder {
 
   /** Sends a small response, or returns the steps that send a large one. */
   private begin(call: ServerCall, result: OpResult | Failure): Steps | undefined {
-    if (result.type === "error") return void fail(call, result);
     const { writer } = this;
-    writer.length = 0;
-    writeResponse(writer, this.headers.encodedAt(result.revision), result);
-    if (writer.gaps.length === 0) return void call.respond(writer.bytes, 0, writer.length);
-    this.writer = new ResponseWriter();
-    return sendInParts(call, writer);
+    if (result.type === "error") fail(call, result);
+    else {
+      writer.length = 0;
+      writeResponse(writer, this.headers.encodedAt(result.revision), result);
+      if (writer.gaps.length > 0) {
+        this.writer = new ResponseWriter();
+        return sendInParts(call, writer);
+      }
+      call.respond(writer.bytes, 0, writer.length);
+    }
+    return undefined;
   }
 }
 

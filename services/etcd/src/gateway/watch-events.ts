@@ -3,12 +3,12 @@
 import type { ServerCall } from "@quorate/grpc";
 import { Writer } from "@quorate/kernel";
 
-import type { Event, Events } from "../state/changes.ts";
+import type { Events } from "../state/changes.ts";
 import { STEP_KEYS } from "../state/sort.ts";
 import { isPause } from "../state/walk.ts";
 import { fieldLength } from "../wire/kv-codecs.ts";
 import type { EncodedHeader } from "../wire/kv-responses.ts";
-import { eventLength, writeEvent, writeWatchHead } from "../wire/watch-responses.ts";
+import { type Event, eventLength, writeEvent, writeWatchHead } from "../wire/watch-responses.ts";
 import { beginMessage, sendPages, type Steps } from "./responder.ts";
 
 export interface Recipient {

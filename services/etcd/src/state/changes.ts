@@ -3,19 +3,11 @@
  * keys. So a list has only the positions of its changes in the log, and reads them when they are sent.
  */
 
-import { type KeyValue } from "../wire/kv.ts";
-import { eventLengthOf } from "../wire/watch-responses.ts";
+import { type Event, eventLengthOf } from "../wire/watch-responses.ts";
 import { isPut, type Place } from "./log.ts";
 import type { Pin } from "./pin.ts";
 import { STEP_COST } from "./segment.ts";
 import { lengthAt, type Pages, pagesOf } from "./selection.ts";
-
-export interface Event {
-  readonly type: "put" | "delete";
-  /** For a deletion, only the key and the mod revision are set. */
-  readonly kv: KeyValue;
-  readonly prevKv: KeyValue | undefined;
-}
 
 /** The work of reading and encoding an event besides its keys and values, as in `Segment.readCostAt`. */
 const EVENT_COST = STEP_COST / 1000;

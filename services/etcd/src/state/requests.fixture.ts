@@ -19,7 +19,8 @@ import {
   txnRequestMessage,
   type RangeRequestMessage,
 } from "../wire/kv-messages.ts";
-import { type Event, Events } from "./changes.ts";
+import type { Event } from "../wire/watch-responses.ts";
+import { Events } from "./changes.ts";
 import { leaseGrantRequest, leaseRevokeRequest } from "../wire/lease-messages.ts";
 import { readRange } from "../wire/kv-codecs.ts";
 import { requestCommand } from "./commands.ts";

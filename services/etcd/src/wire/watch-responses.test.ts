@@ -2,13 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Writer } from "@quorate/kernel";
 import fc from "fast-check";
-import { type Event } from "../state/changes.ts";
 import { binaryOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
 import { type KeyValueMessage } from "./kv-messages.ts";
 import { writeIdentity } from "./kv-responses.ts";
 import { watchResponse } from "./watch-messages.ts";
-import { eventLength, writeEvent, writeWatchHead } from "./watch-responses.ts";
+import { type Event, eventLength, writeEvent, writeWatchHead } from "./watch-responses.ts";
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeInteger().map(Math.abs));
 const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map((n) => (n === 0n ? "" : n.toString(16)));

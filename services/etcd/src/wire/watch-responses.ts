@@ -4,10 +4,17 @@
  */
 
 import { type Writer } from "@quorate/kernel";
-import type { Event } from "../state/changes.ts";
+import type { KeyValue } from "./kv.ts";
 import { fieldLength, keyValueLength, writeKeyValueField } from "./kv-codecs.ts";
 import { type EncodedHeader, writeHeader } from "./kv-responses.ts";
 import { writeBool, writeInt, writeVarint } from "./proto.ts";
+
+export interface Event {
+  readonly type: "put" | "delete";
+  /** For a deletion, only the key and the mod revision are set. */
+  readonly kv: KeyValue;
+  readonly prevKv: KeyValue | undefined;
+}
 
 /**
  * Writes the fields of a WatchResponse that precede its events.
