@@ -50,6 +50,15 @@ function findingsWith(changes: Changes | undefined): readonly string[] {
 
 test("a healthy cluster has no finding", () => assert.deepEqual(findingsWith({}), []));
 
+test("a quota that follows from the heap asks for no more memory", () => {
+  const size = { bytes: 0, maxBytes: 4 * GIB };
+  const findings = findingsWith({ group: { name: "chubby", size } });
+  assert.deepEqual(
+    findings.filter((finding) => finding.startsWith("quotas")),
+    [],
+  );
+});
+
 const certificate = { use: "peers", subject: "CN=n3", leftMs: 7_200_000, isNearEnd: true };
 const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
   [undefined, /^members: n3 at h:1 does not answer.* => start it/],

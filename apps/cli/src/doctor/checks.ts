@@ -175,11 +175,13 @@ function quotas(reports: Reports): Result {
   for (const { name, groups, counters } of reports) {
     const { memoryBytes = Infinity } = counters;
     const limited = groups.flatMap(({ name: group, size }) => (size ? [{ group, size }] : []));
-    const total = limited.reduce((sum, { size }) => sum + memoryOf(size).maxBytes, 0);
+    // The other quotas on memory follow from the heap, and so from the memory.
+    const chosen = limited.filter(({ group }) => /^(etcd$|keyspace-)/.test(group));
+    const total = chosen.reduce((sum, { size }) => sum + memoryOf(size).maxBytes, 0);
     summary = `${mebibytes(total)} in all, with ${mebibytes(memoryBytes)} of memory`;
     const neededBytes = PER_QUOTA * total + BASE_BYTES;
     if (neededBytes > memoryBytes) {
-      const parts = limited.map(
+      const parts = chosen.map(
         ({ group, size }) => `${group} ${mebibytes(memoryOf(size).maxBytes)}`,
       );
       findings.push({
