@@ -85,13 +85,28 @@ etcd:
     quorate: any number, all requests
   - case: peer URLs of a member
     original: several; in 3.4 a learner does not stay one when they change
-    quorate: one; a learner stays a learner when it changes
-  - case: certificate for peers
-    original: needs no member name
-    quorate: must contain it
-  - case: client URLs of a member
+    quorate: the first is used, `member add` takes one; a learner stays one
+  - case: TLS between members
+    original: each URL has its scheme
+    quorate: all have the same; it changes with a restart of all members
+  - case: name and client URLs of a member
     original: are in the log
-    quorate: are known once it has connected
+    quorate: are known once it has connected; 0.0.0.0 is replaced by its host
+  - case: ids of members and cluster
+    original: follow from the peer URLs
+    quorate: likewise if `quorate etcd` has founded it; otherwise from the names
+  - case: an expired certificate of the member
+    original: starts
+    quorate: is refused; one of `--auto-tls` is replaced
+  - case: "`--client-cert-auth` without an authority"
+    original: trusts those of the system
+    quorate: is refused
+  - case: "`--strict-reconfig-check=false`"
+    original: allows a removal that loses the quorum
+    quorate: has no effect
+  - case: "`--max-request-bytes`"
+    original: any
+    quorate: at most 48 MiB
   - case: the name of a removed member
     original: is reused
     quorate: likewise, shown as `n1+2` by `quorate members`
@@ -111,8 +126,8 @@ etcd:
     original: "3.5.30 needs a user; 3.7 needs no `root` for AuthStatus"
     quorate: need none, as Patroni 3.0 expects
   - case: JSON requests of web pages
-    original: follow `--cors`
-    quorate: rejected
+    original: follow `--cors`, by default `*`
+    quorate: rejected, unless `--cors` is given and allows them
   - case: token of a WebSocket
     original: "[is not accepted](../../findings/etcd-websocket-ignores-token.sh) by 3.4 and 3.5.16"
     quorate: in `Authorization`, or as the subprotocols `Bearer, TOKEN`

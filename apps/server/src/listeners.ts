@@ -16,7 +16,7 @@ export interface Listeners {
   readonly sharesPeerPort: boolean;
 }
 
-/** The HTTP port of a node with {@link Listeners}, as a Unix socket. Only its user can connect, who can read the data anyway. */
+/** The HTTP port of a node with {@link Listeners}, as a Unix socket. Only the owner of the data can connect. */
 export function operatorSocket(dataDir: string): Address {
   return socketAddress(path.join(dataDir, "quorate.sock"));
 }

@@ -20,7 +20,7 @@ import { ClusterView } from "./http/cluster-view.ts";
 import { HttpPorts } from "./http/http-ports.ts";
 import type { RequestOptions } from "./http/requests.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
-import { saveKnownMembers } from "./members/known-members.ts";
+import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
 import { memberOperations } from "./members/operations.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
@@ -163,15 +163,18 @@ export class RunningNode {
     // Replicated services start first, so that they serve while the others are still loading.
     const replicated = this.definitions.filter(({ groupId }) => groupId > 0);
     const others = this.definitions.filter(({ groupId }) => groupId === 0);
+    const { dataDir, listeners } = this.options.settings;
+    const hasListeners = listeners !== undefined;
     for (const door of openDoors(this.options.settings)) this.logger.warn(door);
     try {
       // Opened first, so that a second process with the same settings fails before it writes.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
       for (const definition of replicated) await this.supervisor.prepare(definition);
+      if (hasListeners) recallAnnounced(dataDir, this.node);
       const peer = await this.node.start();
       if (peer.port > 0) this.bound.set(PEER.name, peer);
       this.save();
-      if (this.options.settings.listeners !== undefined) await this.listenForOperators();
+      if (hasListeners) await this.listenForOperators();
       this.options.onListening?.(this.addresses);
       for (const definition of replicated) await this.supervisor.listen(definition);
       this.announce();
@@ -289,7 +292,7 @@ export class RunningNode {
     let saved: unknown;
     const run = (): void => {
       this.reporter.certificates.warn();
-      const known = this.members.known();
+      const known = withAnnounced(this.members.known(), this.node);
       if (isDeepStrictEqual(known, saved)) return;
       saved = known;
       try {

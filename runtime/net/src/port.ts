@@ -176,7 +176,7 @@ export class Port {
       else {
         watchExpiry(socket, () => this.refuse(connection, "its certificate has expired"));
         // TLS does not check the certificate of a resumed session, which may have expired already.
-        if (!connection.tcp.destroyed) this.admit(connection, socket, tls.options.checkClient);
+        if (!connection.tcp.destroyed) void this.admit(connection, socket, tls.options.checkClient);
       }
     });
     let previous = tls.options;
@@ -227,15 +227,16 @@ export class Port {
     this.secure!.emit("connection", connection.tcp);
   }
 
-  private admit(connection: Open, socket: TLSSocket, check: CheckClient | undefined): void {
+  private async admit(
+    connection: Open,
+    socket: TLSSocket,
+    check: CheckClient | undefined,
+  ): Promise<void> {
     if (check === undefined || !socket.authorized) return this.serve(connection, socket);
     socket.on("error", () => socket.destroy());
-    void check(socket)
-      .catch(String)
-      .then((fault) => {
-        if (fault !== undefined) this.refuse(connection, fault);
-        else if (!connection.tcp.destroyed) this.serve(connection, socket);
-      });
+    const fault = await check(socket).catch(String);
+    if (fault !== undefined) this.refuse(connection, fault);
+    else if (!connection.tcp.destroyed) this.serve(connection, socket);
   }
 
   private serve(connection: Open, socket: Socket): void {

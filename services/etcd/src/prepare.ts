@@ -2,6 +2,7 @@
 
 import { TLSSocket } from "node:tls";
 
+import { REPLICA_DEFAULTS } from "@quorate/consensus";
 import { memberAddress } from "@quorate/host";
 import { type Address, formatUrl, isTrusted, parseAddress } from "@quorate/net";
 import { heapBudget, type Member, type PreparedService, type ServiceHost } from "@quorate/service";
@@ -25,6 +26,9 @@ export interface EtcdService extends PreparedService {
   readonly alarms: NonNullable<PreparedService["alarms"]>;
 }
 
+/** More than a command adds to its request. */
+const COMMAND_OVERHEAD = 1 << 20;
+
 /** @param registry - For metrics; the node's takes those of one store only. */
 export function prepare(
   host: ServiceHost,
@@ -37,6 +41,13 @@ export function prepare(
   const group = node.replicate({
     ...host.group,
     machine: store,
+    replica: {
+      ...host.group.replica,
+      commandBytes: Math.max(
+        REPLICA_DEFAULTS.commandBytes,
+        settings.maxRequestBytes + COMMAND_OVERHEAD,
+      ),
+    },
     quotaBytes,
     memoryQuotaBytes: quotaMemoryBytes,
   });

@@ -59,14 +59,14 @@ export const settings: SettingTable<EtcdSettings> = {
     argument: "<bytes>",
     description:
       "size of the etcd state in memory and on disk, history included, above which writes are rejected",
-    ...wholeNumber("a whole number of bytes", 1, 68_719_476_736),
+    ...wholeNumber("a whole number of bytes", 1, 2 ** 40),
     fallback: 2 ** 31,
     isCompared: true,
   },
   quotaMemoryBytes: {
     argument: "<bytes>",
     description: "the same for its part in memory: keys, small values and leases",
-    ...wholeNumber("a whole number of bytes", 1, 68_719_476_736),
+    ...wholeNumber("a whole number of bytes", 1, 2 ** 40),
     fallback: 2 ** 31,
     isCompared: true,
   },
@@ -122,14 +122,15 @@ export const settings: SettingTable<EtcdSettings> = {
   maxTxnOps: {
     argument: "<count>",
     description: "operations that an etcd transaction may have",
-    ...wholeNumber("a whole number", 1, 100_000),
+    ...wholeNumber("a whole number", 1, 2 ** 31 - 1),
     fallback: 128,
     isCompared: true,
   },
   maxRequestBytes: {
     argument: "<bytes>",
     description: "maximum size of a request of etcd clients",
-    ...wholeNumber("a whole number of bytes", 1024, 15 << 20),
+    // A log entry must fit into a message between nodes.
+    ...wholeNumber("a whole number of bytes", 1024, 48 << 20),
     fallback: 3 << 19,
     isCompared: true,
   },

@@ -68,11 +68,19 @@ test("concurrent lists of 60 MB from all members cause no election, and puts con
   }));
 
 test("raised limits admit longer transactions and larger requests, and no more", () => {
-  const flags = ["--max-txn-ops", "200", "--max-request-bytes", "3000000"];
+  const flags = [
+    "--max-txn-ops",
+    "200",
+    "--max-request-bytes",
+    "18000000",
+    "--election-ms",
+    "5000",
+  ];
   return withCluster({ services: "etcd", flags }, async (cluster) => {
     const [first, second] = cluster.others(await cluster.leader());
     const writer = new Etcd3({ hosts: `http://${cluster.etcd(first!)}` });
-    const reader = new Etcd3({ hosts: `http://${cluster.etcd(second!)}` });
+    const grpcOptions = { "grpc.max_receive_message_length": -1 };
+    const reader = new Etcd3({ hosts: `http://${cluster.etcd(second!)}`, grpcOptions });
     const transact = (count: number): Promise<unknown> => {
       return writer.kv.txn({ success: puts(`of-${count}`, count, Buffer.from("v")) });
     };
@@ -82,10 +90,10 @@ test("raised limits admit longer transactions and larger requests, and no more",
         assert.equal(await reader.getAll().prefix(`of-${count}/`).count(), count);
       }
       await assert.rejects(transact(201), /too many operations in txn request/);
-      const value = Buffer.alloc(2_900_000, "x");
+      const value = Buffer.alloc(17_900_000, "x");
       await writer.put("large").value(value);
       assert.ok((await reader.get("large").buffer())?.equals(value));
-      const larger = writer.put("larger").value(Buffer.alloc(3_000_000));
+      const larger = writer.put("larger").value(Buffer.alloc(18_000_000));
       await assert.rejects(larger.exec(), /request is too large/);
     } finally {
       writer.close();

@@ -42,8 +42,10 @@ async function restore(cluster: Cluster, file: string): Promise<void> {
   for (const name of NAMES) {
     fs.rmSync(cluster.dataDir(name), { recursive: true, force: true });
     const place = ["--data-dir", cluster.dataDir(name), "--name", name, "--cluster", members];
-    const { status, stderr } = await quorate("restore", file, ...place);
+    const { status, stdout, stderr } = await quorate("restore", file, ...place);
     assert.equal(status, 0, stderr);
+    // The advice must not put another port where the clients of etcd connect.
+    assert.match(stdout, /quorate etcd .*\n.* --peer-port \d+ --etcd-port /);
   }
 }
 

@@ -12,6 +12,7 @@ import {
   type Remains,
   restore as restoreMember,
   type Restored,
+  type RestoreOptions,
   type SavedGroup,
 } from "@quorate/server";
 import { download } from "@quorate/server/client";
@@ -132,7 +133,6 @@ export async function restore(
   );
   keepOwner(dataDir, isNewMember ? path.dirname(dataDir) : dataDir);
   const own = founders.find((founder) => founder.name === name)!;
-  const place = own.port === 0 ? "" : ` --host ${own.host} --port-base ${own.port - PEER.offset}`;
   const lines = [
     `${name} begins with the data of ${restored.cluster.created}, from ${restored.cluster.node}`,
     ...restored.groups.map(described),
@@ -144,10 +144,28 @@ export async function restore(
     ),
     `Lost: every write after ${restored.cluster.created}.`,
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
-    `Start it, with the settings of its services, and with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`,
+    ...howToStart(own, dataDir, restored.cluster.release === "etcd"),
   ];
   terminal.write(`${lines.join("\n")}\n`);
   return EXIT.fine;
+}
+
+/** With the peer port of an etcd, the block of ports would have the status where its clients connect. */
+function howToStart(
+  { name, host, port }: RestoreOptions["founders"][number],
+  dataDir: string,
+  isOfEtcd: boolean,
+): readonly string[] {
+  const isMember = path.basename(dataDir) === "member";
+  const root = isMember ? path.dirname(dataDir) : dataDir;
+  const asEtcd = `Start it with the flags of etcd: quorate etcd --name ${name} --data-dir ${root} …`;
+  if (isMember) return [asEtcd];
+  const ports = isOfEtcd ? `--peer-port ${port}` : `--port-base ${port - PEER.offset}`;
+  const place = port === 0 ? "" : ` --host ${host} ${ports}`;
+  const serve = `with the settings of its services, and with certificates or --insecure if other machines reach it: quorate serve --name ${name} --data-dir ${dataDir}${place}`;
+  return isOfEtcd
+    ? [asEtcd, `Or ${serve} --etcd-port PORT_OF_ITS_CLIENTS`]
+    : [`Start it, ${serve}`];
 }
 
 export interface RecoverFlags extends NewClusterFlags {

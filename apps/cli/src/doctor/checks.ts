@@ -158,7 +158,7 @@ function certificates(reports: Reports): Result {
     const end = leftMs > 0 ? `expires in ${duration(leftMs)}` : "has expired";
     return {
       problem: `the certificate "${subject}", which ${name} uses for ${use}, ${end}; connections end with it`,
-      remedy: `replace the files and send ${name} SIGHUP`,
+      remedy: `replace the files on ${name}`,
     };
   });
   const firstMs = Math.min(...all.map(({ certificate }) => certificate.leftMs));

@@ -38,10 +38,17 @@ export async function certificatesOf(
   { root, urls }: Translation,
 ): Promise<MemberCertificates> {
   const { clients, http, metrics, peers, advertised } = urls;
-  await choose(options, "client", [...clients, ...http, ...metrics], root);
+  const forClients = [...clients, ...http, ...metrics];
+  await choose(options, "client", forClients, root);
   const isGenerated = await choose(options, "peer", [...peers, advertised], root);
   if (peers.some(isSecure)) needIdentity(options, "peer");
-  if ([...clients, ...http, ...metrics].some(isSecure)) needIdentity(options, "client");
+  if (forClients.some(isSecure)) needIdentity(options, "client");
+  if (![...forClients, ...peers, advertised].some(isSecure)) {
+    options.drop(
+      ["cipher-suites", "tls-min-version", "tls-max-version"],
+      "no URL has https or unixs",
+    );
+  }
   const [certFile, keyFile, trustedCaFile, clientCrlFile] = FILES.client.map(
     (flag) => options.get(flag) ?? "",
   );
@@ -134,8 +141,8 @@ function readPeers(
     throw usage(`--peer-${prefix}cert-file and --peer-${prefix}key-file must be given together`);
   };
   const [own, authorities, lists] = [identity(""), file("trusted-ca"), file("crl")];
-  // Without a file, the usual authorities count.
-  const trust = authorities && { ca: readAuthorities(authorities) };
+  // Without a file, the usual authorities count. Loading them takes time.
+  const trust = isGenerated ? { ca: [] } : authorities && { ca: readAuthorities(authorities) };
   const isMutual = authorities !== undefined || options.isOn("peer-client-cert-auth");
   const { accepting, dialling } = tlsRules(options, "peer");
   const revoked = lists && readRevocationLists(lists);

@@ -51,6 +51,9 @@ test("commands with the --data-dir of `quorate etcd` name the directory `member`
     assert.ok(stderr.includes(path.join(dataDir, "member")), stderr);
   }
   assert.deepEqual(fs.readdirSync(dataDir), ["member"]);
+  const other = temporaryDirectory(t);
+  const { stdout } = await ask("restore", file, "--data-dir", path.join(other, "member"));
+  assert.ok(stdout.endsWith(`: quorate etcd --name n1 --data-dir ${other} …\n`), stdout);
 });
 
 const skip = process.getuid?.() === 0 ? false : "only root can change the owner of a file";

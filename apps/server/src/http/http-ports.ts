@@ -88,8 +88,10 @@ export class HttpPorts {
 
   private create(operations: RoutesOptions["operations"], tls: PortTls | undefined): HttpPort {
     const { services, hostNames, warnings } = this.options;
-    const ofServices = () => [...services.values()].flatMap((each) => [...(each.routes ?? [])]);
-    const upgrades = () => [...services.values()].flatMap((each) => [...(each.upgrades ?? [])]);
+    const ofServices = () =>
+      [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
+    const upgrades = () =>
+      [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
       handler: routes({ ...this.options, operations, ofServices }),

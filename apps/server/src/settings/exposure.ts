@@ -6,6 +6,7 @@ import type { Member } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 import { servicesNamed } from "../catalogue.ts";
+import type { Listeners } from "../listeners.ts";
 import type { ClientPortTls } from "../tls.ts";
 import type { NodeSettings } from "./table.ts";
 
@@ -18,6 +19,7 @@ export interface Exposure extends Pick<
   readonly clientTls: ClientPortTls | undefined;
   readonly peerTls: PeerTls | undefined;
   readonly hostTls?: object | undefined;
+  readonly listeners?: Listeners | undefined;
   readonly ofService: ReadonlyMap<string, object>;
 }
 
@@ -55,14 +57,16 @@ function missingForClients({ clientTls, allowAnonymous }: Exposure): string {
 }
 
 /** A cluster of one node has no connections between nodes. */
-function needsPeerTls({ peerTls, membership, cluster }: Exposure): boolean {
-  return peerTls === undefined && (membership !== "founder" || cluster.length > 1);
+function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): boolean {
+  const isChecked = peerTls !== undefined || listeners?.peerTls?.requestCert === true;
+  return !isChecked && (membership !== "founder" || cluster.length > 1);
 }
 
 /** What every host that reaches the node may do, for a warning at each start. */
 export function openDoors(exposure: Exposure): readonly string[] {
-  const { host, clientTls } = exposure;
-  if (isLoopback(host) || exposure.hostTls !== undefined) return [];
+  const { host, clientTls, hostTls, listeners } = exposure;
+  const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;
+  if (isLoopback(host) || isForMembers) return [];
   const reach = `every host that reaches ${host} can`;
   const doors: string[] = [];
   if (clientTls?.requireClientCertificate !== true) {

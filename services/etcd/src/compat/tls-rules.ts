@@ -115,10 +115,11 @@ async function addressFault(
     const found = await lookup(name, { all: true });
     if (!found.some((each) => each.address === address)) throw new Error("another address");
   });
-  const reverse = lookupService(address, 0).then(({ hostname }) => {
+  const reverse = async (): Promise<void> => {
+    const { hostname } = await lookupService(address, 0);
     if (!isIssuedTo(certificate, hostname)) throw new Error("another name");
-  });
-  return Promise.any([...forward, reverse]).then(
+  };
+  return Promise.any([...forward, reverse()]).then(
     () => undefined,
     () =>
       `its certificate is for ${all}, not for ${address}: see --experimental-peer-skip-client-san-verification`,

@@ -45,7 +45,7 @@ const DESCRIPTORS: Readonly<Record<string, number>> = {
 };
 
 /** The largest values of the settings that have no limit in etcd. */
-const MOST_QUOTA_BYTES = 2 ** 36;
+const MOST_QUOTA_BYTES = 2 ** 40;
 const MOST_STREAMS = 2 ** 31 - 1;
 
 /** @throws ServerError for settings that Quorate cannot follow. */
@@ -62,6 +62,9 @@ export function translate(
     `--name ${name} --cluster ${listOf(urls.cluster)}`,
     hasNodeData,
   );
+  if (options.get("auth-token")?.startsWith("jwt") === true) {
+    options.drop(["auth-token-ttl"], "JSON Web Tokens have the ttl in --auth-token");
+  }
   const flags: Record<string, string | boolean> = {
     dataDir,
     ...limitsOf(options),
@@ -74,8 +77,12 @@ export function translate(
   const listed = options.list("advertise-client-urls");
   const advertised =
     listed.length > 0 ? listed.map((url) => urlIn("advertise-client-urls", url)) : urls.clients;
-  // Otherwise the list of members has the member's host for peers.
   if (advertised.every(isReachable)) flags["etcdAdvertiseUrls"] = urlList(advertised);
+  else
+    options.drop(
+      ["advertise-client-urls"],
+      "clients cannot connect to it, so they get the host for peers",
+    );
   if (urls.metrics.length > 0) flags["etcdMetricsUrls"] = urlList(urls.metrics);
   const level = options.isOn("debug") ? "debug" : options.get("log-level");
   if (level !== undefined) flags["logLevel"] = level === "panic" ? "fatal" : level;
