@@ -140,7 +140,8 @@ async function shell(
   const { stdout, stderr } = await run(
     "java",
     [...QUICK_START, ...properties, ...main, ...server],
-    `${commands.join("\n")}\nquit\n`,
+    // On a busy machine the first handshake can time out, which fails the first command.
+    `ls /\nls /\n${commands.join("\n")}\nquit\n`,
   );
   return stdout + stderr;
 }
