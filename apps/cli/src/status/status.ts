@@ -193,7 +193,7 @@ export function upgradesOf({ groups, nodes }: Survey): readonly string[] {
   });
 }
 
-/** One line for each node whose execution of a block had another result than that of its proposer. */
+/** One line for each node that has executed a block with another result than its proposer. */
 export function rejectedBlocks({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, report }) => {
     const count = report?.stats["ethereum"]?.["blocksRejected"] ?? 0;

@@ -36,7 +36,7 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   assert.deepEqual(network.problems, []);
 }
 
-test("a node reports a block whose execution has another result there", async (t) => {
+test("a node reports a block that it has executed with another result", async (t) => {
   const execute = t.mock.method(Executor.prototype, "execute");
   execute.mock.mockImplementationOnce(() => Promise.resolve({ type: "invalid", reason: "a bug" }));
   const { running } = await startNetwork(t, { kind: "proof-of-authority" });
