@@ -32,7 +32,6 @@ function launch(application: Application, name: string, main: string, port: numb
     "web.tmpdir": application.dataDir(name),
     "rest.port": port,
     "pekko.ask.timeout": `${LONG_MS} ms`,
-    "pekko.startup-timeout": `${LONG_MS} ms`,
     "pekko.lookup.timeout": `${LONG_MS} ms`,
     "taskmanager.cpu.cores": 1,
     "taskmanager.memory.task.heap.size": "128m",
@@ -56,6 +55,8 @@ function launch(application: Application, name: string, main: string, port: numb
   const flags = ["--configDir", application.dataDir(name)];
   application.launch(name, [
     ...JAVA,
+    // Flink's option `pekko.startup-timeout` leaves this at 10 s.
+    `-Dpekko.remote.classic.startup-timeout=${LONG_MS}ms`,
     "-cp",
     peerFile("flink", "jars/*"),
     `org.apache.flink.runtime.${main}`,
