@@ -1,5 +1,8 @@
-/** The licences of the packages that a bundle contains. */
+/** The licences of the packages that a bundle contains. Packages with the same terms share one copy, below their copyright lines. */
 import { readdirSync, readFileSync } from "node:fs";
+
+/** The title of a licence, and the holders of the copyright. */
+const OWN_LINES = /^[ \t#(]*((The )?(MIT|ISC) Licen[cs]e.*|Copyright (\(c\)|©|\d).*)$/gim;
 
 /**
  * @param inputs - The source files of the bundle, as esbuild names them.
@@ -9,16 +12,28 @@ export function licences(inputs) {
   const packages = inputs.flatMap(
     (file) => /^[^:]*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
   );
-  const notices = new Set([...new Set(packages)].map(noticeOf));
-  return [...notices].toSorted((a, b) => a.localeCompare(b)).join(`\n${"-".repeat(80)}\n\n`);
+  const groups = new Map();
+  for (const { head, terms } of [...new Set(packages)]
+    .toSorted((a, b) => a.localeCompare(b))
+    .map(noticeOf)) {
+    const words = terms.replaceAll(/\W+/g, " ");
+    if (!groups.has(words)) groups.set(words, { heads: new Set(), terms });
+    groups.get(words).heads.add(head);
+  }
+  const texts = Array.from(groups.values(), ({ heads, terms }) => [...heads, terms].join("\n\n"));
+  return `${texts.join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
 }
 
 function noticeOf(directory) {
   const read = (file) => readFileSync(`${directory}/${file}`, "utf8").trim();
   const { name, version, license } = JSON.parse(read("package.json"));
-  const texts = readdirSync(directory)
+  const text = readdirSync(directory)
     .filter((file) => /^(licen[cs]e|notice|copying)/i.test(file))
-    .map(read);
-  if (license === undefined && texts.length === 0) throw new Error(`${name} has no licence`);
-  return `${[`${name} ${version}: ${license ?? "see below"}`, ...texts].join("\n\n")}\n`;
+    .map(read)
+    .join("\n\n");
+  if (license === undefined && text === "") throw new Error(`${name} has no licence`);
+  // A file with several licences stays whole, so that each keeps its holders.
+  const own = text.length < 1500 ? (text.match(OWN_LINES) ?? []) : [];
+  const head = [`${name} ${version}: ${license ?? "see below"}`, ...own].join("\n");
+  return { head, terms: own.length === 0 ? text : text.replaceAll(OWN_LINES, "").trim() };
 }

@@ -38,9 +38,10 @@ test("the package has the licences of what it bundles", () => {
   const file = path.join(installed.directory, "node_modules/quorate/THIRD-PARTY-LICENSES");
   const notices = fs.readFileSync(file, "utf8").split("-".repeat(80));
   for (const name of ["commander", "preact", "re2js"]) {
+    const own = new RegExp(`^${name} .*\\n(.+\\n)*Copyright`, "m");
     assert.match(
-      notices.find((text) => text.trim().startsWith(`${name} `)) ?? "",
-      /Copyright/,
+      notices.find((text) => own.test(text)) ?? "",
+      /Permission is hereby granted/,
       name,
     );
   }
