@@ -1,12 +1,12 @@
 /** Clusters of Quorate and of etcd behind one interface, and what their processes consume. */
 
-import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { type ClusterOptions, Cluster as Nodes } from "@quorate/testkit/cluster";
 import { commandIn } from "@quorate/testkit/node-process";
 import { EtcdCluster } from "@quorate/testkit/peers/etcd";
+import { hasPeer } from "@quorate/testkit/peers/installed";
 import type { Servers } from "@quorate/testkit/servers";
 
 /** The address of all clusters of this benchmark. */
@@ -38,7 +38,7 @@ export function nextPortBase(): number {
 }
 
 export function hasEtcd(): boolean {
-  return spawnSync("etcd", ["--version"]).status === 0;
+  return hasPeer("etcd");
 }
 
 /** Starts nodes at {@link HOST}, without waiting until they serve. */

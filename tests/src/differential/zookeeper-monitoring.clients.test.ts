@@ -114,7 +114,7 @@ async function observe(servers: Ensemble, id: number): Promise<Fields> {
 }
 
 function stable(name: string, value: unknown): unknown {
-  if (Array.isArray(value)) return value.toSorted();
+  if (Array.isArray(value)) return value.toSorted((a, b) => String(a).localeCompare(String(b)));
   if (typeof value === "object") return value;
   return VARYING.test(name) || Number(value) > 2 ** 32 ? typeof value : value;
 }

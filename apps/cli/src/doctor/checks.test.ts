@@ -79,7 +79,10 @@ const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
     /^round trips: .*n3 to n2 takes 300 ms.* --election-ms 3000 /,
   ],
   [{ peers: { n1: false } }, /^round trips: n3 cannot connect to n1.* firewall/],
-  [{ certificates: [certificate] }, /^certificates: .*CN=n3.* expires in 2 h.* SIGHUP/],
+  [
+    { certificates: [certificate] },
+    /^certificates: .*CN=n3.* expires in 2 h.* replace the files on n3/,
+  ],
   [
     { counters: { memoryBytes: GIB } },
     /^quotas: n3 has 1024 MiB .*etcd 2048 MiB => give it 6656 MiB/,

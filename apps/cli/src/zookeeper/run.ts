@@ -159,11 +159,12 @@ export class ZooKeeperProcess {
       clusterToken,
       founders.map(({ name }) => name).toSorted(),
     ];
-    for (await pause(WATCH_MS, { signal }); !signal.aborted; await pause(WATCH_MS, { signal })) {
+    const hasEnded = (): boolean => signal.aborted;
+    for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
       const found = await queryPlace(this.config).catch(() => undefined);
       if (found === undefined || "waitingFor" in found || found.source?.hasLeader !== true)
         continue;
-      if (signal.aborted || isDeepStrictEqual(identityOf(found), identityOf(place))) continue;
+      if (isDeepStrictEqual(identityOf(found), identityOf(place)) || hasEnded()) continue;
       onFatal(new Outvoted("the other servers have another ensemble"));
     }
   }

@@ -52,7 +52,9 @@ function valuesOf(
   const command = `for script; do . "$script" >&2; done; printf '%s\\0' ${variables}`;
   try {
     const env = { ZOOCFGDIR: directory, ...environment };
-    return `${execFileSync("bash", ["-c", command, "bash", ...scripts], { env })}`.split("\0");
+    return execFileSync("bash", ["-c", command, "bash", ...scripts], { env })
+      .toString()
+      .split("\0");
   } catch (error) {
     throw new ZooConfigError(`cannot run ${scripts.join(" and ")} with bash: ${reasonOf(error)}`);
   }

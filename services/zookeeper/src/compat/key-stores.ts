@@ -70,7 +70,12 @@ function readStore<T>(
   ].map((key) => settings.text(`${store}.${key}`));
   if (file === "") return undefined;
   // As in ZooKeeper, the end of the line is no part of the password.
-  const password = passwordFile === "" ? inline : `${readFile(passwordFile)}`.replace(/\r?\n$/, "");
+  const password =
+    passwordFile === ""
+      ? inline
+      : readFile(passwordFile)
+          .toString()
+          .replace(/\r?\n$/, "");
   const bytes = readFile(file);
   const format = type.toUpperCase() === "BCFKS" ? undefined : formatOf(bytes);
   if (format === undefined) {

@@ -87,7 +87,7 @@ function keyOf(entry: string): string {
 function casesOf(table: string): readonly string[] {
   return table
     .match(/\S+/g)!
-    .flatMap((entry) => [...new Set([entry, entry.replace(/^-D(z\.)?/, "")])]);
+    .flatMap((entry) => Array.from(new Set([entry, entry.replace(/^-D(z\.)?/, "")])));
 }
 
 /** Returns a function that reads a configuration with further entries, of which the first takes precedence. */

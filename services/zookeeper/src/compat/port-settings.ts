@@ -106,9 +106,11 @@ function readAdminServer(settings: Settings): AdminServer | undefined {
   const disabled = ["snapshot", "restore"].filter(
     (name) => !settings.isTrue(`admin.${name}.enabled`, true),
   );
-  const [secured] = ["admin.forceHttps", "admin.portUnification"].filter((key) =>
-    settings.isTrue(key),
+  // Both are read, so that neither counts as unknown.
+  const flags = ["admin.forceHttps", "admin.portUnification"].map(
+    (key) => settings.isTrue(key) && key,
   );
+  const secured = flags.find((key) => key !== false);
   if (!settings.isTrue("admin.enableServer", true)) return undefined;
   if (secured === undefined) return { listener: address, tls: undefined, root, disabled };
   const requestCert = settings.isTrue("admin.needClientAuth");

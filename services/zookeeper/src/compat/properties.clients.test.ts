@@ -11,9 +11,9 @@ import { ENCODING, readProperties } from "./properties.ts";
 
 const FILES = 3000;
 const PIECES = [
-  ...["a", "b", "1", "é", "\u00A0", " ", "\t", "\f", "=", ":", "#", "!", "\n", "\r\n", "\r"],
-  ...["\\\\", "\\ ", "\\:", "\\n", "\\u0041", "a\\\n", "=\\\r\n", "b\\\r"],
-];
+  ["a", "b", "1", "é", "\u00A0", " ", "\t", "\f", "=", ":", "#", "!", "\n", "\r\n", "\r"],
+  ["\\\\", "\\ ", "\\:", "\\n", "\\u0041", "a\\\n", "=\\\r\n", "b\\\r"],
+].flat();
 
 /** Prints the entries of each file as ZooKeeper trims them, in hexadecimal. Keys that differ only in spaces have no order. */
 const JAVA = `import java.util.*;

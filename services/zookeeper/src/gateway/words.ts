@@ -206,9 +206,11 @@ function grouped<K, V>(
   entryOf: (session: number, path: string) => readonly [K, V],
 ): ReadonlyMap<K, readonly V[]> {
   const found = new Map<K, Set<V>>();
-  for (const [{ session }, paths] of [data, persistent, recursive].flatMap(({ byWatcher }) => [
-    ...byWatcher,
-  ])) {
+  for (const [{ session }, paths] of [
+    ...data.byWatcher,
+    ...persistent.byWatcher,
+    ...recursive.byWatcher,
+  ]) {
     for (const path of paths) {
       const [key, value] = entryOf(session, path);
       found.set(key, (found.get(key) ?? new Set<V>()).add(value));

@@ -15,7 +15,6 @@ import { reasonOf } from "@quorate/service/settings";
 import { replaceFile, syncDirectorySync } from "@quorate/storage";
 
 import { ZooConfigError } from "../compat/config-error.ts";
-import type { Place } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
 import { zookeeper } from "../service.ts";
 import { CONFIG_NODE, ZooKeeperStore } from "../state/store.ts";
@@ -25,6 +24,14 @@ import { exportTree, loadCommands } from "./transfer.ts";
 /** The beginning of the token of an ensemble that continues ZooKeeper's data. */
 export const CONVERTED = "converted-";
 const FOLDER = "version-2";
+/** What a conversion needs of a server's place in its ensemble. */
+interface Founder {
+  readonly name: string;
+  readonly dataDir: string;
+  readonly clusterToken: string;
+  readonly founders: readonly { readonly name: string }[];
+}
+
 /** Lists the files of ZooKeeper that the ensemble has replaced. */
 const REPLACED = "quorate.replaced";
 /** The zxids of an epoch. */
@@ -47,7 +54,10 @@ export function markConverted(config: ZooConfig): void {
  * Writes the directory of a founder, unless it exists. Resolves to the place with the token of the tree.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
-export async function convert(config: ZooConfig, place: Place): Promise<Place> {
+export async function convert<Place extends Founder>(
+  config: ZooConfig,
+  place: Place,
+): Promise<Place> {
   const tree = await readDataDirectory(config.dataDir, config.dataLogDir).catch(
     (error: unknown) => {
       throw new ZooConfigError(`cannot convert the data of ZooKeeper: ${reasonOf(error)}`);
