@@ -27,10 +27,14 @@ export function licences(inputs) {
 function noticeOf(directory) {
   const read = (file) => readFileSync(`${directory}/${file}`, "utf8").trim();
   const { name, version, license } = JSON.parse(read("package.json"));
-  const text = readdirSync(directory)
+  const whole = readdirSync(directory)
     .filter((file) => /^(licen[cs]e|notice|copying)/i.test(file))
     .map(read)
-    .join("\n\n");
+    .join("\n\n")
+    .replaceAll(/^ +/gm, "");
+  // Of a choice between BSD and the GPL, we take BSD.
+  const hasChoice = /BSD.* OR GPL/.test(license);
+  const text = hasChoice ? whole.split(/^GNU GENERAL PUBLIC LICENSE$/m)[0].trim() : whole;
   if (license === undefined && text === "") throw new Error(`${name} has no licence`);
   // A file with several licences stays whole, so that each keeps its holders.
   const own = text.length < 1500 ? (text.match(OWN_LINES) ?? []) : [];
