@@ -24,7 +24,7 @@ test("documents and ZooKeeper keep their values through a kill, and defrag retur
     const fileBytes = async (group: string): Promise<number> => {
       const metrics = await (await fetch(`http://${cluster.http("n1")}/metrics`)).text();
       return Number(
-        new RegExp(`^quorate_state_file_bytes{group="${group}"} (.*)`, "m").exec(metrics)?.[1],
+        new RegExp(`^quorate_values_disk_bytes{group="${group}"} (.*)`, "m").exec(metrics)?.[1],
       );
     };
     const zookeeper = () => connect(`zookeeper://${cluster.host}:${cluster.base("n1") + 3}`);

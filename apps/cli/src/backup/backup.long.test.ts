@@ -128,7 +128,7 @@ test("a backup and a recovery keep the writes of each replicated service, also t
     await until("the values are in files", async () => {
       const metrics = await (await fetch(`http://${restored.http}/metrics`)).text();
       return ["documents", "etcd", "zookeeper"].every((group) => {
-        return new RegExp(`^quorate_state_file_bytes{group="${group}"} [1-9]`, "m").test(metrics);
+        return new RegExp(`^quorate_values_disk_bytes{group="${group}"} [1-9]`, "m").test(metrics);
       });
     });
     return restored.node;

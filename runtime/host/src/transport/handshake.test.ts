@@ -13,13 +13,15 @@ import {
   helloCodec,
   judge,
   MAGIC,
+  NEWEST_VERSION,
+  OLDEST_VERSION,
 } from "./handshake.ts";
 
 const own = { node: "n1", cluster: "c", disk: freshDisk("d1") };
 const hello: Hello = {
   magic: MAGIC,
-  oldest: 2,
-  newest: 2,
+  oldest: OLDEST_VERSION,
+  newest: NEWEST_VERSION,
   identity: { node: "n2", cluster: "c", disk: freshDisk("d2") },
   to: "n1",
   settings: [],
@@ -48,7 +50,7 @@ test("a build from before the cluster version is rejected, and a later one may e
   // Its hello ends before the settings.
   const earlier = encode(helloCodec, { ...hello, oldest: 1, newest: 1 }).subarray(0, -1);
   assert.equal(judge(decode(helloCodec, earlier), acceptor())?.reason, "version");
-  const later = Uint8Array.of(...encode(helloCodec, { ...hello, newest: 3 }), 1, 2, 3);
+  const later = Uint8Array.of(...encode(helloCodec, { ...hello, newest: 9 }), 1, 2, 3);
   assert.equal(judge(decode(helloCodec, later), acceptor()), undefined);
 });
 
@@ -69,7 +71,7 @@ test("any other node is rejected with the reason", () => {
   const refusal = (change: Partial<Hello>) =>
     judge({ ...hello, ...change }, acceptor({ departure: (node) => departures.get(node) }));
   const identity = hello.identity;
-  assert.equal(refusal({ oldest: 3, newest: 9 })?.reason, "version");
+  assert.equal(refusal({ oldest: NEWEST_VERSION + 1, newest: 99 })?.reason, "version");
   assert.equal(refusal({ identity: { ...identity, cluster: "other" } })?.reason, "cluster");
   assert.equal(refusal({ to: "n7" })?.reason, "wrongNode");
   assert.equal(refusal({ identity: { ...identity, node: "n9" } })?.reason, "unknownNode");
