@@ -54,7 +54,7 @@ const SUITES = {
     kind: "clients",
     sample: {
       atOnce: 2,
-      env: { ...FEW_SEEDS, QUORATE_FUZZ_SECONDS: "20" },
+      env: { ...FEW_SEEDS, QUORATE_FUZZ_SECONDS: "20", QUORATE_SECRETS_MB: "20" },
       except: [
         "etcd/bump-revision.",
         "etcd/lifecycle.",
