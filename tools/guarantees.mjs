@@ -10,11 +10,9 @@ export function* guaranteeProblems() {
   const rows = readFileSync(PAGE, "utf8").match(/^\|.*/gm)?.slice(2) ?? [];
   if (rows.length === 0) yield [PAGE, "has no table"];
   const [plain, clients] = [testFiles(["unit", "long"]), testFiles(["clients"])];
-  const { scripts } = JSON.parse(readFileSync("package.json", "utf8"));
   for (const row of rows) {
     const [, , guarantee, commands] = row.split("|");
-    const script = /`npm run (test:\S+)`/.exec(commands)?.[1];
-    if (!(script in scripts) && !/`(quorate simulate|npm test --) /.test(commands)) {
+    if (!/`(quorate simulate|npm test --) /.test(commands)) {
       yield [PAGE, `no command checks "${guarantee.trim()}"`];
     }
     for (const [, flag, filters] of commands.matchAll(/`npm test -- (--clients )?([^`]+)`/g)) {
