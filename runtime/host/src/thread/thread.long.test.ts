@@ -29,6 +29,7 @@ async function startThread(t: TestContext, node: Node, founders: string[], engin
   atEnd(t, async () => {
     processes.close();
     await worker.terminate();
+    channel.close(new Error("the thread has ended"));
   });
   await processes.poll();
   return (ms: number) => channel.far<SleeperMethods>().call("sleep", ms);
