@@ -338,7 +338,7 @@ export class RunningNode {
       logger: this.logger,
       onEvent: (event) => this.history.note(event),
       onThrown: (id, error) => {
-        const service = this.supervisor.ownerOf(id);
+        const service = this.supervisor.ownerOf(id, error);
         service?.fail(error);
         return service !== undefined;
       },

@@ -9,7 +9,7 @@ import path from "node:path";
 export function fingerprint(directory: string): ReadonlyMap<string, string> {
   const files = fs
     .readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !entry.name.startsWith("lock."))
+    .filter((entry) => entry.isFile() && !/^lock\.|\.mdb-lock$/.test(entry.name))
     .map((entry) => path.join(entry.parentPath, entry.name))
     .toSorted();
   return new Map(

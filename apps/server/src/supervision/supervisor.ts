@@ -10,6 +10,7 @@ import {
   type ServiceHost,
 } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
+import { StorageError } from "@quorate/storage";
 
 import type { RunningService } from "../threads/service-thread.ts";
 import { SupervisedService } from "./supervised-service.ts";
@@ -83,8 +84,9 @@ export class Supervisor {
     return { contentType: registry.contentType, metrics };
   }
 
-  /** The service that has the process with this id. */
-  ownerOf(id: number): SupervisedService | undefined {
+  /** The service that has the process with this id; none if `error` is a full disk, which concerns the whole node. */
+  ownerOf(id: number, error?: unknown): SupervisedService | undefined {
+    if (error instanceof StorageError && error.code === "diskFull") return undefined;
     return [...this.all.values()].find(({ ids }) => ids.includes(id));
   }
 

@@ -17,6 +17,8 @@ export const LOCK_SUFFIX = "-lock";
 const LOCK_BYTES = 16 << 10;
 /** LMDB reports a write that fits only in part as EIO. With less space than this, that was the cause. */
 const FULL_BYTES = 1 << 20;
+/** LMDB prints a failed write into the node's log. So none begins without this much room for the write-ahead log beside it. */
+const SPARE_BYTES = 4 << 20;
 
 interface Statistics {
   readonly pageSize: number;
@@ -70,10 +72,14 @@ export class Database {
 
   /** Writes and then deletes, in one durable transaction. @throws StorageError */
   async commit(
-    written: Iterable<readonly [ValueRef, Buffer]>,
+    written: readonly (readonly [ValueRef, Buffer])[],
     deleted: readonly ValueRef[] = [],
   ): Promise<void> {
     const { lmdb, path } = this;
+    const bytes = written.reduce((sum, [, { length }]) => sum + length, 0);
+    if (bytes > 0 && freeBytes(dirname(path)) < 2 * bytes + SPARE_BYTES) {
+      throw new StorageError({ code: "diskFull", operation: "write", path });
+    }
     try {
       await lmdb.batch(() => {
         for (const [ref, bytes] of written) void lmdb.put(ref, bytes);
