@@ -337,11 +337,7 @@ export class RunningNode {
       tls: settings.hostTls ?? settings.peerTls,
       logger: this.logger,
       onEvent: (event) => this.history.note(event),
-      onThrown: (id, error) => {
-        const service = this.supervisor.ownerOf(id, error);
-        service?.fail(error);
-        return service !== undefined;
-      },
+      onThrown: (id, error) => this.supervisor.onThrown(id, error),
       onFatal: (error) => {
         this.reporter.phase = "failed";
         options.onFatal(error);

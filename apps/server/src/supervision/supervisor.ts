@@ -84,10 +84,17 @@ export class Supervisor {
     return { contentType: registry.contentType, metrics };
   }
 
-  /** The service that has the process with this id; none if `error` is a full disk, which concerns the whole node. */
-  ownerOf(id: number, error?: unknown): SupervisedService | undefined {
-    if (error instanceof StorageError && error.code === "diskFull") return undefined;
+  /** The service that has the process with this id. */
+  ownerOf(id: number): SupervisedService | undefined {
     return [...this.all.values()].find(({ ids }) => ids.includes(id));
+  }
+
+  /** Fails the service of a process that has thrown. Returns false if the node must stop: without such a service, or with a full disk. */
+  onThrown(id: number, error: unknown): boolean {
+    if (error instanceof StorageError && error.code === "diskFull") return false;
+    const service = this.ownerOf(id);
+    service?.fail(error);
+    return service !== undefined;
   }
 
   /** @throws for wrong settings */
