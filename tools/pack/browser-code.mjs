@@ -4,6 +4,7 @@
  */
 import { cpSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { gzipSync } from "node:zlib";
 
 import { build } from "esbuild";
 
@@ -28,7 +29,9 @@ export async function writeBrowserCode(directory, entries) {
   const isOfLibrary = importedBy(metafile.outputs, Object.values(libraries));
   cpSync(PUBLIC, directory, { recursive: true });
   for (const { path: file, text } of outputFiles) {
-    writeFileSync(file, isOfLibrary(file) ? markedPure(file, text) : text);
+    if (isOfLibrary(file)) writeFileSync(file, markedPure(file, text));
+    // Only nodes and `quorate lab` read these.
+    else writeFileSync(`${file}.gz`, gzipSync(text, { level: 9 }));
   }
   writeFileSync(`${directory}/package.json`, '{ "type": "module", "sideEffects": false }\n');
   return Object.keys(metafile.inputs);

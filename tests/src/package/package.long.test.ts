@@ -163,7 +163,8 @@ test("a cluster runs from the package", async (t) => {
   t.after(() => up.kill());
   const [, address] = await up.prints(/Status page +(\S+)/, COMMAND_MS);
   const page = await (await fetch(address!)).text();
-  assert.match(page, /<title>/);
+  const [, script] = /<script [^>]*src="([^"]+)"/.exec(page)!;
+  assert.match(await (await fetch(new URL(script!, address))).text(), /^import/);
   const [, put] = await up.prints(/Write a key +(.+)/, COMMAND_MS);
   const written = await installed.shell(put!);
   assert.equal(written.status, 0, written.stderr);

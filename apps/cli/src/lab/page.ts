@@ -2,10 +2,11 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
+import path from "node:path";
 
 import { HttpPort, router } from "@quorate/http";
-import { LAB_DIRECTORY, labRoutes, PAGE_HEADERS } from "@quorate/server/lab";
+import { labRoutes, PAGE_HEADERS, pageFiles, readPageFile } from "@quorate/server/lab";
 import { catalogue } from "@quorate/specs";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
@@ -40,7 +41,8 @@ export async function lab(
     throw new CliError({ code: "usage", reason: "the page is not built; run npm start once" });
   }
   if (out !== undefined) {
-    cpSync(LAB_DIRECTORY, out, { recursive: true });
+    mkdirSync(out, { recursive: true });
+    for (const name of pageFiles()) writeFileSync(path.join(out, name), readPageFile(name));
     terminal.write(`Wrote ${out}: serve it with any web server.\n`);
     return EXIT.fine;
   }

@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { gunzipSync } from "node:zlib";
 
 import type { Route } from "@quorate/http";
 import { SITE } from "@quorate/web";
@@ -26,8 +27,19 @@ const TYPES: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 
-/** The directory of the built page. */
-export const LAB_DIRECTORY: string = fileURLToPath(SITE);
+const DIRECTORY = fileURLToPath(SITE);
+
+/** The names of the files of the page. There are none if it was not built. */
+export function pageFiles(): readonly string[] {
+  if (!fs.existsSync(DIRECTORY)) return [];
+  return fs.readdirSync(DIRECTORY).map((name) => name.replace(/\.gz$/, ""));
+}
+
+/** In the packed package, the files that only the page uses are compressed. */
+export function readPageFile(name: string): Buffer {
+  const file = path.join(DIRECTORY, name);
+  return fs.existsSync(file) ? fs.readFileSync(file) : gunzipSync(fs.readFileSync(`${file}.gz`));
+}
 
 /**
  * Routes for the files of the page. There are none if it was not built.
@@ -35,13 +47,11 @@ export const LAB_DIRECTORY: string = fileURLToPath(SITE);
  * @param base - The path of the page, with a slash at its end.
  */
 export function labRoutes(base: string): readonly (readonly [string, Route])[] {
-  if (!fs.existsSync(LAB_DIRECTORY)) return [];
-  const files = fs.readdirSync(LAB_DIRECTORY).map((name) => {
-    return [`${base}${name}`, fileRoute(path.join(LAB_DIRECTORY, name))] as const;
-  });
+  const files = pageFiles().map((name) => [`${base}${name}`, fileRoute(name)] as const);
+  if (files.length === 0) return [];
   const moved = { status: 308, type: "text/plain", body: "", headers: { Location: base } };
   return [
-    [base, fileRoute(path.join(LAB_DIRECTORY, "index.html"))],
+    [base, fileRoute("index.html")],
     // The page refers to its files relative to its own path.
     [base.slice(0, -1), { method: "GET", answer: () => moved }],
     ...files,
@@ -50,14 +60,14 @@ export function labRoutes(base: string): readonly (readonly [string, Route])[] {
 
 /** The status page, and the lab below `/lab/`, where the files of both are. */
 export function pageRoutes(): readonly (readonly [string, Route])[] {
-  return [["/", fileRoute(path.join(LAB_DIRECTORY, "status.html"))], ...labRoutes("/lab/")];
+  return [["/", fileRoute("status.html")], ...labRoutes("/lab/")];
 }
 
 /** The file is read on each request, so that the page takes no memory of a node. */
-function fileRoute(file: string): Route {
-  const type = TYPES[path.extname(file)] ?? "application/octet-stream";
+function fileRoute(name: string): Route {
+  const type = TYPES[path.extname(name)] ?? "application/octet-stream";
   return {
     method: "GET",
-    answer: () => ({ status: 200, type, body: fs.readFileSync(file) }),
+    answer: () => ({ status: 200, type, body: readPageFile(name) }),
   };
 }
