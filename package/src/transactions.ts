@@ -1,4 +1,4 @@
-/** Atomic transactions across databases and keys: the client of the service `transactions`. */
+/** Atomic transactions across databases, with or without the service `transactions`. */
 
 export {
   type ClientTls,
@@ -8,6 +8,7 @@ export {
   type ParticipantAddress,
   type PostgresWork,
   type PutOptions,
+  type RecoveryEvent,
   type RunOptions,
   type RunResult,
   type Transaction,

@@ -36,10 +36,11 @@ import { withoutForeignBranches } from "./coordinator/foreign-branches.ts";
 import { GroupReplica } from "./coordinator/group-replica.ts";
 import { Participants } from "./participants/participants.ts";
 import { TransactionMetrics } from "./metrics.ts";
+import { checkParticipant } from "./participants/check.ts";
 import { hasSameData } from "./participants/identity.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
-import { type Candidate, openParticipant } from "./participants/open.ts";
-import { answerOf, type Participant, shutDown } from "./participants/participant.ts";
+import type { Candidate } from "./participants/open.ts";
+import { answerOf, ENABLE_PREPARED } from "./participants/participant.ts";
 import { isTemporary } from "./participants/temporary.ts";
 import { perform } from "./tasks.ts";
 
@@ -64,8 +65,7 @@ export interface TransactionServerOptions {
 
 /** Maximum number of connections to each participant for recovery and administrators. */
 const RECOVERY_CONNECTIONS = 4;
-/** Time for the check of a new participant: more than for a connection, less than the command line waits. */
-const CHECK_MS = 10_000;
+const MUST_DECIDE = `prepared transactions are off, so it must decide each transaction that writes to it: pass decidedBy, or ${ENABLE_PREPARED}`;
 
 /** The reason why a command was refused, or "" if it was executed. */
 export type Refusal = string;
@@ -138,7 +138,7 @@ export class TransactionServer {
   async list(): Promise<Listing> {
     const { coordinator, participants } = this;
     const listing = await perform(inspect(coordinator, participants));
-    return perform(withLosses(listing, coordinator, participants));
+    return perform(withLosses(listing, coordinator.ledger.name, coordinator, participants));
   }
 
   /** "" for a transaction of this cluster. */
@@ -150,10 +150,7 @@ export class TransactionServer {
   async show(tx: TxId): Promise<TxView | undefined> {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (ledger === this.coordinator.ledger.name && decider !== undefined) {
-      return {
-        ...viewOf(this.coordinator, tx),
-        ...(await perform(inspectAtDecider(this.participants, tx, this.coordinator))),
-      };
+      return perform(inspectAtDecider(this.participants, tx, this.coordinator));
     }
     const { transactions } = await perform(inspect(this.coordinator, this.participants));
     const found = transactions.find((each) => each.tx === tx);
@@ -175,20 +172,10 @@ export class TransactionServer {
     if (registration.type === "keyspace" && keyspaces.has(name)) {
       return `${name} is a key space of this cluster: choose another name`;
     }
-    let warnings: readonly string[];
-    let identity: string;
-    try {
-      const participant: Participant = await openParticipant(registration, 1);
-      try {
-        const check = async () =>
-          [await participant.check(ledger.name), (await participant.warnings?.()) ?? []] as const;
-        [identity, warnings] = await answerOf(name, check(), CHECK_MS);
-      } finally {
-        await shutDown(participant);
-      }
-    } catch (error) {
-      return messageOf(error);
-    }
+    const checked = await checkParticipant(registration, ledger.name).catch(messageOf);
+    if (typeof checked === "string") return checked;
+    const { identity, canPrepare } = checked;
+    const warnings = canPrepare ? checked.warnings : [...checked.warnings, MUST_DECIDE];
     if (!(await perform(this.coordinator.refresh())))
       return "the ledger does not answer: try again";
     const before = ledger.participants.get(name);

@@ -2,7 +2,7 @@
  * The steps with which a client ends a transaction: it prepares the branches, requests the decision, and applies it. If
  * the client fails in between, recovery ends the branches.
  *
- * The ledger decides, or a database: the only participant, or one that the application names. When all other branches
+ * The ledger decides, or a database: the only participant, or one that was chosen when the first branch began. When all other branches
  * are prepared, that database commits its own in one phase, and the marker row is the record of the decision. If the
  * answer is lost, the row shows the outcome; without one, a row that refuses the transaction is inserted under its name.
  * This is the last agent of Samaras et al., _Two-phase commit optimizations and tradeoffs in the commercial environment_
@@ -11,7 +11,7 @@
 
 import type { Outcome, TxId } from "../outcome.ts";
 import { resolveOutcome } from "./decider.ts";
-import { branchId } from "./names.ts";
+import { branchId, parseTxId } from "./names.ts";
 import type { ResourceBranch, Resources } from "./resource.ts";
 import { orElse, type Reply, start, type Task, together, wait } from "./task.ts";
 import { Timeout, type Timers, withDeadline } from "./timers.ts";
@@ -21,7 +21,7 @@ export interface Attempt {
   readonly id: TxId;
   /** The idempotency key; "" without one. */
   readonly key: string;
-  /** The database that the application has chosen to decide. */
+  /** The database that decides, unless the only branch is at another one. Undefined for the ledger. */
   readonly decidedBy: string | undefined;
   /** The time limit. */
   readonly deadlineMs: number;
@@ -42,6 +42,10 @@ export interface DecidedAnswer {
 export interface CommitDriver {
   readonly timers: Timers;
   readonly participants: Pick<Resources, "get">;
+  /** Begins a branch without work, for the decision. */
+  begin(decider: string): Reply<ResourceBranch>;
+  /** Without a cluster: the ledger of a database with a branch. */
+  ledgerOf?(name: string): string | undefined;
   /** Sends the attempt to a coordinator, with its work in key spaces. The request may be repeated at several nodes. */
   commit(): Reply<DecidedAnswer>;
   /** Aborts the attempt at the ledger unless it is decided. */
@@ -78,8 +82,12 @@ const STEPS = {
 
 /** Run {@link prepare} and then {@link decide}, or {@link abort} if the work or the prepare has failed. */
 export class Commit {
+  /** The first participant that has failed to prepare or to decide. */
+  failedAt: string | undefined;
   private readonly attempt: Attempt;
   private readonly driver: CommitDriver;
+  /** Those of the attempt, and that of a deciding database without work. */
+  private readonly branches: Map<string, Reply<ResourceBranch>>;
   /** Prepares that have begun, by participant. */
   private readonly prepares = new Map<string, Reply<void>>();
   /** The database that decides; undefined for the ledger. */
@@ -88,14 +96,15 @@ export class Commit {
   constructor(attempt: Attempt, driver: CommitDriver) {
     this.attempt = attempt;
     this.driver = driver;
+    this.branches = new Map(attempt.branches);
   }
 
   /** Prepares all branches except one that decides. @throws the first error of a branch, or Timeout */
   *prepare(): Task<void> {
-    const { branches, deadlineMs } = this.attempt;
+    const { deadlineMs } = this.attempt;
     this.decider = yield* this.chooseDecider();
-    for (const [name, branch] of branches) {
-      if (name !== this.decider) this.prepares.set(name, start(prepareBranch(branch)));
+    for (const [name, branch] of this.branches) {
+      if (name !== this.decider) this.prepares.set(name, start(this.prepareBranch(name, branch)));
     }
     if (this.prepares.size === 0) return;
     const prepared = Array.from(this.prepares.values(), (reply) => wait(reply));
@@ -115,16 +124,33 @@ export class Commit {
   }
 
   private *chooseDecider(): Task<string | undefined> {
-    const { key, decidedBy, branches, hasKeys } = this.attempt;
-    // Only the ledger stores idempotency keys.
-    const [only] = branches.size === 1 && key === "" ? branches.keys() : [];
-    const name = decidedBy ?? only;
-    const branch = name === undefined || hasKeys ? undefined : yield* wait(branches.get(name));
-    if (branch?.commit !== undefined) return name;
-    if (decidedBy === undefined) return undefined;
+    const { key, decidedBy, hasKeys, deadlineMs } = this.attempt;
+    const { branches, driver } = this;
+    // An idempotency key is stored with the name of the transaction, and so of its decider.
+    const [only] = branches.size === 1 && key === "" && !hasKeys ? branches.keys() : [];
+    if (only !== undefined && (yield* this.canDecide(only))) return only;
+    if (decidedBy === undefined || (branches.size === 0 && !hasKeys)) return undefined;
+    if (!hasKeys && !branches.has(decidedBy)) {
+      branches.set(decidedBy, driver.begin(decidedBy));
+      yield* withDeadline(driver.timers, deadlineMs, wait(branches.get(decidedBy)));
+    }
+    if (!hasKeys && (yield* this.canDecide(decidedBy))) return decidedBy;
     throw new Error(
-      `${decidedBy} cannot decide: it must be a database of the transaction, without key spaces`,
+      `${decidedBy} cannot decide: it must be a database, and the transaction must use no key spaces`,
     );
+  }
+
+  private *canDecide(name: string): Task<boolean> {
+    return (yield* wait(this.branches.get(name)!)).commit !== undefined;
+  }
+
+  private *prepareBranch(name: string, begun: Reply<ResourceBranch>): Task<void> {
+    try {
+      yield* wait((yield* wait(begun)).prepare());
+    } catch (error) {
+      this.failedAt ??= name;
+      throw error;
+    }
   }
 
   private *decideAtLedger(): Task<Ending> {
@@ -151,9 +177,9 @@ export class Commit {
   }
 
   private *decideAt(decider: string): Task<Ending> {
-    const { id, branches } = this.attempt;
+    const id = this.idAt(decider);
     const tx = branchId(id, decider);
-    const branch = yield* wait(branches.get(decider)!);
+    const branch = yield* wait(this.branches.get(decider)!);
     // By these rows `quorate tx show` finds the other participants.
     const markers = Array.from(this.prepares.keys(), (name) =>
       branchId(branchId(id, name), decider),
@@ -161,9 +187,10 @@ export class Commit {
     let answer: "committed" | "unknown" = "unknown";
     try {
       const endMs = this.deadlineOf("commit");
-      answer = yield* withDeadline(this.driver.timers, endMs, wait(branch.commit!(markers)));
+      answer = yield* withDeadline(this.driver.timers, endMs, wait(branch.commit!(markers, id)));
     } catch (error) {
       if (!(error instanceof Timeout)) {
+        this.failedAt = decider;
         yield* this.abort();
         throw error;
       }
@@ -175,6 +202,13 @@ export class Commit {
     if (outcome !== "aborted") return this.leaveToRecovery(tx);
     yield* this.abort();
     return { type: "aborted", tx, reason: "lost", by: decider };
+  }
+
+  /** The name of the transaction in the ledger of `decider`. */
+  private idAt(decider: string): TxId {
+    const { id, decidedBy } = this.attempt;
+    const ledger = decider === decidedBy ? undefined : this.driver.ledgerOf?.(decider);
+    return ledger === undefined ? id : id.replace(`q.${parseTxId(id)!.ledger}.`, `q.${ledger}.`);
   }
 
   /** The outcome of a commit in one phase without an answer. */
@@ -191,13 +225,13 @@ export class Commit {
   }
 
   private leaveToRecovery(tx: TxId): Ending {
-    for (const branch of this.attempt.branches.values()) abandon(branch);
+    for (const branch of this.branches.values()) abandon(branch);
     return { type: "unknown", tx };
   }
 
   /** Ends the open branches. Returns the participants at which that is left to recovery. */
   private *settle(outcome: Outcome): Task<readonly string[]> {
-    const open = new Map(this.attempt.branches);
+    const open = new Map(this.branches);
     if (outcome === "committed") open.delete(this.decider ?? "");
     if (open.size === 0) return [];
     const tasks = Array.from(open.keys(), (name) => this.settleBranch(name, outcome, open));
@@ -228,7 +262,7 @@ export class Commit {
   private *recordAbort(): Task<void> {
     const { id, decidedBy, deadlineMs } = this.attempt;
     if (decidedBy === undefined) return void (yield* wait(this.driver.abort(deadlineMs)));
-    const decider = yield* wait(this.driver.participants.get(decidedBy));
+    const decider = yield* wait(this.driver.participants.get(decidedBy, parseTxId(id)!.ledger));
     yield* wait(decider?.decide?.(id));
   }
 
@@ -242,10 +276,6 @@ export class Commit {
 /** The name of a transaction at a participant. With the deciding database in it, recovery finds the decision. */
 export function nameAt(participant: string, id: TxId, decidedBy: string | undefined): TxId {
   return decidedBy === undefined || decidedBy === participant ? id : branchId(id, decidedBy);
-}
-
-function* prepareBranch(begun: Reply<ResourceBranch>): Task<void> {
-  yield* wait((yield* wait(begun)).prepare());
 }
 
 function abandon(begun: Reply<ResourceBranch>): void {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Outcome } from "../outcome.ts";
 import { outcomeAt, resolveOutcome } from "./decider.ts";
 import { inspectAtDecider } from "./inspection/decider-inspection.ts";
+import type { TxView } from "./inspection/inspection.ts";
 import { branchId } from "./names.ts";
 import { DAY_MS, failure, resultNow, TestNode } from "./node.fixture.ts";
 import type { Resource } from "./resource.ts";
@@ -53,7 +54,9 @@ test("a missing row is no abort if a day has passed during the request", () => {
 test("an old transaction is shown as forgotten only if its database has answered", () => {
   const views = [{}, { committed: () => failure("connection lost") }].map((orders) => {
     const { node, participants, tx } = decidedAt(orders, -DAY_MS);
-    return resultNow(start(inspectAtDecider(participants, tx, node.coordinator)));
+    const view = resultNow(start(inspectAtDecider(participants, tx, node.coordinator)));
+    const { state, branches } = view as TxView;
+    return { state, branches };
   });
   assert.deepEqual(views, [
     { state: "forgotten", branches: [] },

@@ -24,7 +24,7 @@ export function* outcomeAt(
   isOver: boolean = parseTxId(tx)!.deadlineMs < clock.nowMs,
 ): Task<Outcome | undefined> {
   const branch = parseBranchId(tx)!;
-  const decider = yield* wait(participants.get(branch.participant));
+  const decider = yield* wait(participants.get(branch.participant, parseTxId(tx)!.ledger));
   if (decider === undefined) return undefined;
   const isDue =
     (isOver && !mayBeForgotten(tx, clock.nowMs)) ||
@@ -56,7 +56,7 @@ export function* resolveOutcome(
   const aheadMs = nowMs - timers.wallMs();
   for (;;) {
     try {
-      const decider = yield* wait(participants.get(name));
+      const decider = yield* wait(participants.get(name, parseTxId(tx)!.ledger));
       if (decider?.decide === undefined) throw new Error(`there is no database ${name}`);
       const outcome = yield* withDeadline(timers, deadlineMs, wait(decider.decide(id)));
       // The machine may have been suspended since the first check.

@@ -15,12 +15,15 @@ export {
   type LedgerReplica,
 } from "./coordinator.ts";
 export { outcomeAt, resolveOutcome } from "./decider.ts";
+export { inspectDatabases } from "./inspection/database-inspection.ts";
 export { inspectAtDecider } from "./inspection/decider-inspection.ts";
 export { forgetLosses, withLosses } from "./inspection/decider-losses.ts";
 export { inspect, type Listing, type TxView, viewOf } from "./inspection/inspection.ts";
 export { encodeCommand, KEYSPACE, Ledger } from "./ledger.ts";
 export {
   branchId,
+  DATABASE_LEDGERS,
+  isOfLedger,
   MAX_TIMEOUT_MS,
   mayBeForgotten,
   parseBranchId,
@@ -30,6 +33,7 @@ export {
   txOfBranch,
 } from "./names.ts";
 export { PARTICIPANT_TYPES, type ParticipantType, type Registration } from "./records.ts";
+export { DatabaseRecovery, type DatabaseRecoveryOptions } from "./recovery/database-recovery.ts";
 export {
   RECOVERY_DEFAULTS,
   type RecoveryEvent,
@@ -49,4 +53,4 @@ export {
 } from "./resource.ts";
 export { STEP_MS } from "./retained-keys.ts";
 export { Future, messageOf, orElse, type Reply, start, type Task, wait } from "./task.ts";
-export { sleep, Timeout, type Timers, withDeadline } from "./timers.ts";
+export { ownClock, sleep, Timeout, type Timers, withDeadline } from "./timers.ts";

@@ -5,12 +5,21 @@
  *
  * The name of the ledger keeps the branches of two clusters apart. The deadline fences clients: a transaction cannot
  * commit after it, so recovery may then abort an undecided one.
+ *
+ * Without a cluster, each database is a ledger of its own, named after its identity. So recovery never asks another
+ * database that merely has the same name in its application.
  */
 
 import type { TxId } from "../outcome.ts";
 
 /** The longest time that a transaction may take. */
 export const MAX_TIMEOUT_MS = 3_600_000;
+
+/**
+ * Stands for the ledgers of all databases, and is their pattern for `LIKE`. Their names have nine characters, and those
+ * of clusters at most eight.
+ */
+export const DATABASE_LEDGERS = "_________";
 
 export interface TxName {
   readonly ledger: string;
@@ -34,6 +43,12 @@ export function parseTxId(tx: string): TxName | undefined {
 
 const TX =
   /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
+
+/** Whether `tx` is a transaction of the ledger, or of one of {@link DATABASE_LEDGERS}. */
+export function isOfLedger(tx: string, ledger: string): boolean {
+  const own = parseTxId(tx)?.ledger;
+  return ledger === DATABASE_LEDGERS ? own?.length === ledger.length : own === ledger;
+}
 
 /** Names of participants and key spaces. */
 export const PARTICIPANT_NAME: RegExp = /^[a-z0-9][a-z0-9_-]{0,31}$/;
@@ -70,5 +85,5 @@ export function parseBranchId(
 export function txOfBranch(branch: string, participant: string, ledger: string): TxId | undefined {
   const known = parseBranchId(branch);
   if (known?.participant !== participant) return undefined;
-  return parseTxId(known.tx)?.ledger === ledger ? known.tx : undefined;
+  return isOfLedger(known.tx, ledger) ? known.tx : undefined;
 }

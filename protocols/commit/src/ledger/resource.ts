@@ -49,8 +49,12 @@ export interface Resource extends Recoverable {
 /** The registered participants. */
 export interface Resources {
   readonly names: readonly string[];
-  /** Undefined if no participant has that name. */
-  get(name: string): Reply<Resource | undefined>;
+  /**
+   * Undefined if no participant has that name.
+   * @param ledger - That of a transaction that the participant decides. Without a cluster, the result is undefined
+   *   unless the ledger is that of the participant.
+   */
+  get(name: string, ledger?: string): Reply<Resource | undefined>;
 }
 
 /** The marker row of a commit. */
@@ -70,9 +74,10 @@ export interface ResourceBranch {
    * {@link Resource.decide} then.
    *
    * @param markers - Names of further marker rows that are committed with the decision.
+   * @param tx - The name of the transaction in its own marker row. It may have begun under another one.
    * @throws if nothing was committed
    */
-  commit?(markers: readonly string[]): Reply<"committed" | "unknown">;
+  commit?(markers: readonly string[], tx: TxId): Reply<"committed" | "unknown">;
   /**
    * Commits or aborts the branch. An abort is possible before it is prepared. @throws if it may not have ended;
    * recovery ends it then

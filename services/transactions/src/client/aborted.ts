@@ -1,21 +1,29 @@
-/** The error of a transaction that the coordinator has aborted. */
+/** The errors of a transaction that was aborted. Each names the participant, the outcome and the step that helps. */
 
 import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 
+import { ParticipantError } from "../participants/participant.ts";
+import { isTemporary } from "../participants/temporary.ts";
+import { TimeLimit } from "../time.ts";
+
+const OUTCOME = "nothing was committed";
+const LONGER = "run it again, or raise timeoutMs";
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
-  conflict: (by) => `another transaction has changed or locked a key of ${by}`,
+  conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
   full: (by) =>
     `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
-  tooLarge: (by) => `the ranges that it has read in ${by} have more than 100,000 keys`,
-  noLease: (by) => `a given lease does not exist in ${by}`,
-  restricted: (by) => `${by} has authentication enabled, and transactions have no user`,
-  lost: (by) => `the connection to ${by} was lost`,
-  unavailable: () => "the cluster could not answer in time",
-  aborted: () => "recovery or an administrator aborted it",
-  expired: () => "its deadline passed before it could commit",
-  foreign: () => "the nodes belong to another cluster now",
-  unknownParticipant: (by) => `${by} is not registered`,
+  tooLarge: (by) => `the ranges that it has read in ${by} have more than 100,000 keys: read fewer`,
+  noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
+  restricted: (by) =>
+    `${by} has authentication enabled, and transactions have no user: use a key space without it`,
+  lost: (by) => `the connection to ${by} was lost: check that it runs, then ${LONGER}`,
+  unavailable: () => `the cluster could not answer in time: check quorate status, then ${LONGER}`,
+  aborted: () => `recovery or an administrator aborted it: ${LONGER}`,
+  expired: () => `its deadline passed before it could commit: ${LONGER}`,
+  foreign: () => "the nodes belong to another cluster now: run it again",
+  unknownParticipant: (by) =>
+    `${by} is not registered: run quorate tx add ${by}, or add it to --keyspaces`,
 };
 const TEMPORARY = new Set(["conflict", "lost", "unavailable", "foreign"]);
 
@@ -31,9 +39,37 @@ export class TransactionAborted extends QuorateError {
    * @internal
    */
   constructor(tx: TxId, reason: string, by: string) {
-    super("aborted", `nothing was committed: ${REASONS[reason]?.(by) ?? reason}`);
+    super("aborted", `${OUTCOME}: ${REASONS[reason]?.(by) ?? reason}`);
     this.tx = tx;
     this.reason = reason;
     this.isTemporary = TEMPORARY.has(reason);
   }
+}
+
+/**
+ * Completes the message of the error that ends a run. The error keeps its class and code, by which the application
+ * recognises it. Errors of the application and of its queries stay as they are.
+ *
+ * @param participant - The one that has failed, if that is known.
+ * @param used - The participants with a branch.
+ */
+export function explained(
+  error: unknown,
+  participant: string | undefined,
+  used: readonly string[],
+): unknown {
+  if (!(error instanceof Error) || error.message.includes(OUTCOME)) return error;
+  const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
+  if (participant === undefined && !isOwn) return error;
+  const { message, stack = "" } = error;
+  const name = isOwn || message.startsWith(`${participant}: `) ? "" : `${participant}: `;
+  const step =
+    error instanceof TimeLimit
+      ? `${used.length === 0 ? "" : ` in ${used.join(", ")}`}: look for slow queries and held locks, or raise timeoutMs`
+      : isTemporary(error)
+        ? `: check that ${participant} runs and is not overloaded, then ${LONGER}`
+        : "";
+  error.message = `${OUTCOME}: ${name}${message}${step}`;
+  error.stack = stack.replace(message, () => error.message);
+  return error;
 }

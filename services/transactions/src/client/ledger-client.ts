@@ -18,6 +18,7 @@ import * as v from "valibot";
 
 import type { KeyRange } from "../participants/keyspace.ts";
 import { LEDGER_HEADER, WRONG_LEDGER } from "../ledger-header.ts";
+import type { Candidate } from "../participants/open.ts";
 import { codeOf } from "../participants/participant.ts";
 import { SilentNodes } from "./silent-nodes.ts";
 
@@ -97,7 +98,8 @@ const valuesSchema = v.union([
 ]);
 
 /** All other repeated requests are reads. */
-const CHANGES = /\/(commit|abort|settle)$/;
+const CHANGES = /\/(commit|abort|settle|register)$/;
+const REGISTER = "/transactions/register";
 const POLL_MS = 100;
 /** After this time without an answer, the client tries another node. */
 const NODE_MS = 8000;
@@ -201,6 +203,11 @@ export class LedgerClient {
    */
   abort(tx: TxId, deadlineMs: number): Promise<DecidedAnswer> {
     return this.outcome("/transactions/abort", { tx }, deadlineMs);
+  }
+
+  /** Needs the rights of an operator. @throws BadRequest, or Error without an answer in time */
+  async register(candidate: Candidate, deadlineMs: number): Promise<void> {
+    await this.ask(REGISTER, candidate, v.unknown(), deadlineMs);
   }
 
   async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
@@ -339,7 +346,7 @@ export class LedgerClient {
     const headers = {
       ...(ledger !== undefined && { [LEDGER_HEADER]: ledger }),
       // The view of the own cluster has the addresses of participants, for operators.
-      ...(body === undefined && this.isOwn && operatorHeaders(endpoint)),
+      ...((body === undefined || path === REGISTER) && this.isOwn && operatorHeaders(endpoint)),
     };
     const waitMs = Math.min(NODE_MS, Math.max(1, deadlineMs - performance.now()));
     this.silent.probe();

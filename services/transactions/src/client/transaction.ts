@@ -1,12 +1,14 @@
 /** One attempt at a transaction: its branches and its work in key spaces. */
 
-import type { TxId } from "@quorate/commit";
-import { nameAt } from "@quorate/commit/ledger";
+import { randomInt } from "node:crypto";
 
+import type { TxId } from "@quorate/commit";
+import { nameAt, txIdOf } from "@quorate/commit/ledger";
+
+import type { Connections } from "../participants/directory.ts";
 import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
-import type { Branch, BranchLimits } from "../participants/participant.ts";
-import type { Participants } from "../participants/participants.ts";
+import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
@@ -29,17 +31,24 @@ export interface HttpWork {
   add(work: unknown): Promise<void>;
 }
 
-export interface TransactionOptions {
+interface Naming {
   readonly id: TxId;
-  readonly participants: Participants;
-  readonly limits: BranchLimits;
-  readonly readKeys: ReadKeys;
+  /** The database that decides; undefined for the ledger. */
   readonly decider: string | undefined;
 }
 
+export interface TransactionOptions {
+  /** Names the transaction, once. `first`: the participant of its first branch. */
+  readonly name: (first: string | undefined) => Naming;
+  readonly participants: Connections;
+  readonly limits: BranchLimits;
+  readonly readKeys: ReadKeys;
+}
+
 export class Transaction {
-  readonly id: TxId;
-  private readonly participants: Participants;
+  private readonly name: TransactionOptions["name"];
+  private naming: Naming | undefined;
+  private readonly participants: Connections;
   private readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
   /** For the client: the branches by participant. */
@@ -52,20 +61,30 @@ export class Transaction {
   /** Participants that were not registered when the work used them. */
   private missing: readonly string[] = [];
   private isClosed = false;
-  /** The database that decides; undefined for the ledger. */
-  private readonly decider: string | undefined;
 
   /** @internal */
-  constructor({ id, participants, limits, readKeys, decider }: TransactionOptions) {
-    this.id = id;
+  constructor({ name, participants, limits, readKeys }: TransactionOptions) {
+    this.name = name;
     this.participants = participants;
     this.limits = limits;
     this.readKeys = readKeys;
-    this.decider = decider;
+  }
+
+  /** The name of this attempt. That of the result begins with it, unless the transaction has a single database. */
+  get id(): TxId {
+    return (this.naming ??= this.name(undefined)).id;
   }
 
   /**
-   * The part of the transaction in a PostgreSQL database that is registered under this name.
+   * For the client: the database that decides if there are several; undefined for the ledger.
+   * @internal
+   */
+  get decider(): string | undefined {
+    return (this.naming ??= this.name(undefined)).decider;
+  }
+
+  /**
+   * The part of the transaction in a PostgreSQL database of this name.
    * @example
    * const { rows } = await tx.postgres("shop").query("SELECT * FROM orders WHERE id = $1 FOR UPDATE", [7]);
    */
@@ -76,7 +95,7 @@ export class Transaction {
   }
 
   /**
-   * The part of the transaction in a MariaDB database that is registered under this name.
+   * The part of the transaction in a MariaDB or MySQL database of this name.
    * @example
    * await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
    */
@@ -87,7 +106,7 @@ export class Transaction {
   }
 
   /**
-   * The part of the transaction at a service that is registered under this name.
+   * The part of the transaction at the service of this name.
    * @example
    * await tx.http("mail").add({ to: "ann", order: 7 });
    */
@@ -205,15 +224,31 @@ export class Transaction {
     return branch;
   }
 
-  private async begin(name: string, type: OpenParticipant["type"]): Promise<Branch> {
+  /**
+   * For the client: begins a branch, of any type without `type`.
+   * @internal
+   */
+  async begin(name: string, type?: OpenParticipant["type"]): Promise<Branch> {
     const participant = await this.participants.get(name);
     if (participant === undefined) {
       this.missing = [...this.missing, name];
-      throw new Error(`there is no participant ${name}`);
+      throw new ParticipantError(
+        name,
+        `there is no participant ${name}: add its address to participants`,
+      );
     }
-    if (participant.type !== type) {
-      throw new Error(`${name} is a participant of type ${participant.type}, not ${type}`);
+    if (type !== undefined && participant.type !== type) {
+      throw new ParticipantError(
+        name,
+        `it is of type ${participant.type}, not ${type}: use tx.${participant.type}`,
+      );
     }
-    return participant.begin(nameAt(name, this.id, this.decider), this.limits);
+    const { id, decider } = (this.naming ??= this.name(name));
+    return participant.begin(nameAt(name, id, decider), this.limits);
   }
+}
+
+/** @param deadlineMs - Milliseconds since 1970. */
+export function newTxId(ledger: string, deadlineMs: number): TxId {
+  return txIdOf({ ledger, deadlineMs: Math.ceil(deadlineMs) }, randomInt(36 ** 9).toString(36));
 }

@@ -3,60 +3,59 @@
  * and drives the steps of its `Commit`. After a conflict or a lost connection it runs the work again.
  */
 
-import { randomInt } from "node:crypto";
+import { AsyncLocalStorage } from "node:async_hooks";
 
 import { type ClientTls, closed, pause } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
 import {
   Commit,
-  type DecidedAnswer,
+  DATABASE_LEDGERS,
   type Ending,
+  isOfLedger,
   MAX_TIMEOUT_MS,
   parseTxId,
-  type Registration,
-  resolveOutcome,
-  txIdOf,
+  type RecoveryEvent,
 } from "@quorate/commit/ledger";
 
-import { Participants } from "../participants/participants.ts";
-import { within } from "../time.ts";
-import { TransactionAborted } from "./aborted.ts";
-import { BadRequest, type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
-import type { ReadKeys } from "./keyspace-work.ts";
-import { SharedRequests } from "./shared-requests.ts";
+import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
+import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { perform, systemTimers } from "../tasks.ts";
+import { within } from "../time.ts";
+import { explained, TransactionAborted } from "./aborted.ts";
+import type { Coordination, Plan } from "./coordination.ts";
+import { BadRequest } from "./ledger-client.ts";
 import { Transaction } from "./transaction.ts";
+import { WithCluster } from "./with-cluster.ts";
+import { WithoutCluster } from "./without-cluster.ts";
 
 export interface TransactionsOptions {
-  /** `host:port` of the nodes' HTTP ports. */
-  readonly endpoints: readonly string[];
+  /**
+   * The databases and services by name, each a URL such as `postgres://app:secret@db1/shop` or `mysql://…`. With a
+   * cluster, operators may leave out those that are registered there.
+   */
+  readonly participants?: Readonly<Record<string, string | ParticipantAddress>>;
+  /** `host:port` of the HTTP ports of a cluster, which then decides and recovers. Default: the databases decide. */
+  readonly endpoints?: readonly string[];
   /** Certificates, if the nodes use TLS. */
   readonly tls?: ClientTls;
-  /** Connections to each database at the same time. Default 20. */
+  /** Connections to each database at the same time, besides two for recovery. Default 20. */
   readonly connections?: number;
-  /**
-   * Addresses of participants by name. Only operators get them from the cluster; other clients must set them here.
-   * An address that leads to another participant than the registered one is refused before the first write.
-   */
-  readonly participants?: Readonly<Record<string, ParticipantAddress>>;
-}
-
-export interface ParticipantAddress {
-  /** Such as `postgres://app@db1:5432/shop`. */
-  readonly url: string;
-  /** The variable or file with the password, if `url` has none: `env:NAME` or `file:PATH`. */
-  readonly secret?: string;
+  /** Receives the events of recovery in this process, for a log: a branch was ended, or a participant has failed. */
+  readonly onRecovery?: (event: RecoveryEvent) => void;
 }
 
 export interface RunOptions {
   /** Timeout over all attempts, at most an hour. `run` ends at most 5 s after it. Default 10 s. */
   readonly timeoutMs?: number;
-  /** Idempotency key: of all runs with the same key within a day, at most one commits. */
+  /**
+   * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
+   * database in `participants` stores the keys.
+   */
   readonly key?: string;
   /**
-   * The database that decides, instead of the ledger. This saves the round trip to the cluster, but if the database
-   * fails at that moment, the other participants keep their locks until it is back. Excludes `key` and key spaces.
+   * The database that decides, and so needs no prepared transactions. If it is in `participants`, the run needs no
+   * cluster. Excludes key spaces, and with `endpoints` also `key`. Default: the cluster, or else a suitable database.
    */
   readonly decidedBy?: string;
 }
@@ -70,57 +69,82 @@ export type RunResult<T> =
       /** Participants that have not confirmed the commit. Recovery commits there. */
       readonly pending: readonly string[];
     }
-  /** The cluster does not answer. {@link Transactions.outcome} returns the outcome later. */
+  /** The deciding database or cluster does not answer. {@link Transactions.outcome} returns the outcome later. */
   | { readonly outcome: "unknown"; readonly tx: TxId };
 
+/** How far an attempt has come. */
+interface Progress {
+  tx?: Transaction;
+  commit?: Commit;
+}
+
 const TIMEOUT_MS = 10_000;
-/** The list of registered participants is requested again after this time. */
-const VIEW_MS = 30_000;
 /** Timeout of the query for an idempotency key after a failed attempt. */
 const KEY_MS = 1000;
 const LONGEST_PAUSE_MS = 500;
 
-interface Known {
-  readonly view: ClusterView;
-  /** Time of the request, by `performance.now`. */
-  readonly atMs: number;
-}
-
 export class Transactions {
-  private readonly endpoints: readonly string[];
-  private readonly ledger: LedgerClient;
-  private readonly requests: SharedRequests;
-  private readonly registered = new Map<string, Registration>();
-  private readonly participants: Participants;
   private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
-  private known: Known | undefined;
-  /** The cluster's own key spaces in the last view. */
-  private keyspaces: readonly string[] = [];
+  private readonly withCluster: WithCluster | undefined;
+  /** Also with a cluster, since it recovers the transactions that have run without one. */
+  private readonly withoutCluster: WithoutCluster;
+  private readonly running = new AsyncLocalStorage<Transaction>();
   /** Calls that have not ended. */
   private readonly calls = new Set<Promise<unknown>>();
   private isClosed = false;
 
   /**
+   * Starts recovery at the `participants`, which runs until {@link close}.
+   *
+   * @throws Error for an invalid name or address, or with neither a database nor `endpoints`
    * @example
-   * const transactions = new Transactions({ endpoints: ["127.0.0.1:7000"] });
+   * const transactions = new Transactions({
+   *   participants: { shop: "postgres://app:secret@db1/shop", stock: "mysql://app:secret@db2/stock" },
+   * });
    */
-  constructor({ endpoints, tls, connections = 20, participants = {} }: TransactionsOptions) {
-    this.endpoints = endpoints;
-    this.ledger = new LedgerClient(endpoints, tls, undefined, true);
-    this.requests = new SharedRequests(this.ledger);
-    this.addresses = new Map(Object.entries(participants));
-    this.participants = new Participants(this.registered, connections);
+  constructor(options: TransactionsOptions) {
+    const { participants = {}, endpoints, tls, connections = 20, onRecovery = () => {} } = options;
+    const own = candidatesOf(participants);
+    if (
+      endpoints === undefined &&
+      !own.some(({ type }) => type === "postgres" || type === "mariadb")
+    ) {
+      throw new TypeError(
+        "participants must have a database, which decides, unless there are endpoints",
+      );
+    }
+    this.addresses = new Map(own.map((each) => [each.name, each]));
+    this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections);
+    this.withoutCluster = new WithoutCluster(own, connections, onRecovery);
+  }
+
+  /**
+   * The transaction of the `work` that has led to this call, also if it has ended. Undefined outside {@link run}.
+   * @example
+   * await transactions.current?.postgres("shop").query("INSERT INTO audit VALUES ('order')");
+   */
+  get current(): Transaction | undefined {
+    return this.running.getStore();
+  }
+
+  /**
+   * The address that `participants` has for a name.
+   * @internal
+   */
+  addressOf(name: string): ParticipantAddress | undefined {
+    return this.addresses.get(name);
   }
 
   /**
    * Runs `work` and commits all changes that it makes through `tx`, or none. After a conflict or a lost connection
    * `work` runs again, so it should have no other side effects.
    *
-   * @throws the error of `work`, or {@link TransactionAborted}: nothing was committed then, at no participant.
+   * @throws the error of `work` or of a participant, or {@link TransactionAborted}: nothing was committed then, at no
+   *   participant.
    * @example
    * const result = await transactions.run(async (tx) => {
    *   await tx.postgres("shop").query("INSERT INTO orders VALUES ($1)", ["lamp"]);
-   *   await tx.keyspace("etcd").put("last-order", "lamp");
+   *   await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
    * });
    */
   run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
@@ -129,36 +153,30 @@ export class Transactions {
 
   /**
    * Returns the outcome of a transaction for which it was `unknown`. Aborts it if it is undecided. Outcomes are
-   * forgotten after a day. @throws Error if the cluster does not answer, or the transaction is of another cluster.
+   * forgotten after a day.
+   *
+   * @throws Error if its deciding database or cluster does not answer, or is not that of this client.
    * @example
    * if (result.outcome === "unknown") console.log(await transactions.outcome(result.tx));
    */
   outcome(tx: TxId, timeoutMs: number = TIMEOUT_MS): Promise<Outcome | "forgotten"> {
     const deadlineMs = performance.now() + timeoutMs;
     return this.whileOpen(async () => {
-      const name = parseTxId(tx);
-      if (name === undefined) throw new Error(`${tx} is not the name of a transaction`);
-      if (name.decider === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
-      // The age of the transaction is measured by the current time of the nodes.
-      this.known = undefined;
-      const { view } = await this.cluster(deadlineMs);
-      // Its participant of the same name may be another database.
-      if (view.ledger !== name.ledger) throw new OtherCluster(this.endpoints, name.ledger);
-      const driver = { participants: this.participants, timers: systemTimers };
-      return perform(resolveOutcome(driver, tx, view.timeMs, deadlineMs));
+      if (parseTxId(tx) === undefined) throw new Error(`${tx} is not the name of a transaction`);
+      const cluster = isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster;
+      return (cluster ?? this.withoutCluster).outcome(tx, deadlineMs);
     });
   }
 
   /**
-   * Refuses further calls, waits for the running ones, and closes the connections.
+   * Refuses further calls, waits for the running ones, stops recovery and closes the connections.
    * @example
    * await transactions.close();
    */
   async close(): Promise<void> {
     this.isClosed = true;
     await Promise.allSettled(this.calls);
-    this.ledger.close();
-    await this.participants.close();
+    await Promise.all([this.withCluster?.close(), this.withoutCluster.close()]);
   }
 
   private async whileOpen<T>(start: () => Promise<T>): Promise<T> {
@@ -172,154 +190,108 @@ export class Transactions {
     }
   }
 
+  private coordinationFor({ key = "", decidedBy }: RunOptions): Coordination {
+    const { withCluster, withoutCluster } = this;
+    if (withCluster === undefined || decidedBy === undefined) return withCluster ?? withoutCluster;
+    if (key !== "")
+      throw new Error("key cannot be combined with decidedBy: the cluster stores the keys");
+    return this.addresses.has(decidedBy) ? withoutCluster : withCluster;
+  }
+
   private async retry<T>(
     work: (tx: Transaction) => Promise<T>,
-    { timeoutMs = TIMEOUT_MS, key = "", decidedBy }: RunOptions,
+    options: RunOptions,
   ): Promise<RunResult<T>> {
-    if (key !== "" && decidedBy !== undefined) {
-      throw new Error("key cannot be combined with decidedBy: only the ledger stores keys");
-    }
+    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy } = options;
     if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
       throw new RangeError(`timeoutMs is ${timeoutMs}, but must be between 1 and an hour`);
     }
+    const coordination = this.coordinationFor(options);
     const deadlineMs = performance.now() + timeoutMs;
-    const earlier = await this.committedWith(key, deadlineMs);
-    if (earlier !== undefined) return earlier;
+    let plan: Plan = { key, decidedBy, deadlineMs };
+    /** The error that has led to another decider. */
+    let obstacle: unknown;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
-      let tx: Transaction | undefined;
+      const progress: Progress = {};
       try {
-        tx = await this.begin(deadlineMs, decidedBy);
-        return await this.attempt(tx, work, key, decidedBy, deadlineMs);
+        const earlier = await committedWith(coordination, key, deadlineMs);
+        return earlier ?? (await this.attempt(work, coordination, plan, progress));
       } catch (error) {
+        const { tx, commit } = progress;
         // The changes of another run with the key may have caused the error.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
-        const other = await this.committedWith(key, endMs).catch(() => undefined);
+        const other = tx && (await committedWith(coordination, key, endMs).catch(() => undefined));
         if (other !== undefined) return other;
+        const participant =
+          error instanceof ParticipantError ? error.participant : commit?.failedAt;
+        const isFree = tx !== undefined && plan.decidedBy === undefined;
+        const decider = isFree ? coordination.betterDecider(tx, error, plan) : undefined;
+        if (decider !== undefined) [plan, obstacle] = [{ ...plan, decidedBy: decider }, error];
+        const isOutdated =
+          tx !== undefined && (await coordination.refresh(tx, error, participant, plan));
         const mayRetry =
           (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error)) ||
-          (tx !== undefined && (await this.wasOutdated(tx, deadlineMs)));
-        const waitMs = pauseMs * (0.5 + Math.random());
-        if (!mayRetry || performance.now() + waitMs >= deadlineMs) throw error;
+          isOutdated ||
+          decider !== undefined;
+        const waitMs = decider === undefined ? pauseMs * (0.5 + Math.random()) : 0;
+        if (!mayRetry || performance.now() + waitMs >= deadlineMs) {
+          // Two databases cannot prepare. The first choice of the decider was the better one.
+          const isStuck = error instanceof CannotPrepare && obstacle instanceof CannotPrepare;
+          throw explained(isStuck ? obstacle : error, participant, tx?.names ?? []);
+        }
         await pause(waitMs);
       }
     }
   }
 
-  /** Whether a failed attempt has used a participant that was registered after the client had requested the list. */
-  private async wasOutdated(tx: Transaction, deadlineMs: number): Promise<boolean> {
-    if (!tx.hasUnknownName(this.keyspaces)) return false;
-    const view = await this.ledger.describeLatest(deadlineMs).catch(() => undefined);
-    if (view !== undefined) this.adopt(view);
-    return tx.isOutdated;
-  }
-
-  /** The result of a run if another one has committed with its key. */
-  private async committedWith(
-    key: string,
-    deadlineMs: number,
-  ): Promise<RunResult<never> | undefined> {
-    const tx = key === "" ? undefined : await this.ledger.committedWith(key, deadlineMs);
-    return tx === undefined
-      ? undefined
-      : { outcome: "committed", tx, value: undefined, pending: [] };
-  }
-
   private async attempt<T>(
-    tx: Transaction,
     work: (tx: Transaction) => Promise<T>,
-    key: string,
-    decidedBy: string | undefined,
-    deadlineMs: number,
+    coordination: Coordination,
+    plan: Plan,
+    progress: Progress,
   ): Promise<RunResult<T>> {
+    const { key, deadlineMs } = plan;
+    const { participants } = coordination;
+    const begun = await coordination.begin(plan);
+    const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
+    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs };
+    const tx = (progress.tx = new Transaction({ ...begun, participants, limits }));
     const newCommit = (): Commit => {
-      const { id, branches, hasKeys } = tx;
+      const { id, decider: decidedBy, branches, hasKeys } = tx;
+      const begin = (name: string) => tx.begin(name);
       return new Commit(
         { id, key, decidedBy, deadlineMs, branches, hasKeys },
-        {
-          timers: systemTimers,
-          participants: this.participants,
-          commit: () => this.requestCommit(tx, key, deadlineMs),
-          abort: (endMs) => this.ledger.abort(id, endMs),
-        },
+        { ...coordination.ledgerFor(tx, plan), timers: systemTimers, participants, begin },
       );
     };
-    let commit: Commit | undefined;
+    const allWork = async (): Promise<T> => {
+      const result = await this.running.run(tx, work, tx);
+      await coordination.afterWork(tx, plan);
+      return result;
+    };
     let value: T;
     try {
-      value = await within(deadlineMs, work(tx));
+      value = await within(deadlineMs, allWork());
       tx.endWork();
-      commit = newCommit();
-      const preparing = commit.prepare();
-      await this.requests.prepare(() => perform(preparing));
+      const preparing = (progress.commit = newCommit()).prepare();
+      await coordination.prepare(() => perform(preparing));
     } catch (error) {
       tx.close();
-      await perform((commit ?? newCommit()).abort());
+      await perform((progress.commit ?? newCommit()).abort());
       throw error;
     }
-    const ending = await perform(commit.decide());
-    // The reason may be an outdated list of participants.
-    if (ending.type === "aborted" && ending.reason !== "lost") this.known = undefined;
-    return resultOf(ending, value);
+    return resultOf(await perform(progress.commit.decide()), value);
   }
+}
 
-  private async begin(deadlineMs: number, decider: string | undefined): Promise<Transaction> {
-    const { view, atMs } = await this.cluster(deadlineMs);
-    const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    // By the clock of the nodes.
-    const nowMs = Math.round(view.timeMs + performance.now() - atMs);
-    const random = randomInt(36 ** 9).toString(36);
-    const id = txIdOf({ ledger: view.ledger, deadlineMs: nowMs + leftMs }, random);
-    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs };
-    const { participants } = this;
-    const readKeys: ReadKeys = async (name, range) => {
-      const remote = participants.isKeyspace(name) ? await participants.get(name) : undefined;
-      if (remote?.type === "keyspace") return remote.read(range, deadlineMs);
-      return this.ledger.read(name, range, deadlineMs);
-    };
-    return new Transaction({ id, participants, limits, readKeys, decider });
-  }
-
-  /** The ledger's name and the registered participants, cached for {@link VIEW_MS}. */
-  private async cluster(deadlineMs: number): Promise<Known> {
-    const { known } = this;
-    if (known !== undefined && performance.now() - known.atMs < VIEW_MS) return known;
-    return this.adopt(await this.ledger.describe(deadlineMs));
-  }
-
-  private adopt(view: ClusterView): Known {
-    this.keyspaces = view.keyspaces;
-    const names = new Set(view.participants.map(({ name }) => name));
-    for (const name of this.registered.keys()) if (!names.has(name)) this.registered.delete(name);
-    for (const participant of view.participants) {
-      const { name } = participant;
-      const own = this.addresses.get(name);
-      const each = {
-        ...participant,
-        ...(own && { url: own.url, secret: own.secret ?? "" }),
-      };
-      // If the registration is unchanged, the connections stay open.
-      const before = this.registered.get(name);
-      if (JSON.stringify(before) !== JSON.stringify(each)) this.registered.set(name, each);
-    }
-    this.known = { view, atMs: performance.now() };
-    return this.known;
-  }
-
-  private async requestCommit(
-    tx: Transaction,
-    key: string,
-    deadlineMs: number,
-  ): Promise<DecidedAnswer> {
-    const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
-    const { lostAnswers } = this.ledger;
-    try {
-      return await this.requests.commit(request, deadlineMs);
-    } catch (error) {
-      if (!(error instanceof OtherCluster) || this.ledger.lostAnswers !== lostAnswers) throw error;
-      // The ledger of the transaction has not received the request, so it cannot commit.
-      return { outcome: "aborted", reason: "foreign", by: "" };
-    }
-  }
+/** The result of a run if another one has committed with its key. */
+async function committedWith(
+  coordination: Coordination,
+  key: string,
+  deadlineMs: number,
+): Promise<RunResult<never> | undefined> {
+  const tx = key === "" ? undefined : await coordination.committedWith(key, deadlineMs);
+  return tx === undefined ? undefined : { outcome: "committed", tx, value: undefined, pending: [] };
 }
 
 /** @throws TransactionAborted */

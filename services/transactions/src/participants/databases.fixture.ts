@@ -15,6 +15,12 @@ import { withPassword } from "./participant.ts";
 const postgres = new PostgresServer();
 const mariadb = new MariaDbServer();
 export const SERVERS = { postgres, mariadb };
+/** For a client without a cluster. */
+export const addresses = {
+  a: withPassword(urlOf("postgres", "a"), postgres.password),
+  b: withPassword(urlOf("postgres", "b"), postgres.password),
+  m: withPassword(urlOf("mariadb", "m"), mariadb.password),
+};
 export let manager: Manager;
 export let transactions: Transactions;
 

@@ -4,7 +4,7 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { messageOf, parseTxId } from "@quorate/commit/ledger";
+import { isOfLedger, messageOf } from "@quorate/commit/ledger";
 import * as v from "valibot";
 
 import { checkIdentity } from "./identity.ts";
@@ -42,7 +42,7 @@ export class HttpParticipant implements Participant {
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
     await this.identify();
     const txs = await this.list("in-doubt", { ledger });
-    return txs.filter((tx) => parseTxId(tx)?.ledger === ledger);
+    return txs.filter((tx) => isOfLedger(tx, ledger));
   }
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {

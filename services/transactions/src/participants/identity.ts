@@ -8,6 +8,8 @@
 
 import { ParticipantError, type ParticipantOptions } from "./participant.ts";
 
+export class OtherIdentity extends ParticipantError {}
+
 /**
  * @param found - Undefined for a database that was never registered.
  * @throws ParticipantError unless `found` is the registered identity
@@ -21,7 +23,7 @@ export function checkIdentity(
     found !== undefined && hasSameData(found, identity)
       ? `its address leads to a copy of the registered participant: correct the address, or repeat quorate tx add ${name} if the copy replaces it`
       : "its address leads to another participant than the registered one: correct the address";
-  throw new ParticipantError(
+  throw new OtherIdentity(
     name,
     `${reason} (found ${found ?? "no identity"}, registered ${identity})`,
   );

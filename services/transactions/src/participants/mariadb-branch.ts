@@ -81,15 +81,18 @@ export class MariaDbBranch implements Branch {
 
   async prepare(): Promise<void> {
     const connection = this.connection();
-    await this.end(connection, "follows");
+    await this.end(connection, "follows", [branchId(this.tx, this.participant)]);
     await connection.query(`XA PREPARE ${xid(this.tx, this.participant)}`);
     this.isPrepared = true;
   }
 
-  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+  async commit(
+    markers: readonly string[] = [],
+    tx: TxId = this.tx,
+  ): Promise<"committed" | "unknown"> {
     const connection = this.connection();
     try {
-      await this.end(connection, "decides", markers);
+      await this.end(connection, "decides", [branchId(tx, this.participant), ...markers]);
       await connection.query(`XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`);
     } catch (error) {
       const code = codeOf(error);
@@ -105,10 +108,10 @@ export class MariaDbBranch implements Branch {
   private async end(
     connection: PoolConnection,
     state: "follows" | "decides",
-    markers: readonly string[] = [],
+    markers: readonly string[],
   ): Promise<void> {
     const { tx, participant } = this;
-    const rows = [branchId(tx, participant), ...markers].map((name) => `('${name}', '${state}')`);
+    const rows = markers.map((name) => `('${name}', '${state}')`);
     try {
       await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
     } catch (error) {

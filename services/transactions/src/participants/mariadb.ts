@@ -69,9 +69,9 @@ const NO_FULL_LOGIN =
 /** Remedies by the driver's error code. */
 const REMEDIES: Readonly<Record<string, string>> = {
   ER_ACCESS_DENIED_ERROR: "the password is wrong, or the user may not connect",
-  ER_DBACCESS_DENIED_ERROR: "the user may not use the database",
-  ER_BAD_DB_ERROR: "the database does not exist",
-  ER_NO_SUCH_TABLE: "a table is missing: quorate_branches if the participant is not registered",
+  ER_DBACCESS_DENIED_ERROR: "the user may not use the database: grant it",
+  ER_BAD_DB_ERROR: "the database does not exist: create it",
+  ER_NO_SUCH_TABLE: "a table of Quorate is missing: with a cluster, repeat quorate tx add",
   ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; the branch is ended once it is not",
   ER_XAER_DUPID: "the name of the transaction is already in use",
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
@@ -377,7 +377,8 @@ export class MariaDbParticipant implements Participant {
     }
   }
 
-  private async rows<Row extends RowDataPacket>(
+  /** Runs a statement as a transaction of its own. */
+  async rows<Row extends RowDataPacket>(
     text: string,
     values: readonly unknown[] = [],
   ): Promise<readonly Row[]> {

@@ -1,6 +1,8 @@
 /** Opens participants. The driver of a database is only loaded when such a participant is used. */
 
 import fs from "node:fs";
+import { createRequire } from "node:module";
+import path from "node:path";
 
 import { messageOf, type ParticipantType, type Registration } from "@quorate/commit/ledger";
 
@@ -15,6 +17,9 @@ export type OpenParticipant = ParticipantTypes[ParticipantType];
 
 /** A participant before its registration. */
 export type Candidate = Omit<Registration, "identity">;
+
+/** With an identity, each connection is compared with it. */
+export type Openable = Candidate & Partial<Registration>;
 
 interface ParticipantTypes {
   readonly postgres: PostgresParticipant;
@@ -37,12 +42,30 @@ const DRIVERS: Readonly<Record<ParticipantType, string>> = {
   http: "",
   keyspace: "",
 };
+const SCHEMES = new Map<string, ParticipantType>([
+  ["postgres", "postgres"],
+  ["postgresql", "postgres"],
+  ["mysql", "mariadb"],
+  ["mariadb", "mariadb"],
+  ["http", "http"],
+  ["https", "http"],
+  ["quorate", "keyspace"],
+  ["quorates", "keyspace"],
+]);
 /** A password is read again after this time. */
 const SECRET_MS = 1000;
 
+/** The type of the participant at an address. @throws ParticipantError */
+export function typeOf(name: string, url: string): ParticipantType {
+  const type = SCHEMES.get(/^([a-z]+):/.exec(url)?.[1] ?? "");
+  if (type !== undefined) return type;
+  const schemes = "postgres:, mysql:, http:, https:, quorate: or quorates:";
+  throw new ParticipantError(name, `its address must begin with ${schemes}`);
+}
+
 /** @throws ParticipantError if the driver is not installed, or the address or password is missing. */
 export async function openParticipant(
-  { name, type, url, secret, identity }: Candidate & Partial<Registration>,
+  { name, type, url, secret, identity }: Openable,
   connections: number,
 ): Promise<OpenParticipant> {
   if (url === "") {
@@ -53,6 +76,8 @@ export async function openParticipant(
     );
   }
   const current = followSecret(name, secret);
+  const missing = `its driver is missing: npm install ${DRIVERS[type]}`;
+  if (isAbsent(DRIVERS[type])) throw new ParticipantError(name, missing);
   try {
     return await LOAD[type]({
       name,
@@ -64,9 +89,21 @@ export async function openParticipant(
       },
     });
   } catch (error) {
-    if (codeOf(error) !== "ERR_MODULE_NOT_FOUND") throw error;
-    throw new ParticipantError(name, `its driver is missing: npm install ${DRIVERS[type]}`, error);
+    if (!codeOf(error).endsWith("MODULE_NOT_FOUND")) throw error;
+    throw new ParticipantError(name, `${missing}, then restart this process`, error);
   }
+}
+
+/**
+ * Whether a package is missing beside an installed Quorate. Node remembers a failed import, so it would not find the
+ * package after its installation. A bundle or Yarn's archives may have it elsewhere.
+ */
+function isAbsent(driver: string): boolean {
+  const here = import.meta.url;
+  if (driver === "" || !here.includes("/node_modules/quorate/") || "pnp" in process.versions)
+    return false;
+  const folders = createRequire(here).resolve.paths(driver);
+  return folders?.every((folder) => !fs.existsSync(path.join(folder, driver))) === true;
 }
 
 /** Returns a function for the current password. @throws ParticipantError if it cannot be read now */

@@ -23,11 +23,13 @@ export type Branch = Promised<ResourceBranch>;
 
 export interface Participant extends Promised<Resource> {
   /**
-   * Checks that the database or service supports prepared transactions, and creates its tables. Resolves to its identity.
+   * Checks that the database or service can take part, and creates its tables. Resolves to its identity.
    * @param ledger - The name of the ledger that registers it.
    * @throws ParticipantError with the setting to change
    */
   check(ledger: string): Promise<string>;
+  /** False while the settings of the server turn prepared transactions off. */
+  canPrepare?(): Promise<boolean>;
   /** Settings with which a crash or fail-over may lose branches, each with its remedy. */
   warnings?(): Promise<readonly string[]>;
   /** Waits for running calls, and closes the connections. */
@@ -60,11 +62,19 @@ export interface ParticipantOptions {
 /** An error of a participant, with the remedy in its message. */
 export class ParticipantError extends QuorateError {
   override readonly name = "ParticipantError";
+  readonly participant: string;
 
   constructor(participant: string, reason: string, cause?: unknown) {
     super("participant", `${participant}: ${reason}`, "never", { cause });
+    this.participant = participant;
   }
 }
+
+/** The error of a branch that cannot be prepared, but could decide. */
+export class CannotPrepare extends ParticipantError {}
+
+export const ENABLE_PREPARED =
+  "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /**
  * Time for other queries outside a branch. They may wait for a synchronous standby, and the server keeps such a session
@@ -114,4 +124,11 @@ export function withPassword(url: string, password: string | undefined): string 
 /** The code of a database's or socket's error: SQLSTATE, errno or the name that Node gives. */
 export function codeOf(error: unknown): string {
   return error instanceof Error && "code" in error ? String(error.code) : "";
+}
+
+/** Whether an error or one of its causes has one of the codes. */
+export function hasCause(error: unknown, ...codes: readonly string[]): boolean {
+  return (
+    error instanceof Error && (codes.includes(codeOf(error)) || hasCause(error.cause, ...codes))
+  );
 }

@@ -3,22 +3,20 @@
  * registration changes.
  */
 
-import type { Registration } from "@quorate/commit/ledger";
-
-import { type OpenParticipant, openParticipant } from "./open.ts";
+import { type Openable, type OpenParticipant, openParticipant } from "./open.ts";
 import { ParticipantError, shutDown } from "./participant.ts";
 
 export class Participants {
-  private readonly registered: ReadonlyMap<string, Registration>;
+  private readonly registered: ReadonlyMap<string, Openable>;
   private readonly connections: number;
   private readonly open = new Map<
     string,
-    { readonly registration: Registration; readonly participant: Promise<OpenParticipant> }
+    { readonly registration: Openable; readonly participant: Promise<OpenParticipant> }
   >();
   private isClosed = false;
 
   /** @param connections - Maximum number for each participant. */
-  constructor(registered: ReadonlyMap<string, Registration>, connections: number) {
+  constructor(registered: ReadonlyMap<string, Openable>, connections: number) {
     this.registered = registered;
     this.connections = connections;
   }

@@ -1,10 +1,11 @@
 /** A branch of a transaction in PostgreSQL. */
 
-import type { Outcome } from "@quorate/commit";
+import type { Outcome, TxId } from "@quorate/commit";
+import { branchId, parseBranchId } from "@quorate/commit/ledger";
 import pg from "pg";
 
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
-import { type Branch, destroyAfter, ParticipantError } from "./participant.ts";
+import { type Branch, destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
 
 /**
  * Resets the session settings, cursors, temporary tables and advisory locks of a branch. Returns a row unless the server
@@ -73,15 +74,21 @@ export class PostgresBranch implements Branch {
   }
 
   async prepare(): Promise<void> {
-    await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`);
+    try {
+      await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`, [this.branch]);
+    } catch (error) {
+      throw obstacleToPrepare(error) === undefined ? error : this.explain(error);
+    }
     this.isPrepared = true;
     if (this.isOnlyLocal) throw this.explain(new Error("the wait for the standby was cancelled"));
   }
 
-  async commit(markers: readonly string[] = []): Promise<"committed" | "unknown"> {
+  async commit(markers: readonly string[] = [], tx?: TxId): Promise<"committed" | "unknown"> {
     const client = this.connection();
+    const own =
+      tx === undefined ? this.branch : branchId(tx, parseBranchId(this.branch)!.participant);
     try {
-      await this.end("decides", "COMMIT", markers);
+      await this.end("decides", "COMMIT", [own, ...markers]);
     } catch (error) {
       // After a FATAL error the transaction may have committed.
       const isAnswer = error instanceof pg.DatabaseError && error.severity === "ERROR";
@@ -98,11 +105,12 @@ export class PostgresBranch implements Branch {
   private async end(
     state: "follows" | "decides",
     statement: string,
-    markers: readonly string[] = [],
+    markers: readonly string[],
   ): Promise<void> {
     // After the end of the transaction or `RESET ALL` the setting is empty, and a constraint of the table rejects the row.
-    const names = ["current_setting('quorate.branch')", ...markers.map((name) => `'${name}'`)];
-    const rows = names.map((name) => `(${name}, '${state}')`).join(", ");
+    const guarded = (name: string) =>
+      `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
+    const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
     const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
     const client = this.connection();
@@ -146,6 +154,16 @@ export class PostgresBranch implements Branch {
     if (this.client === undefined) throw this.explain(new Error("the transaction has ended"));
     return this.client;
   }
+}
+
+/** The reason and remedy if the server has refused a prepare that no repetition helps. Messages depend on its language. */
+export function obstacleToPrepare(error: unknown): string | undefined {
+  if (!(error instanceof pg.DatabaseError)) return undefined;
+  if (error.code === "55000" && error.routine === "MarkAsPreparing") {
+    return `prepared transactions are off, and only the deciding database works without them: ${ENABLE_PREPARED}`;
+  }
+  if (error.code !== "0A000" || !/Prepare/.test(error.routine ?? "")) return undefined;
+  return `${error.message}, which only the deciding database may do: name it in decidedBy, and move such work of other databases out of the transaction`;
 }
 
 /** Resets a connection and returns it to the pool. Closes a connection to a standby: a new one may reach the primary. */

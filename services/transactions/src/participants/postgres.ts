@@ -1,5 +1,5 @@
 /**
- * PostgreSQL as a participant, through prepared transactions. `max_prepared_transactions` must be above 0.
+ * PostgreSQL as a participant, through prepared transactions. Without them, it can still decide.
  *
  * Each branch inserts a marker row into `quorate_branches` in its own transaction: the row is visible if and only if
  * the branch has committed, even if an administrator ended it. If the branch is the only one of its transaction, the
@@ -16,6 +16,7 @@ import { lossWarning } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
 import {
   type BranchLimits,
+  CannotPrepare,
   codeOf,
   type Participant,
   ParticipantError,
@@ -23,7 +24,7 @@ import {
   QUERY_MS,
   withPassword,
 } from "./participant.ts";
-import { endOf, PostgresBranch, resultWithin } from "./postgres-branch.ts";
+import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
 
 /** `state`: `follows` a decision, `decides` for all branches, or `refused` to a branch that has not committed. */
 const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches (
@@ -50,10 +51,10 @@ const CONNECT_MS = 5000;
 /** Remedies by SQLSTATE. */
 const REMEDIES: Readonly<Record<string, string>> = {
   "28P01": "the password is wrong",
-  "28000": "the user may not connect",
-  "3D000": "the database does not exist",
-  "42501": "the user lacks a privilege",
-  "42P01": "the table quorate_branches is missing: register the participant again",
+  "28000": "the user may not connect: allow it in pg_hba.conf",
+  "3D000": "the database does not exist: create it",
+  "42501": "the user lacks a privilege: grant it",
+  "42P01": "a table of Quorate is missing: with a cluster, repeat quorate tx add",
   "55000": "the prepared transaction is busy, as while it waits for a synchronous standby",
   "25006": "the server is a standby: register the address of the primary",
 };
@@ -108,19 +109,14 @@ export class PostgresParticipant implements Participant {
 
   async check(): Promise<string> {
     const [row] = await this.rows<{
-      limit: string;
       standby: boolean;
       missing: boolean;
       unnamed: boolean;
     }>(
-      `SELECT current_setting('max_prepared_transactions') AS limit, pg_is_in_recovery() AS standby,
+      `SELECT pg_is_in_recovery() AS standby,
         to_regclass('quorate_branches') IS NULL AS missing, to_regclass('quorate_identity') IS NULL AS unnamed`,
     );
     if (row?.standby === true) throw this.error(REMEDIES["25006"]!);
-    if (row?.limit === "0") {
-      const remedy = "set max_prepared_transactions in postgresql.conf and restart the server";
-      throw this.error(`the server refuses prepared transactions: ${remedy}`);
-    }
     // `IF NOT EXISTS` needs the privilege to create tables even if the table exists.
     if (row?.missing === true) await this.rows(TABLE);
     await this.rows(WRITABLE);
@@ -131,6 +127,13 @@ export class PostgresParticipant implements Participant {
         SELECT '${randomUUID()}' WHERE NOT EXISTS (SELECT FROM quorate_identity)`);
     }
     return (await read())!;
+  }
+
+  async canPrepare(): Promise<boolean> {
+    const [row] = await this.rows<{ max_prepared_transactions: string }>(
+      "SHOW max_prepared_transactions",
+    );
+    return row?.max_prepared_transactions !== "0";
   }
 
   async warnings(): Promise<readonly string[]> {
@@ -275,7 +278,7 @@ export class PostgresParticipant implements Participant {
    * Runs a statement as a transaction of its own. It is sent together with its lock limit, so it can have no parameters.
    * @param lockMs - Without this limit, the session of each destroyed connection would go on waiting for the lock.
    */
-  private async rows<Row extends pg.QueryResultRow>(
+  async rows<Row extends pg.QueryResultRow>(
     text: string,
     lockMs: number = this.queryMs,
   ): Promise<readonly Row[]> {
@@ -301,6 +304,8 @@ export class PostgresParticipant implements Participant {
 
   private explain(error: unknown): ParticipantError {
     if (error instanceof ParticipantError) return error;
+    const obstacle = obstacleToPrepare(error);
+    if (obstacle !== undefined) return new CannotPrepare(this.name, obstacle, error);
     const remedy = REMEDIES[codeOf(error)];
     const reason = messageOf(error);
     return this.error(remedy === undefined ? reason : `${remedy} (${reason})`, error);

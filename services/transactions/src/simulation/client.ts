@@ -115,6 +115,7 @@ export class SimulatedClient {
       { ...plan, deadlineMs, branches },
       {
         ...this.driver,
+        begin,
         commit: () =>
           start(this.decision({ type: "commit", tx, key, participants, hasKeys }, deadlineMs)),
         abort: (endMs) => start(this.decision({ type: "abort", tx }, endMs)),

@@ -4,12 +4,11 @@
  */
 
 import type { TxId } from "../../outcome.ts";
-import type { Coordinator } from "../coordinator.ts";
 import { outcomeAt } from "../decider.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import { ANSWER_MS, answerFrom, committedAt, type Resources } from "../resource.ts";
 import { orElse, type Task, together, wait } from "../task.ts";
-import { withDeadline } from "../timers.ts";
+import { type LedgerClock, withDeadline } from "../timers.ts";
 import type { BranchView, TxView } from "./inspection.ts";
 
 type Found = "prepared" | "committed" | "missing" | "unreachable";
@@ -18,8 +17,8 @@ type Found = "prepared" | "committed" | "missing" | "unreachable";
 export function* inspectAtDecider(
   participants: Resources,
   tx: TxId,
-  clock: Pick<Coordinator, "nowMs" | "timers">,
-): Task<Pick<TxView, "state" | "branches">> {
+  clock: LedgerClock,
+): Task<TxView> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const others = participants.names.filter((name) => name !== decider);
   const { timers } = clock;
@@ -48,7 +47,8 @@ export function* inspectAtDecider(
   });
   const own = outcome === "committed" ? [{ participant: decider, state: "done" } as const] : [];
   const branches = [...own, ...(yield* together(views)).flat()];
-  return { state: outcome ?? (isOld ? "forgotten" : "undecided"), branches };
+  const state = outcome ?? (isOld ? "forgotten" : "undecided");
+  return { tx, state, decidedMs: null, deadlineMs: parseTxId(tx)!.deadlineMs, branches };
 }
 
 /** @throws the participant's error */

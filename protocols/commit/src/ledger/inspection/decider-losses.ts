@@ -9,7 +9,6 @@
  */
 
 import type { TxId } from "../../outcome.ts";
-import type { Coordinator } from "../coordinator.ts";
 import { branchId, mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
 import {
   answerFrom,
@@ -19,10 +18,9 @@ import {
   type Resources,
 } from "../resource.ts";
 import { messageOf, type Task, together, wait } from "../task.ts";
+import type { LedgerClock } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
-import { type Listing, type TxView, viewOf } from "./inspection.ts";
-
-type Clock = Pick<Coordinator, "ledger" | "nowMs" | "timers">;
+import type { Listing, TxView } from "./inspection.ts";
 
 /** A branch that has ended against the outcome at the deciding database. */
 interface Loss {
@@ -36,10 +34,11 @@ const CHECKED = 10_000;
 /** An age that no decision has: prepared branches may still need old ones. */
 const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
 
-/** Adds the losses to a listing. Participants that have not answered for the listing are left out. */
+/** Adds the losses of a ledger to a listing. Participants that have not answered for the listing are left out. */
 export function* withLosses(
   listing: Listing,
-  coordinator: Clock,
+  ledger: string,
+  clock: LedgerClock,
   participants: Resources,
 ): Task<Listing> {
   const problems = { ...listing.problems };
@@ -52,7 +51,7 @@ export function* withLosses(
       const participant = yield* wait(participants.get(name));
       return participant === undefined
         ? []
-        : yield* answerFrom(coordinator.timers, name, query(participant));
+        : yield* answerFrom(clock.timers, name, query(participant));
     } catch (error) {
       problems[name] = messageOf(error);
       return [];
@@ -60,13 +59,13 @@ export function* withLosses(
   };
   const found = names.map(function* (name) {
     const markers = yield* read(name, function* (at) {
-      return (yield* wait(at.latestMarkers?.(coordinator.ledger.name, CHECKED))) ?? [];
+      return (yield* wait(at.latestMarkers?.(ledger, CHECKED))) ?? [];
     });
     const checks = names.map(function* (other) {
       const named = markers.filter(({ tx }) => parseTxId(tx)!.decider === other);
       return named.length === 0
         ? []
-        : yield* read(other, (at) => compare(name, named, at, coordinator));
+        : yield* read(other, (at) => compare(name, named, at, ledger, clock));
     });
     return (yield* together(checks)).flat();
   });
@@ -74,7 +73,7 @@ export function* withLosses(
   for (const { tx, state, participant } of (yield* together(found)).flat()) {
     const others = views.get(tx)?.branches.filter((each) => each.participant !== participant) ?? [];
     const branches = [...others, { participant, state: "contrary" } as const];
-    views.set(tx, { ...viewOf(coordinator, tx, branches), state });
+    views.set(tx, { tx, state, decidedMs: null, deadlineMs: parseTxId(tx)!.deadlineMs, branches });
   }
   return { transactions: [...views.values()], problems };
 }
@@ -83,7 +82,11 @@ export function* withLosses(
  * Removes the marker rows that show the losses of a transaction. Returns whether it had any.
  * @throws the participant's error
  */
-export function* forgetLosses(participants: Resources, tx: TxId, clock: Clock): Task<boolean> {
+export function* forgetLosses(
+  participants: Resources,
+  tx: TxId,
+  clock: LedgerClock,
+): Task<boolean> {
   const { tx: id, participant: decider } = parseBranchId(tx)!;
   const { state, branches } = yield* inspectAtDecider(participants, tx, clock);
   const contrary = branches.filter((branch) => branch.state === "contrary");
@@ -105,7 +108,8 @@ function* compare(
   name: string,
   markers: readonly Marker[],
   other: Resource,
-  { ledger, nowMs }: Clock,
+  ledger: string,
+  { nowMs }: LedgerClock,
 ): Task<readonly Loss[]> {
   // For each row, the transaction that `other` must have, and the loss if it does not.
   const expected = new Map<TxId, Loss>();
@@ -120,7 +124,7 @@ function* compare(
     }
   }
   // In this order, a branch that commits between the queries does not appear as lost.
-  for (const tx of yield* wait(other.inDoubt(ledger.name))) expected.delete(tx);
+  for (const tx of yield* wait(other.inDoubt(ledger))) expected.delete(tx);
   for (const tx of yield* committedAt(other, [...expected.keys()])) expected.delete(tx);
   if (expected.size > 0) yield* wait(other.checkPrimary?.());
   return [...expected.values()];

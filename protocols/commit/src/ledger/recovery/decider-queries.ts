@@ -7,8 +7,12 @@ import type { Outcome, TxId } from "../../outcome.ts";
 import { outcomeAt } from "../decider.ts";
 import { parseTxId } from "../names.ts";
 import { orElse, type Task, together } from "../task.ts";
-import { withDeadline } from "../timers.ts";
+import { type LedgerClock, withDeadline } from "../timers.ts";
 import type { RecoveryOptions } from "./options.ts";
+
+type Options = Pick<RecoveryOptions, "participants" | "intervalMs" | "pollMs"> & {
+  readonly clock: LedgerClock;
+};
 
 export class DeciderQueries {
   /** Databases with a running query. */
@@ -20,8 +24,8 @@ export class DeciderQueries {
    * Starts queries for `txs`, and returns the outcomes that are known after a quarter of the polling interval. A later
    * call returns the others. Transactions past their deadline are aborted unless they have committed.
    */
-  *outcomes(options: RecoveryOptions, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
-    const { timers } = options.coordinator;
+  *outcomes(options: Options, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
+    const { timers } = options.clock;
     const open = txs.filter((tx) => !this.received.has(tx));
     const deciders = new Set(open.map((tx) => parseTxId(tx)!.decider!));
     const queries = Array.from(deciders, (decider) => this.query(options, decider, open));
@@ -32,13 +36,13 @@ export class DeciderQueries {
     return new Map(txs.flatMap((tx) => (received.has(tx) ? [[tx, received.get(tx)!]] : [])));
   }
 
-  private *query(options: RecoveryOptions, decider: string, txs: readonly TxId[]): Task<void> {
-    const { coordinator, participants, pollMs } = options;
-    const { timers } = coordinator;
+  private *query(options: Options, decider: string, txs: readonly TxId[]): Task<void> {
+    const { clock, participants, pollMs } = options;
+    const { timers } = clock;
     if (this.busy.has(decider)) return;
     this.busy.add(decider);
     for (const tx of txs.filter((each) => parseTxId(each)!.decider === decider)) {
-      const query = outcomeAt(participants, tx, coordinator);
+      const query = outcomeAt(participants, tx, clock);
       // If the database is unreachable, its own poll reports that.
       const outcome = yield* orElse(withDeadline(timers, timers.now() + pollMs, query), undefined);
       if (outcome !== undefined) this.received.set(tx, outcome);

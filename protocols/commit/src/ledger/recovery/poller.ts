@@ -6,25 +6,24 @@
 import type { Outcome, TxId } from "../../outcome.ts";
 import type { BranchReport } from "../commands.ts";
 import { KEYSPACE } from "../ledger.ts";
-import { mayBeForgotten, parseTxId } from "../names.ts";
+import { parseTxId } from "../names.ts";
 import { committedAt, type Recoverable, type Resource, type Resources } from "../resource.ts";
 import { messageOf, orElse, type Task, together, wait } from "../task.ts";
 import { withDeadline } from "../timers.ts";
 import { DeciderQueries } from "./decider-queries.ts";
 import { endedReports, mayBeContrary, pendingAt } from "./ended-branches.ts";
 import { lostCommits } from "./lost-commits.ts";
+import { MARKER_MS, mayNeedOldDecision, type PreparedList } from "./old-decisions.ts";
 import type { RecoveryOptions } from "./options.ts";
+import type { ParticipantPoller } from "./poll-schedule.ts";
+import { settleAll } from "./settle.ts";
 
 /** Maximum number of branch reports in one command. */
 const BATCH = 1000;
-/** Marker rows are kept for a day. */
-const MARKER_MS = 86_400_000;
-/** A list of prepared branches counts as current for this time. */
-const CURRENT_MS = 600_000;
 
-export class Poller {
+export class Poller implements ParticipantPoller {
   /** The last list of prepared branches, and the time of its request by the clock of the ledger. */
-  private listing: { readonly txs: ReadonlySet<TxId>; readonly atMs: number } | undefined;
+  private listing: PreparedList | undefined;
   /**
    * Transactions that were prepared there at the last listing, and that the ledger had not committed. Also those of
    * earlier listings that need a check of their marker row.
@@ -44,19 +43,12 @@ export class Poller {
     this.options = options;
   }
 
-  /** A poller that goes on from the state of this one, which a poll that was given up may still change. */
   successor(): Poller {
     return Object.assign(new Poller(this.name, this.options), this);
   }
 
-  /** Whether a branch here may need a decision of the database `decider` that is old enough for removal. */
   mayNeedOldDecision(decider: string): boolean {
-    const { listing } = this;
-    const { nowMs } = this.options.coordinator;
-    if (listing === undefined || listing.atMs + CURRENT_MS < nowMs) return true;
-    return [...listing.txs].some(
-      (tx) => parseTxId(tx)!.decider === decider && mayBeForgotten(tx, nowMs),
-    );
+    return mayNeedOldDecision(this.listing, decider, this.options.coordinator.nowMs);
   }
 
   /** Lists the prepared branches, ends those with a known outcome, and confirms those that have ended. */
@@ -143,7 +135,7 @@ export class Poller {
       if (decider === undefined || ledger.state(tx) !== "undecided") return false;
       return this.undecided.has(tx) || deadlineMs < nowMs;
     });
-    return this.deciders.outcomes(this.options, due);
+    return this.deciders.outcomes({ ...this.options, clock: this.options.coordinator }, due);
   }
 
   /** The ledger's outcome to apply to a prepared branch now; undefined if it is too early, or the outcome is unknown. */
@@ -164,33 +156,18 @@ export class Poller {
     return outcome === "committed" || outcome === "aborted" ? outcome : undefined;
   }
 
-  /**
-   * Ends the branches that are not disputed. Returns the first error of a branch, so that the poll still confirms others.
-   * @throws a temporary error: without a connection no branch can end
-   */
+  /** {@link settleAll} for the branches that are not disputed. After an error the poll still confirms others. */
   private *settle(
     participant: Recoverable,
     outcomes: ReadonlyMap<TxId, Outcome>,
   ): Task<Error | undefined> {
-    const { coordinator, onEvent } = this.options;
+    const { coordinator } = this.options;
     const disputed = this.name.startsWith(KEYSPACE)
       ? new Set()
       : yield* this.disputed([...outcomes.keys()]);
-    let failure: Error | undefined;
-    for (const [tx, outcome] of outcomes) {
-      if (disputed.has(tx)) continue;
-      try {
-        yield* wait(
-          participant.settle(tx, outcome, coordinator.ledger.decision(tx)?.attempt ?? ""),
-        );
-      } catch (error) {
-        if (this.options.isTemporary(error)) throw error;
-        failure ??= new Error(`${tx}: ${messageOf(error)}`, { cause: error });
-        continue;
-      }
-      onEvent({ type: "settled", participant: this.name, tx, outcome });
-    }
-    return failure;
+    const undisputed = [...outcomes].filter(([tx]) => !disputed.has(tx));
+    const attemptOf = (tx: TxId): string => coordinator.ledger.decision(tx)?.attempt ?? "";
+    return yield* settleAll(this.options, this.name, participant, undisputed, attemptOf);
   }
 
   /**

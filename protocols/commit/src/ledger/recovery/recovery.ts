@@ -2,34 +2,23 @@
  * Recovery: ends the prepared branches of clients that have failed. It runs on the leader of the ledger's group. During
  * a change of leader two nodes may run it at once, which is safe, since all its requests are idempotent.
  *
- * This file schedules the polls of all participants. `poller.ts` has the steps of one.
+ * `poller.ts` has the steps at one participant. Without a cluster, `database-recovery.ts` takes the place of both.
  */
 
 import { KEYSPACE } from "../ledger.ts";
 import { STEP_MS } from "../retained-keys.ts";
-import { messageOf, start, type Task } from "../task.ts";
-import { Timeout, type Timers, withDeadline } from "../timers.ts";
+import { start } from "../task.ts";
+import type { Timers } from "../timers.ts";
 import type { RecoveryOptions } from "./options.ts";
+import { PollSchedule } from "./poll-schedule.ts";
 import { Poller } from "./poller.ts";
 
 /** The clocks of the nodes may differ by this much. */
 const SKEW_MS = 1000;
 
-/** The state of a participant between two polls. */
-interface PollState {
-  /** Time of the next poll. */
-  dueMs: number;
-  failures: number;
-  /** Whether the last poll has succeeded; undefined until the first one ends. */
-  isUp: boolean | undefined;
-  busy: boolean;
-  sweptMs: number;
-  poller: Poller;
-}
-
 export class Recovery {
   private readonly options: RecoveryOptions;
-  private readonly polls = new Map<string, PollState>();
+  private readonly schedule: PollSchedule;
   private readonly timers: Timers;
   /** Whether the time of the ledger was ahead of this node's clock at the last check. */
   private isAhead = false;
@@ -39,27 +28,27 @@ export class Recovery {
   constructor(options: RecoveryOptions) {
     this.options = options;
     this.timers = options.coordinator.timers;
+    this.schedule = new PollSchedule({
+      ...options,
+      timers: this.timers,
+      newPoller: (name) => new Poller(name, options),
+      maySweep: (name) => this.maySweep(name),
+    });
   }
 
   /** Whether the last poll of a participant has succeeded. Undefined on followers, and until the first poll ends. */
   isUp(name: string): boolean | undefined {
-    return this.polls.get(name)?.isUp;
+    return this.schedule.isUp(name);
   }
 
   /** Starts the polls that are due. The driver calls it several times in each polling interval. */
   tick(): void {
     const { coordinator, participants } = this.options;
-    if (!coordinator.isLeader) return this.polls.clear();
+    if (!coordinator.isLeader) return this.schedule.tick([]);
     if (coordinator.ledger.name === "") return this.nameLedger();
     this.recordTime();
     const keyspaces = Array.from(coordinator.keyspaces.keys(), (name) => KEYSPACE + name);
-    const names = [...participants.names, ...keyspaces];
-    for (const name of this.polls.keys()) if (!names.includes(name)) this.polls.delete(name);
-    for (const name of names) {
-      const poll = this.polls.get(name) ?? this.newPollState(name);
-      this.polls.set(name, poll);
-      if (!poll.busy && poll.dueMs <= this.timers.now()) start(this.tryPoll(name, poll));
-    }
+    this.schedule.tick([...participants.names, ...keyspaces]);
   }
 
   /** Gives the ledger of a new cluster its name. If several nodes do so, the first name is kept. */
@@ -87,50 +76,8 @@ export class Recovery {
     start(coordinator.execute({ type: "report", branches: [] }));
   }
 
-  private *tryPoll(name: string, poll: PollState): Task<void> {
-    const { intervalMs, longestIntervalMs, pollMs, onEvent } = this.options;
-    poll.busy = true;
-    try {
-      yield* withDeadline(this.timers, this.timers.now() + pollMs, this.pollOnce(name, poll));
-      if (poll.failures > 0) onEvent({ type: "reachable", participant: name });
-      poll.failures = 0;
-    } catch (error) {
-      const isLate = error instanceof Timeout;
-      if (isLate) poll.poller = poll.poller.successor();
-      const reason = isLate ? `${name} does not answer` : messageOf(error);
-      if (poll.failures++ === 0) onEvent({ type: "unreachable", participant: name, reason });
-    }
-    poll.busy = false;
-    poll.isUp = poll.failures === 0;
-    const delayMs = Math.min(longestIntervalMs, intervalMs * 2 ** Math.min(poll.failures, 10));
-    poll.dueMs = this.timers.now() + delayMs;
-  }
-
-  private *pollOnce(name: string, poll: PollState): Task<void> {
-    const { poller } = poll;
-    yield* poller.poll();
-    if (this.timers.now() < poll.sweptMs + this.options.sweepMs || !this.maySweep(name)) return;
-    poll.sweptMs = this.timers.now();
-    yield* poller.sweep(() => this.maySweep(name));
-  }
-
   /** Whether no prepared branch can need a decision of the database that is old enough for removal. */
   protected maySweep(decider: string): boolean {
-    return this.options.participants.names.every((name) => {
-      const poll = this.polls.get(name);
-      return poll?.failures === 0 && !poll.poller.mayNeedOldDecision(decider);
-    });
-  }
-
-  private newPollState(name: string): PollState {
-    const poller = new Poller(name, this.options);
-    return {
-      dueMs: 0,
-      failures: 0,
-      isUp: undefined,
-      busy: false,
-      sweptMs: this.timers.now(),
-      poller,
-    };
+    return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
   }
 }

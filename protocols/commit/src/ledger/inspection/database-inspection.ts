@@ -1,0 +1,42 @@
+/** `quorate tx` without a cluster: the state of a transaction is only in its participants. */
+
+import type { TxId } from "../../outcome.ts";
+import { outcomeAt } from "../decider.ts";
+import { DATABASE_LEDGERS, mayBeForgotten, parseTxId } from "../names.ts";
+import { answerFrom, type Resources } from "../resource.ts";
+import { messageOf, type Task, together, wait } from "../task.ts";
+import type { LedgerClock } from "../timers.ts";
+import type { Listing, TxView } from "./inspection.ts";
+
+/** The transactions with prepared branches. They are `undecided` also while their deciding database does not answer. */
+export function* inspectDatabases(participants: Resources, clock: LedgerClock): Task<Listing> {
+  const problems: Record<string, string> = {};
+  const prepared = new Map<TxId, readonly string[]>();
+  const list = function* (name: string): Task<void> {
+    const participant = yield* wait(participants.get(name));
+    for (const tx of (yield* wait(participant?.inDoubt(DATABASE_LEDGERS))) ?? []) {
+      prepared.set(tx, [...(prepared.get(tx) ?? []), name]);
+    }
+  };
+  const ask = function* <T>(name: string, task: Task<T>): Task<T | undefined> {
+    try {
+      return Object.hasOwn(problems, name)
+        ? undefined
+        : yield* answerFrom(clock.timers, name, task);
+    } catch (error) {
+      problems[name] = messageOf(error);
+      return undefined;
+    }
+  };
+  yield* together(participants.names.map((name) => ask(name, list(name))));
+  const transactions: TxView[] = [];
+  for (const [tx, names] of prepared) {
+    const { decider, deadlineMs } = parseTxId(tx)!;
+    if (decider === undefined) continue;
+    const outcome = yield* ask(decider, outcomeAt(participants, tx, clock));
+    const state = outcome ?? (mayBeForgotten(tx, clock.nowMs) ? "forgotten" : "undecided");
+    const branches = names.map((participant) => ({ participant, state: "prepared" }) as const);
+    transactions.push({ tx, state, decidedMs: null, deadlineMs, branches });
+  }
+  return { transactions, problems };
+}

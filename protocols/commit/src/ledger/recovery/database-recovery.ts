@@ -1,0 +1,104 @@
+/**
+ * Recovery without a cluster. Each copy of an application runs it, and so ends the branches that a failed copy has left.
+ *
+ * The copies need no agreement and keep no state. The name of a prepared branch leads to the database that decides, and
+ * the marker row there is the outcome. After the deadline, a copy inserts a row that refuses the transaction; the
+ * primary key lets either that row or the commit of the client succeed. So a wrong clock can abort a transaction early,
+ * but cannot split it.
+ */
+
+import type { TxId } from "../../outcome.ts";
+import { DATABASE_LEDGERS, parseTxId } from "../names.ts";
+import { type Task, wait } from "../task.ts";
+import { type LedgerClock, ownClock } from "../timers.ts";
+import { DeciderQueries } from "./decider-queries.ts";
+import { MARKER_MS, mayNeedOldDecision, type PreparedList } from "./old-decisions.ts";
+import type { RecoveryOptions } from "./options.ts";
+import { type ParticipantPoller, PollSchedule, type PollScheduleOptions } from "./poll-schedule.ts";
+import { settleAll } from "./settle.ts";
+
+export interface DatabaseRecoveryOptions
+  extends
+    Omit<RecoveryOptions, "coordinator" | "ledgerName">,
+    Pick<PollScheduleOptions, "timers" | "onFailure"> {
+  /** Whether the application uses the participant without a cluster, so that it has marker rows to remove. */
+  readonly isUsed: (name: string) => boolean;
+}
+
+export class DatabaseRecovery {
+  private readonly options: DatabaseRecoveryOptions;
+  private readonly schedule: PollSchedule;
+
+  constructor(options: DatabaseRecoveryOptions) {
+    this.options = options;
+    this.schedule = new PollSchedule({
+      ...options,
+      newPoller: (name) => new DatabasePoller(name, options),
+      maySweep: (name) => options.isUsed(name) && this.maySweep(name),
+    });
+  }
+
+  /** Whether the first poll of each participant has ended. */
+  get hasPolled(): boolean {
+    return this.options.participants.names.every((name) => this.schedule.isUp(name) !== undefined);
+  }
+
+  /** Starts the polls that are due. The driver calls it several times in each polling interval. */
+  tick(): void {
+    this.schedule.tick(this.options.participants.names);
+  }
+
+  /** Whether no prepared branch can need a decision of the database that is old enough for removal. */
+  protected maySweep(decider: string): boolean {
+    return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
+  }
+}
+
+class DatabasePoller implements ParticipantPoller {
+  private listing: PreparedList | undefined;
+  private readonly deciders = new DeciderQueries();
+  private readonly name: string;
+  private readonly options: DatabaseRecoveryOptions;
+  private readonly clock: LedgerClock;
+
+  constructor(name: string, options: DatabaseRecoveryOptions) {
+    this.name = name;
+    this.options = options;
+    this.clock = ownClock(options.timers);
+  }
+
+  successor(): DatabasePoller {
+    return Object.assign(new DatabasePoller(this.name, this.options), this);
+  }
+
+  mayNeedOldDecision(decider: string): boolean {
+    return mayNeedOldDecision(this.listing, decider, this.clock.nowMs);
+  }
+
+  *poll(): Task<void> {
+    const { options, clock, listing: earlier } = this;
+    const participant = yield* wait(options.participants.get(this.name));
+    if (participant === undefined) return;
+    const atMs = clock.nowMs;
+    const txs = new Set(yield* wait(participant.inDoubt(DATABASE_LEDGERS)));
+    this.listing = { txs, atMs };
+    // The client of a new branch is about to end it. At the start of a copy, the age of a branch is unknown.
+    const due = [...txs].filter((tx) => {
+      const { decider, deadlineMs } = parseTxId(tx)!;
+      return decider !== undefined && (earlier?.txs.has(tx) !== false || deadlineMs < atMs);
+    });
+    const outcomes = yield* this.deciders.outcomes({ ...options, clock }, due);
+    const failure = yield* settleAll(options, this.name, participant, outcomes);
+    if (failure !== undefined) throw failure;
+  }
+
+  *sweep(isSafe: () => boolean): Task<void> {
+    const participant = yield* wait(this.options.participants.get(this.name));
+    if (participant === undefined) return;
+    for (let old: readonly TxId[] | undefined; old?.length !== 0;) {
+      old = yield* wait(participant.markers(DATABASE_LEDGERS, MARKER_MS));
+      if (!isSafe()) return;
+      yield* wait(participant.forget(old, MARKER_MS));
+    }
+  }
+}

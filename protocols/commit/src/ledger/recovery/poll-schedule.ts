@@ -1,0 +1,109 @@
+/**
+ * Schedules the polls of recovery. Each participant is polled on its own, so one that hangs delays no other, and less
+ * often while it fails.
+ */
+
+import { messageOf, start, type Task } from "../task.ts";
+import { Timeout, type Timers, withDeadline } from "../timers.ts";
+import type { RecoveryEvent, RecoveryTimes } from "./options.ts";
+
+/** The steps of recovery at one participant. */
+export interface ParticipantPoller {
+  /** Ends the prepared branches with a known outcome. */
+  poll(): Task<void>;
+  /** Removes old marker rows while `isSafe`. */
+  sweep(isSafe: () => boolean): Task<void>;
+  /** A poller that goes on from the state of this one, which a poll that was given up may still change. */
+  successor(): ParticipantPoller;
+  /** Whether a branch here may need a decision of the database `decider` that is old enough for removal. */
+  mayNeedOldDecision(decider: string): boolean;
+}
+
+export interface PollScheduleOptions extends RecoveryTimes {
+  readonly timers: Timers;
+  readonly newPoller: (name: string) => ParticipantPoller;
+  readonly maySweep: (name: string) => boolean;
+  readonly onEvent: (event: RecoveryEvent) => void;
+  /** Receives the error of each failed poll. */
+  readonly onFailure?: (error: unknown, name: string) => void;
+}
+
+/** The state of a participant between two polls. */
+interface PollState {
+  /** Time of the next poll. */
+  dueMs: number;
+  failures: number;
+  /** Whether the last poll has succeeded; undefined until the first one ends. */
+  isUp: boolean | undefined;
+  busy: boolean;
+  sweptMs: number;
+  poller: ParticipantPoller;
+}
+
+export class PollSchedule {
+  private readonly options: PollScheduleOptions;
+  private readonly polls = new Map<string, PollState>();
+
+  constructor(options: PollScheduleOptions) {
+    this.options = options;
+  }
+
+  /** Whether the last poll of a participant has succeeded. Undefined until the first one ends. */
+  isUp(name: string): boolean | undefined {
+    return this.polls.get(name)?.isUp;
+  }
+
+  /** Whether it is certain that no branch at `names` needs an old decision of the database `decider`. */
+  needsNoOldDecision(names: readonly string[], decider: string): boolean {
+    return names.every((name) => {
+      const poll = this.polls.get(name);
+      return poll?.failures === 0 && !poll.poller.mayNeedOldDecision(decider);
+    });
+  }
+
+  /** Starts the polls of `names` that are due, and forgets other participants. */
+  tick(names: readonly string[]): void {
+    const { timers } = this.options;
+    for (const name of this.polls.keys()) if (!names.includes(name)) this.polls.delete(name);
+    for (const name of names) {
+      const poll = this.polls.get(name) ?? this.newPollState(name);
+      this.polls.set(name, poll);
+      if (!poll.busy && poll.dueMs <= timers.now()) start(this.tryPoll(name, poll));
+    }
+  }
+
+  private *tryPoll(name: string, poll: PollState): Task<void> {
+    const { timers, intervalMs, longestIntervalMs, pollMs, onEvent } = this.options;
+    poll.busy = true;
+    try {
+      yield* withDeadline(timers, timers.now() + pollMs, this.pollOnce(name, poll));
+      if (poll.failures > 0) onEvent({ type: "reachable", participant: name });
+      poll.failures = 0;
+    } catch (error) {
+      this.options.onFailure?.(error, name);
+      const isLate = error instanceof Timeout;
+      if (isLate) poll.poller = poll.poller.successor();
+      const reason = isLate ? `${name} does not answer` : messageOf(error);
+      if (poll.failures++ === 0) onEvent({ type: "unreachable", participant: name, reason });
+    }
+    poll.busy = false;
+    poll.isUp = poll.failures === 0;
+    const delayMs = Math.min(longestIntervalMs, intervalMs * 2 ** Math.min(poll.failures, 10));
+    poll.dueMs = timers.now() + delayMs;
+  }
+
+  private *pollOnce(name: string, poll: PollState): Task<void> {
+    const { timers, sweepMs, maySweep } = this.options;
+    const { poller } = poll;
+    yield* poller.poll();
+    if (timers.now() < poll.sweptMs + sweepMs || !maySweep(name)) return;
+    poll.sweptMs = timers.now();
+    yield* poller.sweep(() => maySweep(name));
+  }
+
+  private newPollState(name: string): PollState {
+    const { timers, newPoller } = this.options;
+    const poller = newPoller(name);
+    return { dueMs: 0, failures: 0, isUp: undefined, busy: false, sweptMs: timers.now(), poller };
+  }
+}

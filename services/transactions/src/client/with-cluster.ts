@@ -1,0 +1,190 @@
+/** Transactions with the replicated coordinator. The cluster has the list of participants, the decisions and recovery. */
+
+import { type ClientTls, QuorateError } from "@quorate/calls";
+import type { Outcome, TxId } from "@quorate/commit";
+import {
+  type DecidedAnswer,
+  messageOf,
+  parseTxId,
+  type Registration,
+  resolveOutcome,
+} from "@quorate/commit/ledger";
+
+import type { Candidate } from "../participants/open.ts";
+import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { Participants } from "../participants/participants.ts";
+import { perform, systemTimers } from "../tasks.ts";
+import { TransactionAborted } from "./aborted.ts";
+import type { Coordination, Plan } from "./coordination.ts";
+import { type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
+import { SharedRequests } from "./shared-requests.ts";
+import { newTxId, type Transaction } from "./transaction.ts";
+
+/** The list of registered participants is requested again after this time. */
+const VIEW_MS = 30_000;
+
+interface Known {
+  readonly view: ClusterView;
+  /** Time of the request, by `performance.now`. */
+  readonly atMs: number;
+}
+
+export class WithCluster implements Coordination {
+  readonly participants: Participants;
+  private readonly endpoints: readonly string[];
+  private readonly ledger: LedgerClient;
+  private readonly requests: SharedRequests;
+  private readonly registered = new Map<string, Registration>();
+  /** The addresses that the application has given. */
+  private readonly own: ReadonlyMap<string, Candidate>;
+  private known: Known | undefined;
+  /** The cluster's own key spaces in the last view. */
+  private keyspaces: readonly string[] = [];
+
+  constructor(
+    endpoints: readonly string[],
+    tls: ClientTls | undefined,
+    own: readonly Candidate[],
+    connections: number,
+  ) {
+    this.endpoints = endpoints;
+    this.ledger = new LedgerClient(endpoints, tls, undefined, true);
+    this.requests = new SharedRequests(this.ledger);
+    this.own = new Map(own.map((each) => [each.name, each]));
+    this.participants = new Participants(this.registered, connections);
+  }
+
+  committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+    return this.ledger.committedWith(key, deadlineMs);
+  }
+
+  async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
+    const { view, atMs } = await this.cluster(deadlineMs);
+    // By the clock of the nodes.
+    const id = newTxId(view.ledger, view.timeMs + deadlineMs - atMs);
+    const { participants } = this;
+    return {
+      name: () => ({ id, decider: decidedBy }),
+      readKeys: async (name, range) => {
+        const remote = participants.isKeyspace(name) ? await participants.get(name) : undefined;
+        if (remote?.type === "keyspace") return remote.read(range, deadlineMs);
+        return this.ledger.read(name, range, deadlineMs);
+      },
+    };
+  }
+
+  async afterWork(): Promise<void> {
+    // The key is part of the request to commit.
+  }
+
+  prepare(step: () => Promise<void>): Promise<void> {
+    return this.requests.prepare(step);
+  }
+
+  ledgerFor(tx: Transaction, plan: Plan): ReturnType<Coordination["ledgerFor"]> {
+    return {
+      commit: () => this.requestCommit(tx, plan),
+      abort: (endMs) => this.ledger.abort(tx.id, endMs),
+    };
+  }
+
+  /** Also registers those participants of the application that the attempt has missed. */
+  async refresh(
+    tx: Transaction,
+    error: unknown,
+    _: unknown,
+    { deadlineMs }: Plan,
+  ): Promise<boolean> {
+    if (error instanceof TransactionAborted && error.reason !== "lost") this.known = undefined;
+    if (!tx.hasUnknownName(this.keyspaces)) return false;
+    const update = async (): Promise<void> => {
+      const view = await this.ledger.describeLatest(deadlineMs).catch(() => undefined);
+      if (view !== undefined) this.adopt(view);
+    };
+    await update();
+    const missed = tx.names.flatMap((name) =>
+      this.registered.has(name) ? [] : (this.own.get(name) ?? []),
+    );
+    for (const candidate of missed) await this.register(candidate, deadlineMs);
+    if (missed.length > 0) await update();
+    return tx.isOutdated;
+  }
+
+  betterDecider(tx: Transaction, error: unknown, { key }: Plan): string | undefined {
+    return error instanceof CannotPrepare && key === "" && !tx.hasKeys
+      ? error.participant
+      : undefined;
+  }
+
+  async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
+    const { ledger, decider } = parseTxId(tx)!;
+    if (decider === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
+    // The age of the transaction is measured by the current time of the nodes.
+    this.known = undefined;
+    const { view } = await this.cluster(deadlineMs);
+    // Its participant of the same name may be another database.
+    if (view.ledger !== ledger) throw new OtherCluster(this.endpoints, ledger);
+    const driver = { participants: this.participants, timers: systemTimers };
+    return perform(resolveOutcome(driver, tx, view.timeMs, deadlineMs));
+  }
+
+  async close(): Promise<void> {
+    this.ledger.close();
+    await this.participants.close();
+  }
+
+  /** The ledger's name and the registered participants, cached for {@link VIEW_MS}. */
+  private async cluster(deadlineMs: number): Promise<Known> {
+    const { known } = this;
+    if (known !== undefined && performance.now() - known.atMs < VIEW_MS) return known;
+    try {
+      return this.adopt(await this.ledger.describe(deadlineMs));
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.code !== "unavailable") throw error;
+      const remedy = "start a node with the service transactions, or leave out endpoints";
+      const reason = `no node answers at ${this.endpoints.join(", ")}: ${remedy} (${error.message})`;
+      throw new QuorateError("unavailable", reason, "never", { cause: error });
+    }
+  }
+
+  private adopt(view: ClusterView): Known {
+    this.keyspaces = view.keyspaces;
+    const names = new Set(view.participants.map(({ name }) => name));
+    for (const name of this.registered.keys()) if (!names.has(name)) this.registered.delete(name);
+    for (const participant of view.participants) {
+      const { name } = participant;
+      const own = this.own.get(name);
+      const each = { ...participant, ...(own && { url: own.url, secret: own.secret }) };
+      // If the registration is unchanged, the connections stay open.
+      const before = this.registered.get(name);
+      if (JSON.stringify(before) !== JSON.stringify(each)) this.registered.set(name, each);
+    }
+    this.known = { view, atMs: performance.now() };
+    return this.known;
+  }
+
+  /** As `quorate tx add`. The cluster stores no passwords. @throws ParticipantError */
+  private async register(candidate: Candidate, deadlineMs: number): Promise<void> {
+    const { name } = candidate;
+    const url = candidate.url.replace(/^(\w+:\/\/[^:/@]*):[^/]*@/, "$1@");
+    try {
+      await this.ledger.register({ ...candidate, url }, deadlineMs);
+    } catch (error) {
+      const remedy = `quorate tx add ${name} ${url.split("?")[0]} --password-file FILE`;
+      const reason = `it is not registered, and this client could not register it: run ${remedy} (${messageOf(error)})`;
+      throw new ParticipantError(name, reason);
+    }
+  }
+
+  private async requestCommit(tx: Transaction, { key, deadlineMs }: Plan): Promise<DecidedAnswer> {
+    const request = { tx: tx.id, key, participants: tx.names, keyspaces: tx.keyWork() };
+    const { lostAnswers } = this.ledger;
+    try {
+      return await this.requests.commit(request, deadlineMs);
+    } catch (error) {
+      if (!(error instanceof OtherCluster) || this.ledger.lostAnswers !== lostAnswers) throw error;
+      // The ledger of the transaction has not received the request, so it cannot commit.
+      return { outcome: "aborted", reason: "foreign", by: "" };
+    }
+  }
+}

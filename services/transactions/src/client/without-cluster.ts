@@ -1,0 +1,191 @@
+/**
+ * Transactions without a cluster. One of the databases decides each transaction, and this process takes part in recovery.
+ *
+ * The name of a branch contains the deciding database, and MariaDB needs that name before the first query. So the choice
+ * is made when the first branch begins. If it turns out wrong, the work runs again with another.
+ */
+
+import type { Outcome, TxId } from "@quorate/commit";
+import {
+  branchId,
+  DatabaseRecovery,
+  parseTxId,
+  RECOVERY_DEFAULTS,
+  type RecoveryEvent,
+  resolveOutcome,
+} from "@quorate/commit/ledger";
+import { pause, QuorateError } from "@quorate/calls";
+
+import { type Connections, Directory } from "../participants/directory.ts";
+import type { Candidate } from "../participants/open.ts";
+import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { isTemporary } from "../participants/temporary.ts";
+import { perform, systemTimers } from "../tasks.ts";
+import { within } from "../time.ts";
+import { TransactionAborted } from "./aborted.ts";
+import type { Coordination, Plan } from "./coordination.ts";
+import { KeyTable } from "./key-table.ts";
+import { newTxId, type Transaction } from "./transaction.ts";
+
+/** Maximum number of connections to each participant for recovery. */
+const RECOVERY_CONNECTIONS = 2;
+/** Each copy of the application removes old marker rows, which reads their whole table. */
+const SWEEP_MS = 300_000;
+/** The first transactions wait this long for the checks of all databases, and `close` for the first polls. */
+const START_MS = 1000;
+const POLLED_MS = 10;
+/** The ledger of an attempt that cannot commit. */
+const UNKNOWN = "0";
+
+export class WithoutCluster implements Coordination {
+  readonly participants: Connections;
+  private readonly directory: Directory;
+  /** Recovery must not wait for a connection behind transactions that wait for its branches. */
+  private readonly forRecovery: Connections;
+  private readonly recovery: DatabaseRecovery;
+  private readonly keys: KeyTable;
+  private readonly ticker: NodeJS.Timeout;
+  private started: Promise<unknown> | undefined;
+
+  constructor(
+    own: readonly Candidate[],
+    connections: number,
+    onEvent: (event: RecoveryEvent) => void,
+  ) {
+    const directory = new Directory(own);
+    this.directory = directory;
+    this.participants = directory.connect(connections, true);
+    this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
+    this.keys = new KeyTable(this.participants, directory.databases[0]?.name ?? "");
+    this.recovery = new DatabaseRecovery({
+      ...RECOVERY_DEFAULTS,
+      sweepMs: SWEEP_MS,
+      timers: systemTimers,
+      participants: this.forRecovery,
+      isTemporary,
+      isUsed: (name) => directory.known(name) !== undefined,
+      // An error of the application must not count as one of the poll.
+      onEvent: (event) => queueMicrotask(() => onEvent(event)),
+      onFailure: (error, name) => directory.forgetAfter(error, name),
+    });
+    this.recovery.tick();
+    this.ticker = setInterval(() => this.recovery.tick(), RECOVERY_DEFAULTS.intervalMs / 4).unref();
+  }
+
+  committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+    return within(deadlineMs, this.keys.committedWith(key));
+  }
+
+  async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
+    const { directory } = this;
+    const names =
+      decidedBy === undefined ? directory.databases.map(({ name }) => name) : [decidedBy];
+    if (decidedBy !== undefined && !this.isDatabase(decidedBy)) {
+      throw new ParticipantError(
+        decidedBy,
+        "it cannot decide: decidedBy must name a database in participants",
+      );
+    }
+    if (names.some((name) => directory.known(name) === undefined)) {
+      await within(deadlineMs, this.checkSome(names));
+    }
+    const dueMs = Date.now() + deadlineMs - performance.now();
+    return {
+      name: (first) => {
+        const decider = decidedBy ?? this.chooseDecider(first);
+        return { id: newTxId(directory.known(decider)?.ledger ?? UNKNOWN, dueMs), decider };
+      },
+      readKeys: (name) => Promise.reject(needsCluster(name)),
+    };
+  }
+
+  async afterWork(tx: Transaction, { key }: Plan): Promise<void> {
+    if (tx.hasKeys) throw needsCluster("a key space");
+    if (key !== "") await this.keys.insert(tx, key, branchId(tx.id, tx.decider!));
+    const { id, decider = "" } = tx;
+    // The database was replaced during the attempt.
+    if (this.directory.known(decider)?.ledger !== parseTxId(id)!.ledger) {
+      throw new TransactionAborted(id, "lost", decider);
+    }
+  }
+
+  prepare(step: () => Promise<void>): Promise<void> {
+    return step();
+  }
+
+  ledgerFor(tx: Transaction): ReturnType<Coordination["ledgerFor"]> {
+    const ledgers = new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
+    // A database decides each transaction with a branch.
+    const refuse = () => Promise.reject(needsCluster("the ledger"));
+    return { commit: refuse, abort: refuse, ledgerOf: (name) => ledgers.get(name) };
+  }
+
+  refresh(_: Transaction, error: unknown, participant: string | undefined): Promise<boolean> {
+    return Promise.resolve(
+      participant !== undefined && this.directory.forgetAfter(error, participant),
+    );
+  }
+
+  betterDecider(tx: Transaction, error: unknown): string | undefined {
+    if (error instanceof CannotPrepare) return error.participant;
+    const isIdle = error instanceof ParticipantError && !tx.branches.has(error.participant);
+    // The work does not need the database that has failed.
+    return isIdle && error.participant === tx.decider
+      ? tx.names.find((name) => this.isDatabase(name))
+      : undefined;
+  }
+
+  async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
+    const { ledger, decider = "" } = parseTxId(tx)!;
+    const known = this.directory.known(decider);
+    if (!this.isDatabase(decider) || (known !== undefined && known.ledger !== ledger)) {
+      throw new QuorateError(
+        "refused",
+        `none of these databases has decided ${tx}: ask with the participants or endpoints of its run`,
+      );
+    }
+    const driver = { participants: this.participants, timers: systemTimers };
+    return perform(resolveOutcome(driver, tx, Date.now(), deadlineMs));
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.ticker);
+    // So a short program recovers, too.
+    const endMs = performance.now() + START_MS;
+    while (!this.recovery.hasPolled && performance.now() < endMs) await pause(POLLED_MS);
+    await Promise.all([this.participants.close(), this.forRecovery.close()]);
+  }
+
+  /** Waits until one of the databases is checked, and at first a moment for all. @throws the error of the first */
+  private async checkSome(names: readonly string[]): Promise<void> {
+    const checks = names.map((name) => this.directory.check(name));
+    const all = Promise.allSettled(checks);
+    await (this.started ??= within(performance.now() + START_MS, all).catch(() => {}));
+    await Promise.any(checks).catch(() => checks[0]);
+  }
+
+  /**
+   * A database without prepared transactions can only decide. PostgreSQL comes next, since it cannot prepare after
+   * `NOTIFY`. Among equals, the first one that the work uses saves a branch.
+   */
+  private chooseDecider(first: string | undefined): string {
+    const { directory } = this;
+    const rank = ({ name, type }: Candidate): number => {
+      const known = directory.known(name);
+      if (known === undefined) return 6;
+      return (!known.canPrepare ? 0 : type === "postgres" ? 2 : 4) + (name === first ? 0 : 1);
+    };
+    return directory.databases.reduce((best, each) => (rank(each) < rank(best) ? each : best)).name;
+  }
+
+  private isDatabase(name: string): boolean {
+    return this.directory.databases.some((each) => each.name === name);
+  }
+}
+
+function needsCluster(what: string): QuorateError {
+  return new QuorateError(
+    "refused",
+    `${what} needs a cluster: set endpoints, and leave out decidedBy`,
+  );
+}

@@ -1,0 +1,37 @@
+/** The check of a participant before its first use. */
+
+import { type Candidate, openParticipant } from "./open.ts";
+import { answerOf, hasCause, type Participant, shutDown } from "./participant.ts";
+
+export interface Checked {
+  readonly identity: string;
+  /** False for a database that can only decide. */
+  readonly canPrepare: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** More than for a connection, less than the command line waits. */
+const CHECK_MS = 10_000;
+/** Errors of PostgreSQL if another process creates the same table at the same time. */
+export const CREATED: readonly string[] = ["23505", "42P07", "42710"];
+const ATTEMPTS = 10;
+
+/** Checks a participant and creates its tables. @throws ParticipantError */
+export async function checkParticipant(candidate: Candidate, ledger: string): Promise<Checked> {
+  const participant: Participant = await openParticipant(candidate, 1);
+  const check = async (attempt: number): Promise<Checked> => {
+    try {
+      const identity = await participant.check(ledger);
+      const canPrepare = (await participant.canPrepare?.()) ?? true;
+      return { identity, canPrepare, warnings: (await participant.warnings?.()) ?? [] };
+    } catch (error) {
+      if (attempt === ATTEMPTS || !hasCause(error, ...CREATED)) throw error;
+      return check(attempt + 1);
+    }
+  };
+  try {
+    return await answerOf(candidate.name, check(1), CHECK_MS);
+  } finally {
+    await shutDown(participant);
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * The participants of an application without a cluster. Its configuration takes the place of their registration: each is
+ * checked at its first use, and again after its database was replaced.
+ */
+
+import { createHash } from "node:crypto";
+
+import { DATABASE_LEDGERS, messageOf, PARTICIPANT_NAME } from "@quorate/commit/ledger";
+
+import { type Checked, checkParticipant } from "./check.ts";
+import { OtherIdentity } from "./identity.ts";
+import { type Candidate, type Openable, type OpenParticipant, typeOf } from "./open.ts";
+import { hasCause, ParticipantError } from "./participant.ts";
+import { Participants } from "./participants.ts";
+
+export interface ParticipantAddress {
+  /** Such as `postgres://app@db1:5432/shop`. */
+  readonly url: string;
+  /** The variable or file with the password, if `url` has none: `env:NAME` or `file:PATH`. */
+  readonly secret?: string;
+}
+
+export interface Known extends Checked {
+  /** The name of the ledger in the transactions that it decides. */
+  readonly ledger: string;
+}
+
+/** Connections to participants by name. */
+export interface Connections extends Pick<Participants, "names" | "has" | "isKeyspace" | "close"> {
+  get(name: string, ledger?: string): Promise<OpenParticipant | undefined>;
+}
+
+/** The errors of PostgreSQL and MariaDB for a missing table. */
+export const NO_TABLE: readonly string[] = ["42P01", "ER_NO_SUCH_TABLE"];
+
+/** @throws ParticipantError for an invalid name or address */
+export function candidatesOf(
+  addresses: Readonly<Record<string, string | ParticipantAddress>>,
+): readonly Candidate[] {
+  return Object.entries(addresses).map(([name, address]) => {
+    // An unset variable gives no address.
+    const { url = "", secret = "" } =
+      typeof address === "string" ? { url: address } : { ...address };
+    if (!PARTICIPANT_NAME.test(name)) {
+      throw new ParticipantError(name, "a name has at most 32 lower-case letters, digits, - and _");
+    }
+    if (!/^(|env:\w+|file:.+)$/.test(secret)) {
+      throw new ParticipantError(name, "its secret must be env:NAME or file:PATH");
+    }
+    return { name, type: typeOf(name, url), url, secret };
+  });
+}
+
+export class Directory {
+  /** The databases, in the order of the configuration. */
+  readonly databases: readonly Candidate[];
+  private readonly candidates: ReadonlyMap<string, Candidate>;
+  /** With their identities once they are checked. */
+  private readonly openable: Map<string, Openable>;
+  private readonly checked = new Map<string, Known>();
+  private readonly checks = new Map<string, Promise<Known>>();
+
+  constructor(candidates: readonly Candidate[]) {
+    const usable = candidates.filter(({ type }) => type !== "keyspace");
+    this.databases = usable.filter(({ type }) => type !== "http");
+    this.candidates = new Map(usable.map((each) => [each.name, each]));
+    this.openable = new Map(this.candidates);
+  }
+
+  /** Undefined until the check of the participant has succeeded. */
+  known(name: string): Known | undefined {
+    return this.checked.get(name);
+  }
+
+  /** Checks a participant and creates its tables, unless that was done. @throws ParticipantError */
+  check(name: string): Promise<Known> {
+    const running = this.checks.get(name) ?? this.checkNow(this.candidates.get(name)!);
+    this.checks.set(name, running);
+    return running;
+  }
+
+  /**
+   * Has a participant checked again if the error shows that its database was replaced or has lost our tables.
+   * Returns whether it does.
+   */
+  forgetAfter(error: unknown, name: string): boolean {
+    const isReplaced =
+      error instanceof OtherIdentity ||
+      (hasCause(error, ...NO_TABLE) && /quorate_/.test(messageOf(error)));
+    if (isReplaced && this.checked.delete(name)) {
+      this.checks.delete(name);
+      this.openable.set(name, this.candidates.get(name)!);
+    }
+    return isReplaced;
+  }
+
+  /**
+   * @param connections - Maximum number for each participant.
+   * @param isChecking - Whether each participant is checked before its use. Otherwise only those that decide are.
+   */
+  connect(connections: number, isChecking: boolean): Connections {
+    const open = new Participants(this.openable, connections);
+    return {
+      names: open.names,
+      has: (name) => open.has(name),
+      isKeyspace: () => false,
+      close: () => open.close(),
+      get: async (name, ledger) => {
+        if (!open.has(name) || !(isChecking || ledger !== undefined)) return open.get(name);
+        // The participant may be forgotten again before this function continues.
+        while (!this.checked.has(name)) await this.check(name);
+        const isOther = ledger !== undefined && ledger !== this.checked.get(name)!.ledger;
+        return isOther ? undefined : open.get(name);
+      },
+    };
+  }
+
+  private async checkNow(candidate: Candidate): Promise<Known> {
+    const { name } = candidate;
+    try {
+      const checked = await checkParticipant(candidate, DATABASE_LEDGERS);
+      const known = { ...checked, ledger: ledgerOf(checked.identity) };
+      for (const warning of checked.warnings) process.emitWarning(`${name}: ${warning}`, "Quorate");
+      this.openable.set(name, { ...candidate, identity: checked.identity });
+      this.checked.set(name, known);
+      return known;
+    } catch (error) {
+      this.checks.delete(name);
+      throw error;
+    }
+  }
+}
+
+function ledgerOf(identity: string): string {
+  const { length } = DATABASE_LEDGERS;
+  const number = createHash("sha256").update(identity).digest().readUIntBE(0, 6);
+  return (number % 36 ** length).toString(36).padStart(length, "0");
+}
