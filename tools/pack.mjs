@@ -68,8 +68,8 @@ function optionalPeers() {
     .flatMap((own) => Object.entries({ ...own.dependencies, ...own.optionalDependencies }))
     .filter(([name]) => OPTIONAL.test(name))
     .map(([name, version]) => [name, `^${version.split(".")[0]}`]);
-  // Earlier releases lack `getTransactionStatus` and `reset`.
-  return { ...Object.fromEntries(drivers), pg: "^8.21", mysql2: "^3.22" };
+  // Earlier releases lack `getTransactionStatus` and `serverStatus`.
+  return { ...Object.fromEntries(drivers), pg: "^8.21", mysql2: "^3.26" };
 }
 
 function packedManifest() {

@@ -28,6 +28,7 @@ declare -A recipes=(
   [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
+  [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [zookeeper]="zookeeper_from_spark 4.1.2"
@@ -65,6 +66,13 @@ from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --log
 from_project() {
   cp "$root/tests/$1/package.json" .
   from_npm
+}
+
+# Prisma would download its engine for migrations, which the client does not need.
+orms_from_project() {
+  cp "$root"/tests/orms/{package.json,schema.prisma} .
+  from_npm --ignore-scripts
+  CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints >/dev/null
 }
 
 from_conda() {

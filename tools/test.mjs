@@ -76,9 +76,10 @@ const SUITES = {
       "/participants/identity.",
       "/participants/isolation.",
       "/bank.",
+      "/orms.",
     ],
     env: { QUORATE_TEST_DATABASE: "mysql" },
-    sample: { only: ["/mariadb."] },
+    sample: { only: ["/mariadb.", "/orms."] },
   },
   // The services on the engines that are not their default.
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS], "etcd/etcdctl."),

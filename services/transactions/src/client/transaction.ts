@@ -4,12 +4,17 @@ import { randomInt } from "node:crypto";
 
 import type { TxId } from "@quorate/commit";
 import { nameAt, txIdOf } from "@quorate/commit/ledger";
+import type { RowDataPacket } from "mysql2";
 
 import type { Connections } from "../participants/directory.ts";
 import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
+import { isTemporary } from "../participants/temporary.ts";
+import { type Needs, Restart, Savepoints } from "../pools/savepoints.ts";
+import type { DatabaseType } from "../pools/statements.ts";
+import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
 
@@ -43,6 +48,7 @@ export interface TransactionOptions {
   readonly participants: Connections;
   readonly limits: BranchLimits;
   readonly readKeys: ReadKeys;
+  readonly needs: Needs;
 }
 
 export class Transaction {
@@ -61,13 +67,19 @@ export class Transaction {
   /** Participants that were not registered when the work used them. */
   private missing: readonly string[] = [];
   private isClosed = false;
+  private readonly needs: Needs;
+  /** The savepoints of the databases that the work has used through pools. */
+  private readonly savepoints = new Map<string, Savepoints>();
+  private hasSeenConflict = false;
+  private hasReturned = false;
 
   /** @internal */
-  constructor({ name, participants, limits, readKeys }: TransactionOptions) {
+  constructor({ name, participants, limits, readKeys, needs }: TransactionOptions) {
     this.name = name;
     this.participants = participants;
     this.limits = limits;
     this.readKeys = readKeys;
+    this.needs = needs;
   }
 
   /** The name of this attempt. That of the result begins with it, unless the transaction has a single database. */
@@ -89,9 +101,9 @@ export class Transaction {
    * const { rows } = await tx.postgres("shop").query("SELECT * FROM orders WHERE id = $1 FOR UPDATE", [7]);
    */
   postgres(name: string): PostgresWork {
-    return {
-      query: (sql, values) => this.query(name, "postgres", (branch) => branch.query(sql, values)),
-    };
+    return bareWork("pgPool", (sql, values) =>
+      this.bareQuery(name, "postgres", sql, (branch) => branch.query(sql, values)),
+    );
   }
 
   /**
@@ -100,9 +112,9 @@ export class Transaction {
    * await tx.mariadb("stock").query("UPDATE items SET amount = amount - 1 WHERE name = ?", ["lamp"]);
    */
   mariadb(name: string): MariaDbWork {
-    return {
-      query: (sql, values) => this.query(name, "mariadb", (branch) => branch.query(sql, values)),
-    };
+    return bareWork("mysqlPool", (sql, values) =>
+      this.bareQuery(name, "mariadb", sql, (branch) => branch.query(sql, values)),
+    );
   }
 
   /**
@@ -168,6 +180,52 @@ export class Transaction {
   }
 
   /**
+   * For the client: whether another attempt may succeed, whatever error the work has made of a failure.
+   * @internal
+   */
+  get hasTemporaryFailure(): boolean {
+    return (
+      this.hasSeenConflict ||
+      [...this.savepoints.values()].some((each) => each.reported instanceof Restart)
+    );
+  }
+
+  /**
+   * For the pools: whether the work may still send queries.
+   * @internal
+   */
+  get isWorking(): boolean {
+    return !this.hasReturned && !this.isClosed;
+  }
+
+  /**
+   * For the client: calls the work. Queries of ORMs start only when they are awaited, so that also happens here.
+   * @internal
+   */
+  async perform<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+    const value = await work(this);
+    this.hasReturned = true;
+    for (const savepoints of this.savepoints.values()) await savepoints.end();
+    return value;
+  }
+
+  /**
+   * For the pools: the savepoints in a database.
+   * @internal
+   */
+  savepointsOf(name: string, type: DatabaseType): Savepoints {
+    const known = this.savepoints.get(name);
+    if (known !== undefined) return known;
+    const execute = async (sql: string) =>
+      type === "postgres"
+        ? (await this.query(name, type, (branch) => branch.query(sql))).rows
+        : (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0];
+    const savepoints = new Savepoints({ name, type, needs: this.needs, execute });
+    this.savepoints.set(name, savepoints);
+    return savepoints;
+  }
+
+  /**
    * For the client: ends the work. @throws Error if a query is running, since the commit would ignore its failure
    * @internal
    */
@@ -193,8 +251,11 @@ export class Transaction {
     for (const work of this.remoteSpaces.values()) work.close();
   }
 
-  /** Sends a query after the earlier ones have ended. The driver's own queue would send it even after a rollback. */
-  private async query<T extends OpenParticipant["type"], Result>(
+  /**
+   * For the pools: sends a query after the earlier ones have ended. The driver's own queue would send it even after a rollback.
+   * @internal
+   */
+  async query<T extends OpenParticipant["type"], Result>(
     name: string,
     type: T,
     send: (branch: BranchOf<T>) => Promise<Result>,
@@ -204,9 +265,24 @@ export class Transaction {
     this.queries.set(name, query);
     try {
       return await query;
+    } catch (error) {
+      this.hasSeenConflict ||= isTemporary(error);
+      throw error;
     } finally {
       if (this.queries.get(name) === query) this.queries.delete(name);
     }
+  }
+
+  /** Sends a query that is in none of the savepoints. */
+  private bareQuery<T extends DatabaseType, Result>(
+    name: string,
+    type: T,
+    sql: string | { readonly text: string } | { readonly sql: string },
+    send: (branch: BranchOf<T>) => Promise<Result>,
+  ): Promise<Result> {
+    const query = () => this.query(name, type, send);
+    const text = typeof sql === "string" ? sql : "text" in sql ? sql.text : sql.sql;
+    return this.savepoints.get(name)?.query(undefined, text, query) ?? query();
   }
 
   private branch<T extends OpenParticipant["type"]>(name: string, type: T): Promise<BranchOf<T>> {
@@ -244,7 +320,8 @@ export class Transaction {
       );
     }
     const { id, decider } = (this.naming ??= this.name(name));
-    return participant.begin(nameAt(name, id, decider), this.limits);
+    const limits = { ...this.limits, level: this.needs.levels.get(name) };
+    return participant.begin(nameAt(name, id, decider), limits);
   }
 }
 

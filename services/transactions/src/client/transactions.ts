@@ -20,6 +20,7 @@ import {
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
+import type { Needs } from "../pools/savepoints.ts";
 import { perform, systemTimers } from "../tasks.ts";
 import { within } from "../time.ts";
 import { explained, TransactionAborted } from "./aborted.ts";
@@ -88,7 +89,7 @@ export class Transactions {
   private readonly withCluster: WithCluster | undefined;
   /** Also with a cluster, since it recovers the transactions that have run without one. */
   private readonly withoutCluster: WithoutCluster;
-  private readonly running = new AsyncLocalStorage<Transaction>();
+  private readonly running = new AsyncLocalStorage<Transaction | undefined>();
   /** Calls that have not ended. */
   private readonly calls = new Set<Promise<unknown>>();
   private isClosed = false;
@@ -128,6 +129,15 @@ export class Transactions {
   }
 
   /**
+   * Calls `work` outside the {@link current} transaction: its queries through pools commit alone, and may outlast the run.
+   * @example
+   * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
+   */
+  outside<T>(work: () => T | PromiseLike<T>): Promise<T> {
+    return this.running.run(undefined, async () => work());
+  }
+
+  /**
    * The address that `participants` has for a name.
    * @internal
    */
@@ -136,7 +146,7 @@ export class Transactions {
   }
 
   /**
-   * Runs `work` and commits all changes that it makes through `tx`, or none. After a conflict or a lost connection
+   * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
    * `work` runs again, so it should have no other side effects.
    *
    * @throws the error of `work` or of a participant, or {@link TransactionAborted}: nothing was committed then, at no
@@ -211,11 +221,12 @@ export class Transactions {
     let plan: Plan = { key, decidedBy, deadlineMs };
     /** The error that has led to another decider. */
     let obstacle: unknown;
+    const needs: Needs = { levels: new Map(), isPatient: false };
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = {};
       try {
         const earlier = await committedWith(coordination, key, deadlineMs);
-        return earlier ?? (await this.attempt(work, coordination, plan, progress));
+        return earlier ?? (await this.attempt(work, coordination, plan, progress, needs));
       } catch (error) {
         const { tx, commit } = progress;
         // The changes of another run with the key may have caused the error.
@@ -231,6 +242,7 @@ export class Transactions {
           tx !== undefined && (await coordination.refresh(tx, error, participant, plan));
         const mayRetry =
           (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error)) ||
+          tx?.hasTemporaryFailure === true ||
           isOutdated ||
           decider !== undefined;
         const waitMs = decider === undefined ? pauseMs * (0.5 + Math.random()) : 0;
@@ -249,13 +261,14 @@ export class Transactions {
     coordination: Coordination,
     plan: Plan,
     progress: Progress,
+    needs: Needs,
   ): Promise<RunResult<T>> {
     const { key, deadlineMs } = plan;
     const { participants } = coordination;
     const begun = await coordination.begin(plan);
     const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs };
-    const tx = (progress.tx = new Transaction({ ...begun, participants, limits }));
+    const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs }));
     const newCommit = (): Commit => {
       const { id, decider: decidedBy, branches, hasKeys } = tx;
       const begin = (name: string) => tx.begin(name);
@@ -265,7 +278,7 @@ export class Transactions {
       );
     };
     const allWork = async (): Promise<T> => {
-      const result = await this.running.run(tx, work, tx);
+      const result = await this.running.run(tx, () => tx.perform(work));
       await coordination.afterWork(tx, plan);
       return result;
     };

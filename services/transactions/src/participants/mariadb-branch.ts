@@ -53,12 +53,24 @@ export class MariaDbBranch implements Branch {
    * @example
    * await tx.mariadb("stock").query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]);
    */
-  async query<Result extends QueryResult>(
+  query<Result extends QueryResult>(
     query: string | QueryOptions,
     values?: readonly unknown[],
   ): Promise<[Result, unknown]> {
     const options = typeof query === "string" ? { sql: query } : query;
-    const keyword = mariaDbKeyword(options.sql);
+    const copy = values === undefined ? undefined : [...values];
+    return this.lend(options.sql, (connection) => connection.query<Result>(options, copy));
+  }
+
+  /**
+   * For the pools: calls `send` with the connection, for this statement.
+   * @internal
+   */
+  async lend<Result>(
+    sql: string,
+    send: (connection: PoolConnection) => Promise<Result>,
+  ): Promise<Result> {
+    const keyword = mariaDbKeyword(sql);
     if (keyword === "XA") {
       throw this.explain(new Error("XA is refused: run() commits all participants"));
     }
@@ -67,10 +79,7 @@ export class MariaDbBranch implements Branch {
       throw this.explain(new Error("USE is refused: name tables as DATABASE.TABLE"));
     }
     try {
-      return await this.connection().query<Result>(
-        options,
-        values === undefined ? undefined : [...values],
-      );
+      return await send(this.connection());
     } catch (error) {
       // The stack trace leads to the application's query.
       if (error instanceof Error) Error.captureStackTrace(error);

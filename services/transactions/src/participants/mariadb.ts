@@ -293,7 +293,7 @@ export class MariaDbParticipant implements Participant {
   }
 
   /** Begins a branch. @throws ParticipantError */
-  async begin(tx: TxId, { lockMs, idleMs }: BranchLimits): Promise<MariaDbBranch> {
+  async begin(tx: TxId, { lockMs, idleMs, level }: BranchLimits): Promise<MariaDbBranch> {
     if (!this.isChecked) await this.checkEngines();
     this.isChecked = true;
     let connection: PoolConnection | undefined;
@@ -309,6 +309,8 @@ export class MariaDbParticipant implements Participant {
         `SET SESSION autocommit = 1, wait_timeout = ${seconds(idleMs)}, innodb_lock_wait_timeout = ${seconds(lockMs)}
           /*!80000 , character_set_client = ${charset}, character_set_results = ${charset}, collation_connection = ${charset} */`,
       );
+      if (level !== undefined)
+        await connection.query(`SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
       await connection.query(`XA START ${xid(tx, this.name)}`);
     } catch (error) {
       connection?.destroy();

@@ -107,7 +107,7 @@ function isAbsent(driver: string): boolean {
 }
 
 /** Returns a function for the current password. @throws ParticipantError if it cannot be read now */
-function followSecret(participant: string, secret: string): () => string | undefined {
+export function followSecret(participant: string, secret: string): () => string | undefined {
   let password = readSecret(participant, secret);
   let readMs = performance.now();
   return () => {

@@ -44,6 +44,8 @@ export interface BranchLimits {
   readonly lockMs: number;
   /** The database rolls back if the client sends nothing for this time. */
   readonly idleMs: number;
+  /** The isolation level in SQL, instead of the default of the database. */
+  readonly level?: string | undefined;
 }
 
 export interface ParticipantOptions {

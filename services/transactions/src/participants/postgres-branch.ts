@@ -73,6 +73,18 @@ export class PostgresBranch implements Branch {
     return client.query<Row>(checked, values === undefined ? undefined : [...values]);
   }
 
+  /**
+   * For the pools: starts a cursor or stream.
+   * @internal
+   */
+  submit(query: pg.Submittable, text: string): void {
+    const client = this.connection();
+    if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
+    if (mayEndTransaction(text))
+      throw this.explain(new Error("a cursor must not end the transaction"));
+    client.query(query);
+  }
+
   async prepare(): Promise<void> {
     try {
       await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`, [this.branch]);

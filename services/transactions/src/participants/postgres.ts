@@ -228,7 +228,7 @@ export class PostgresParticipant implements Participant {
   }
 
   /** Begins a branch. @throws ParticipantError */
-  async begin(tx: TxId, { lockMs, idleMs }: BranchLimits): Promise<PostgresBranch> {
+  async begin(tx: TxId, { lockMs, idleMs, level }: BranchLimits): Promise<PostgresBranch> {
     const branch = branchId(tx, this.name);
     const settings = {
       // This setting ends with the transaction, even if the application ends it itself.
@@ -245,7 +245,8 @@ export class PostgresParticipant implements Participant {
       client = await this.connect();
       // TCP sends no keepalives while data is unacknowledged.
       if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
-      await resultWithin(client, ["BEGIN", ...set].join("; "), idleMs);
+      const begin = level === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${level}`;
+      await resultWithin(client, [begin, ...set].join("; "), idleMs);
     } catch (error) {
       client?.release(true);
       throw this.explain(error);

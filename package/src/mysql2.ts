@@ -1,0 +1,3 @@
+/** The pool for `mysql2` with which ORMs and other existing code run within `transactions.run`. */
+
+export { type MysqlDriver, mysqlDriver, mysqlPool } from "@quorate/transactions/mysql2";

@@ -1,0 +1,9 @@
+/** The pool for `pg` with which ORMs and other existing code run within `transactions.run`. */
+
+export {
+  type PgDriver,
+  pgDriver,
+  pgPool,
+  type PrismaExtension,
+  prismaExtension,
+} from "@quorate/transactions/pg";

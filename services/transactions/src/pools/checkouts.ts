@@ -1,0 +1,17 @@
+/** The connections that a pool hands out within runs. They have no sockets, so they do not count towards its size. */
+
+import type { Transaction } from "../client/transaction.ts";
+
+export class Checkouts<Connection> {
+  private readonly idle = new WeakMap<Transaction, Connection[]>();
+
+  /** A connection that the same transaction has released. Its settings still hold, and the pool's hooks need not run again. */
+  take(tx: Transaction): Connection | undefined {
+    return this.idle.get(tx)?.pop();
+  }
+
+  release(tx: Transaction, connection: Connection): void {
+    const idle = this.idle.get(tx) ?? [];
+    if (!idle.includes(connection)) this.idle.set(tx, [...idle, connection]);
+  }
+}

@@ -1,0 +1,142 @@
+/** The pool and the driver module for `mysql2`. */
+
+import { AsyncResource } from "node:async_hooks";
+import { promisify } from "node:util";
+
+import mysql from "mysql2";
+
+import type { Transactions } from "../client/transactions.ts";
+import { ParticipantError, withPassword } from "../participants/participant.ts";
+import { Borrower, type Lender, SharedLender } from "./borrower.ts";
+import { Checkouts } from "./checkouts.ts";
+import { VirtualConnection } from "./mysql2-connection.ts";
+import { type Config, type Core, isInTransaction, Router } from "./mysql2-router.ts";
+import { type Database, databaseOf } from "./session.ts";
+
+/** The members of the module `mysql2` that differ. It has all others too. */
+export interface MysqlDriver {
+  readonly createPool: typeof mysql.createPool;
+  readonly createConnection: typeof mysql.createConnection;
+}
+
+/** Options that the address of the participant replaces. */
+const ADDRESS = new Set(["uri", "host", "port", "socketPath", "user", "password", "database"]);
+/** Flags of the login that change results, and their parameters in an address. Branches log in with the address alone. */
+const LOGIN_FLAGS = new Map([
+  [0x2, "flags=-FOUND_ROWS"],
+  [0x10000, "multipleStatements=true"],
+]);
+
+/**
+ * A pool of `mysql2` for a participant; `promise()` returns that of `mysql2/promise`. Within `transactions.run` its
+ * queries run in the branch, and `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside it is an ordinary pool. Close
+ * it with `end`.
+ *
+ * @param options - Those of `createPool`. The address is that of the participant.
+ * @throws ParticipantError if `transactions` has no address of MariaDB or MySQL for `name`, or the address lacks an option
+ * that takes effect at the login
+ * @example
+ * const pool = mysqlPool(transactions, "stock").promise();
+ * await transactions.run(() => pool.query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]));
+ */
+export function mysqlPool(
+  transactions: Transactions,
+  name: string,
+  options: mysql.PoolOptions = {},
+): mysql.Pool {
+  const database = databaseOf(transactions, name, "mariadb");
+  const pool = plainPool(database, options);
+  const routing = { database, pool, config: configOf(pool) };
+  const checkouts = new Checkouts<VirtualConnection>();
+  pool.on("connection", (connection) => {
+    if (!(connection instanceof VirtualConnection)) new Router(routing).attach(coreOf(connection));
+  });
+  const getConnection = pool.getConnection.bind(pool);
+  pool.getConnection = (callback) => {
+    // The driver would call a callback that has waited in the context of another caller.
+    const bound = AsyncResource.bind(callback);
+    const owner = transactions.current;
+    if (owner === undefined) return getConnection(bound);
+    const known = checkouts.take(owner);
+    const connection: VirtualConnection =
+      known ??
+      new VirtualConnection({ ...routing, owner }, () => checkouts.release(owner, connection));
+    if (known === undefined) pool.emit("connection", connection);
+    pool.emit("acquire", connection);
+    process.nextTick(bound, null, connection);
+  };
+  return pool;
+}
+
+/**
+ * The module `mysql2` for an ORM that connects by itself. Its `createPool` is {@link mysqlPool}. Its `createConnection` is
+ * for an ORM's own pool, which must be unlimited: a connection has no socket, and outside `run` borrows one for each query
+ * or transaction.
+ *
+ * @param options - Those of `createPool` for the real connections, such as `connectionLimit`. They override those of the ORM.
+ * @throws ParticipantError if `transactions` has no address of MariaDB or MySQL for `name`
+ * @example
+ * const stock = new DataSource({ type: "mysql", database: "shop", driver: mysqlDriver(transactions, "stock"), entities });
+ */
+export function mysqlDriver(
+  transactions: Transactions,
+  name: string,
+  options: mysql.PoolOptions = {},
+): MysqlDriver {
+  const database = databaseOf(transactions, name, "mariadb");
+  const shared = new SharedLender<Core>();
+  const merged = (config?: string | object) => ({
+    ...(typeof config === "object" && config),
+    ...options,
+  });
+  let pool: mysql.Pool;
+  const createConnection = (config?: string | mysql.ConnectionOptions): mysql.Connection => {
+    const lender = shared.join(() => lenderOf((pool = plainPool(database, merged(config)))));
+    const borrower = new Borrower(lender);
+    const connection = new VirtualConnection({ database, pool, config: configOf(pool), borrower });
+    process.nextTick(() => connection.emit("connect"));
+    // It has the members that ORMs use.
+    return connection as unknown as mysql.Connection;
+  };
+  const createPool = (config?: string | mysql.PoolOptions) =>
+    mysqlPool(transactions, name, merged(config));
+  return { ...mysql, createPool, createConnection };
+}
+
+function plainPool({ name, url, password }: Database, options: mysql.PoolOptions): mysql.Pool {
+  const uri = withPassword(url, password());
+  const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
+  const pool = mysql.createPool({ ...Object.fromEntries(own), uri });
+  const config = configOf(pool);
+  // This pool never connects.
+  const branches = configOf(mysql.createPool({ uri }));
+  for (const [flag, parameter] of LOGIN_FLAGS) {
+    if (((Number(config["clientFlags"]) ^ Number(branches["clientFlags"])) & flag) === 0) continue;
+    throw new ParticipantError(
+      name,
+      `branches need the same options as the pool: add ?${parameter} to the address`,
+    );
+  }
+  // The driver accepts no function for the password.
+  if (password() !== undefined) Object.defineProperty(config, "password", { get: password });
+  return pool;
+}
+
+function lenderOf(pool: mysql.Pool): Lender<Core> {
+  return {
+    acquire: async () => coreOf(await promisify(pool.getConnection.bind(pool))()),
+    release: (core, isBroken) => (isBroken ? core.destroy() : core.release()),
+    execute: (core, sql) => (core as unknown as mysql.Connection).promise().query(sql),
+    isInTransaction,
+    end: () => pool.promise().end(),
+  };
+}
+
+/** The options of a pool's connections, which the driver's types omit. */
+function configOf(pool: mysql.Pool): Config {
+  return (pool.config as { readonly connectionConfig: Config }).connectionConfig;
+}
+
+function coreOf(connection: mysql.PoolConnection): Core {
+  return connection as unknown as Core;
+}

@@ -1,0 +1,187 @@
+/** A client of `pg` that sends the queries of a run to its branch. */
+
+import { AsyncResource } from "node:async_hooks";
+
+import pg from "pg";
+
+import type { Transaction } from "../client/transaction.ts";
+import type { Borrower } from "./borrower.ts";
+import { type Database, Session } from "./session.ts";
+import { classify, type Statement, withoutTransaction } from "./statements.ts";
+
+/** Where a client runs queries outside `run`: on its socket, on a borrowed client, or nowhere if it belongs to a run. */
+export type Outside =
+  | { readonly type: "socket" }
+  | { readonly type: "borrowed"; readonly borrower: Borrower<pg.PoolClient> }
+  | { readonly type: "nowhere"; readonly owner: Transaction };
+
+type Callback = (error: unknown, result?: unknown) => void;
+type Options = pg.QueryConfig & { readonly callback?: Callback };
+
+/** A cursor, a stream or another object that speaks the protocol itself. The driver's types omit these members. */
+interface Submittable extends pg.Submittable {
+  readonly text?: string;
+  readonly cursor?: { readonly text: string };
+  callback?: Callback | undefined;
+  handleError(error: unknown, connection: pg.Connection): void;
+  handleReadyForQuery(connection: pg.Connection): void;
+}
+
+/** Settings that the driver sends at the login. */
+const LOGIN_SETTINGS = ["statement_timeout", "lock_timeout"] as const;
+
+export class RoutedClient extends pg.Client {
+  readonly session: Session;
+  private readonly participant: string;
+  private readonly outside: Outside;
+  private readonly parsers: pg.CustomTypesConfig = {
+    getTypeParser: (oid, format) => this.getTypeParser(oid, format),
+  };
+
+  constructor(database: Database, config: pg.ClientConfig, outside: Outside) {
+    super(config);
+    this.participant = database.name;
+    this.outside = outside;
+    this.session = new Session(database, outside.type === "nowhere" ? outside.owner : undefined);
+    // A pool calls these, which would wait for the socket. The driver's types omit them.
+    if (outside.type !== "socket") Object.assign(this, { ref() {}, unref() {} });
+    for (const [name, value] of loginSettings(config)) {
+      const sql = `SELECT set_config(${pg.escapeLiteral(name)}, ${pg.escapeLiteral(value)}, false)`;
+      this.session.settings.record(name.toUpperCase(), sql);
+    }
+  }
+
+  // The driver's overloads of these three methods cannot be inherited, so they return `never`.
+  override connect(callback?: unknown): never {
+    if (this.outside.type === "socket") return super.connect(callback as never) as never;
+    return deliver(Promise.resolve(this), callback);
+  }
+
+  override end(callback?: unknown): never {
+    const { outside, session } = this;
+    const reset = session.reset();
+    if (outside.type === "socket") return super.end(callback as never) as never;
+    return deliver(outside.type === "borrowed" ? outside.borrower.end() : reset, callback);
+  }
+
+  override query(...args: unknown[]): never {
+    const [first, second] = args;
+    // Wrong arguments fail in the driver.
+    const query = (typeof first === "string" ? { text: first } : first) as Options | Submittable;
+    const text = query.text ?? (query as Submittable).cursor?.text ?? "";
+    const { outside, session } = this;
+    const isInTransaction =
+      outside.type === "borrowed"
+        ? outside.borrower.isInTransaction
+        : /[TE]/.test(this.getTransactionStatus() ?? "");
+    const inner = withoutTransaction(text);
+    const statement = classify("postgres", inner);
+    const tx = session.route(statement, isInTransaction);
+    if (tx === undefined && outside.type === "socket") {
+      return super.query(...(args as [string])) as never;
+    }
+    const callback = (args.find((each) => typeof each === "function") ?? query.callback) as
+      | Callback
+      | undefined;
+    if ("submit" in query)
+      return this.submit(tx, statement, Object.assign(query, { callback })) as never;
+    const values: unknown[] | undefined = Array.isArray(second) ? second : query.values;
+    const options = {
+      types: this.parsers,
+      ...query,
+      ...(values && { values }),
+      callback: undefined,
+    };
+    if (tx === undefined)
+      return deliver(
+        this.borrow(statement, (client) => client.query(options)),
+        callback,
+      );
+    const send = () =>
+      tx.query(this.participant, "postgres", (branch) => branch.query({ ...options, text: inner }));
+    return deliver(session.run(tx, statement, send).then(resultOf), callback);
+  }
+
+  private submit(
+    tx: Transaction | undefined,
+    statement: Statement,
+    query: Submittable,
+  ): Submittable {
+    let isSubmitted = false;
+    const send = (submit: () => void): Promise<void> => {
+      const end = endOf(query);
+      submit();
+      isSubmitted = true;
+      return end;
+    };
+    const { participant, session } = this;
+    const checked: Statement = statement.type === "query" ? statement : { type: "unsupported" };
+    const sql = checked.type === "query" ? checked.sql : "";
+    const result =
+      tx === undefined
+        ? this.borrow(statement, (client) => send(() => client.query(query)))
+        : session.run(tx, checked, () =>
+            tx.query(participant, "postgres", (branch) => send(() => branch.submit(query, sql))),
+          );
+    result.catch((error: unknown) => isSubmitted || query.handleError(error, this.connection));
+    return query;
+  }
+
+  private borrow<Result>(
+    statement: Statement,
+    send: (client: pg.PoolClient) => Promise<Result>,
+  ): Promise<Result> {
+    // `route` returns a transaction for each statement of a client that belongs to one.
+    const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
+    return borrower.run(statement, this.session.settings, send);
+  }
+}
+
+/** Returns the promise, or passes its result to the callback in the context of the caller. */
+export function deliver(result: Promise<unknown>, callback: unknown): never {
+  if (typeof callback !== "function") return result as never;
+  const done = AsyncResource.bind(callback as Callback);
+  // An exception of the callback is uncaught, as in the driver.
+  result.then(
+    (value) => process.nextTick(done, null, value),
+    (error: unknown) => process.nextTick(done, error),
+  );
+  return undefined as never;
+}
+
+function resultOf(result: pg.QueryResult | string): pg.QueryResult {
+  if (typeof result !== "string") return result;
+  return { command: result, rowCount: null, oid: 0, rows: [], fields: [] };
+}
+
+/** Settles when the driver has passed the last message to the query. */
+function endOf(query: Submittable): Promise<void> {
+  const onReady = query.handleReadyForQuery.bind(query);
+  const onError = query.handleError.bind(query);
+  const end = new Promise<void>((resolve, reject) => {
+    query.handleReadyForQuery = (connection) => {
+      resolve();
+      onReady(connection);
+    };
+    query.handleError = (error, connection) => {
+      reject(error);
+      onError(error, connection);
+    };
+  });
+  // The branch may refuse the query, which then has no other listener.
+  end.catch(() => {});
+  return end;
+}
+
+/** The names and values of the settings among the driver's options, such as `options: "-c search_path=shop"`. */
+function loginSettings(config: pg.ClientConfig): readonly (readonly [string, string])[] {
+  const flags = (config.options ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
+  return [
+    ...LOGIN_SETTINGS.flatMap((name) =>
+      config[name] ? [[name, String(config[name])] as const] : [],
+    ),
+    ...[...flags].map(
+      ([, name, value]) => [name!.replaceAll("-", "_"), value!.replace(/\\(.)/g, "$1")] as const,
+    ),
+  ];
+}

@@ -1,0 +1,177 @@
+/** The pool and the driver module for `pg`. */
+
+import { AsyncResource } from "node:async_hooks";
+import { setImmediate } from "node:timers/promises";
+
+import pg from "pg";
+
+import type { Transaction } from "../client/transaction.ts";
+import type { Transactions } from "../client/transactions.ts";
+import { ParticipantError, withPassword } from "../participants/participant.ts";
+import { Borrower, type Lender, SharedLender } from "./borrower.ts";
+import { Checkouts } from "./checkouts.ts";
+import { deliver, RoutedClient } from "./pg-client.ts";
+import { type Database, databaseOf } from "./session.ts";
+
+/** The members of the module `pg` that differ. It has all others too. */
+export interface PgDriver {
+  readonly Pool: typeof pg.Pool;
+  readonly Client: typeof pg.Client;
+}
+
+/** An extension for `PrismaClient.$extends`. */
+export interface PrismaExtension {
+  readonly query: {
+    $allOperations<Args, Result>(operation: {
+      args: Args;
+      query: (args: Args) => Promise<Result>;
+    }): Promise<Result>;
+  };
+}
+
+const TWO_COPIES =
+  'a library has taken the pool for options, since it uses another copy of pg: run "npm dedupe"';
+
+/**
+ * A `pg.Pool` for a participant. Within `transactions.run` its queries run in the branch, and `BEGIN`, `COMMIT` and
+ * `ROLLBACK` become savepoints. Outside it is an ordinary pool. Close it with `end`.
+ *
+ * @param options - Those of `pg.Pool`. The address is that of the participant.
+ * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`
+ * @example
+ * const pool = pgPool(transactions, "orders");
+ * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
+ */
+export function pgPool(
+  transactions: Transactions,
+  name: string,
+  options: pg.PoolConfig = {},
+): pg.Pool {
+  return new RoutedPool(databaseOf(transactions, name, "postgres"), options);
+}
+
+/**
+ * The module `pg` for an ORM that connects by itself. Its `Pool` is that of {@link pgPool}. Its `Client` is for an ORM's own
+ * pool, which must be unlimited: it has no socket, and outside `run` borrows one for each query or transaction.
+ *
+ * @param options - Those of `pg.Pool` for the real connections, such as `max`. They override those of the ORM.
+ * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`
+ * @example
+ * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
+ */
+export function pgDriver(
+  transactions: Transactions,
+  name: string,
+  options: pg.PoolConfig = {},
+): PgDriver {
+  const database = databaseOf(transactions, name, "postgres");
+  const shared = new SharedLender<pg.PoolClient>();
+  class Pool extends RoutedPool {
+    constructor(config: pg.PoolConfig = {}) {
+      super(database, { ...config, ...options });
+    }
+  }
+  class Client extends RoutedClient {
+    constructor(given: string | pg.ClientConfig = {}) {
+      const config = typeof given === "string" ? {} : given;
+      const lender = shared.join(() => lenderOf(database, { ...config, max: 10, ...options }));
+      super(
+        database,
+        { ...config, ...options },
+        { type: "borrowed", borrower: new Borrower(lender) },
+      );
+    }
+  }
+  return { ...pg, Pool, Client };
+}
+
+/**
+ * Keeps Prisma from mixing runs. It collects `findUnique` and `$transaction([…])` of all callers until the next tick, and
+ * then sends them as if the first caller had. With this extension each operation of a run has its own tick.
+ *
+ * @example
+ * const prisma = new PrismaClient({ adapter }).$extends(prismaExtension(transactions));
+ */
+export function prismaExtension(transactions: Transactions): PrismaExtension {
+  return {
+    query: {
+      async $allOperations({ args, query }) {
+        if (transactions.current !== undefined) await setImmediate();
+        return query(args);
+      },
+    },
+  };
+}
+
+/** Drizzle recognises a pool by the name of its class. */
+class RoutedPool extends pg.Pool {
+  private readonly participant: Database;
+  private readonly checkouts = new Checkouts<RoutedClient>();
+
+  constructor(database: Database, options: pg.PoolConfig) {
+    class Client extends RoutedClient {
+      constructor(config: pg.ClientConfig = {}) {
+        if ("checkouts" in config) throw new ParticipantError(database.name, TWO_COPIES);
+        super(database, withAddress(database, config), { type: "socket" });
+      }
+    }
+    super({ ...options, Client });
+    this.participant = database;
+    // The pool has only clients of this class.
+    this.on("release", (_, client) => void (client as unknown as Client).session.reset());
+  }
+
+  // The driver's overloads cannot be inherited.
+  override connect(callback?: unknown): never {
+    const tx = this.participant.transactions.current;
+    // A pool that has ended answers with the driver's error.
+    if (tx === undefined || this.ending) {
+      // The driver would call a callback that has waited in the context of another caller.
+      const bound =
+        typeof callback === "function" ? AsyncResource.bind(callback as () => void) : undefined;
+      return super.connect(bound as never) as never;
+    }
+    const withRelease = (error: unknown, client?: { release: () => void }): void =>
+      (callback as (...args: unknown[]) => void)(error ?? undefined, client, client?.release);
+    return deliver(this.checkOut(tx), callback && withRelease);
+  }
+
+  private async checkOut(tx: Transaction): Promise<pg.PoolClient> {
+    const { participant, checkouts, options } = this;
+    const known = checkouts.take(tx);
+    const client = known ?? new RoutedClient(participant, options, { type: "nowhere", owner: tx });
+    const release = (): void => {
+      void client.session.reset();
+      checkouts.release(tx, client);
+    };
+    const pooled = Object.assign(client, { release });
+    if (known === undefined) {
+      await Promise.resolve(options.onConnect?.(pooled));
+      this.emit("connect", pooled);
+    }
+    this.emit("acquire", pooled);
+    return pooled;
+  }
+}
+
+function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolClient> {
+  class Client extends pg.Client {
+    constructor(config: pg.ClientConfig = {}) {
+      super(withAddress(database, config));
+      // The next query on a lost connection fails.
+      this.on("error", () => {});
+    }
+  }
+  const pool = new pg.Pool({ ...options, Client }).on("error", () => {});
+  return {
+    acquire: () => pool.connect(),
+    release: (client, isBroken) => client.release(isBroken),
+    execute: (client, sql) => client.query(sql),
+    isInTransaction: (client) => client.getTransactionStatus() !== "I",
+    end: () => pool.end(),
+  };
+}
+
+function withAddress({ url, password }: Database, config: pg.ClientConfig): pg.ClientConfig {
+  return { ...config, connectionString: withPassword(url, password()) };
+}

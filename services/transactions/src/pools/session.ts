@@ -1,0 +1,135 @@
+/**
+ * One connection as the application sees it. It decides where each statement runs: in the branch of the `run` that has
+ * sent it, or outside. A transaction stays where it began, since ORMs send some statements from the context of another caller.
+ */
+
+import { unreachable } from "@quorate/kernel";
+
+import type { Transaction } from "../client/transaction.ts";
+import type { Transactions } from "../client/transactions.ts";
+import { followSecret } from "../participants/open.ts";
+import { ParticipantError } from "../participants/participant.ts";
+import { Savepoint } from "./savepoints.ts";
+import { Settings } from "./settings.ts";
+import type { DatabaseType, Modes, Statement } from "./statements.ts";
+
+/** The participant of a pool. */
+export interface Database {
+  readonly transactions: Transactions;
+  readonly name: string;
+  readonly type: DatabaseType;
+  readonly url: string;
+  readonly password: () => string | undefined;
+}
+
+/** The answer to a statement that was replaced. */
+export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
+
+const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
+  postgres: /^postgres(ql)?:/,
+  mariadb: /^(mysql|mariadb):/,
+};
+const LATE =
+  "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
+const UNSUPPORTED =
+  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own";
+
+/** @throws ParticipantError unless the client has the address of such a database */
+export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
+  const { url = "", secret = "" } = transactions.addressOf(name) ?? {};
+  if (!SCHEMES[type].test(url)) {
+    const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
+    throw new ParticipantError(
+      name,
+      `its pool needs an address: new Transactions({ participants: { ${example} } })`,
+    );
+  }
+  return { transactions, name, type, url, password: followSecret(name, secret) };
+}
+
+export class Session {
+  readonly settings: Settings = new Settings();
+  private readonly database: Database;
+  /** The transaction in which the connection was taken from its pool. */
+  private readonly owner: Transaction | undefined;
+  /** The application's transaction, if it is a savepoint. */
+  private open: { readonly tx: Transaction; readonly savepoint: Savepoint } | undefined;
+  /** MariaDB sets the modes of a transaction before it begins. */
+  private nextModes: Modes = {};
+
+  constructor(database: Database, owner?: Transaction) {
+    this.database = database;
+    this.owner = owner;
+  }
+
+  /**
+   * The transaction in which a statement runs, if any. That may have ended, and then refuses it.
+   * @param isInTransaction - Whether the connection has an open transaction outside `run`.
+   */
+  route(statement: Statement, isInTransaction: boolean): Transaction | undefined {
+    if (this.open !== undefined) return this.open.tx;
+    if (isInTransaction) return undefined;
+    if (statement.type !== "setting") return this.owner ?? this.database.transactions.current;
+    // A connection outlasts the run in which an ORM has opened and configured it.
+    this.settings.record(statement.name, statement.sql);
+    return this.owner;
+  }
+
+  /** Runs a statement in a branch. @param send - Sends it unchanged. */
+  async run<Result>(
+    tx: Transaction,
+    statement: Statement,
+    send: () => Promise<Result>,
+  ): Promise<Result | Command> {
+    const { name, type } = this.database;
+    const savepoint = this.open?.savepoint;
+    // It is sent with the next query. A pool's hooks do not await their settings, so these must not fail.
+    if (statement.type === "setting" && savepoint === undefined) return "SET";
+    if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
+    const savepoints = tx.savepointsOf(name, type);
+    switch (statement.type) {
+      case "begin":
+        if (savepoint === undefined) await this.begin(tx, statement.modes);
+        return "BEGIN";
+      case "modes":
+        if (savepoint !== undefined) await savepoints.setModes(savepoint, statement.modes);
+        else if (type === "mariadb") this.nextModes = { ...this.nextModes, ...statement.modes };
+        return "SET";
+      case "commit":
+        this.open = undefined;
+        return savepoint === undefined ? "COMMIT" : savepoints.commit(savepoint);
+      case "rollback":
+        await this.reset();
+        return "ROLLBACK";
+      case "setting":
+      case "query":
+        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send);
+        return savepoints.alone(this.settings, send);
+      case "unsupported":
+        throw new ParticipantError(name, UNSUPPORTED);
+      default:
+        return unreachable(statement);
+    }
+  }
+
+  /** Rolls back the open savepoint, as when the connection is released or closed. */
+  async reset(): Promise<void> {
+    const { open, database } = this;
+    this.open = undefined;
+    await open?.tx.savepointsOf(database.name, database.type).rollback(open.savepoint);
+  }
+
+  private async begin(tx: Transaction, own: Modes): Promise<void> {
+    const { name, type } = this.database;
+    const modes = { ...this.nextModes, ...own };
+    this.nextModes = {};
+    // Statements that follow without waiting for this one belong to the savepoint.
+    const open = (this.open = { tx, savepoint: new Savepoint() });
+    try {
+      await tx.savepointsOf(name, type).begin(open.savepoint, modes, this.settings);
+    } catch (error) {
+      if (this.open === open) this.open = undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,73 @@
+/** Recognises the statements that concern a connection rather than data: transaction control and session settings. */
+
+import { mariaDbKeyword, postgresKeywords } from "../participants/keywords.ts";
+
+export type DatabaseType = "postgres" | "mariadb";
+
+/** From the weakest to the strictest. */
+export const LEVELS = [
+  "READ UNCOMMITTED",
+  "READ COMMITTED",
+  "REPEATABLE READ",
+  "SERIALIZABLE",
+] as const;
+
+export interface Modes {
+  readonly level?: (typeof LEVELS)[number];
+  readonly isReadOnly?: boolean;
+}
+
+export type Statement =
+  | { readonly type: "begin"; readonly modes: Modes }
+  /** `SET TRANSACTION`. */
+  | { readonly type: "modes"; readonly modes: Modes }
+  | { readonly type: "commit" | "rollback" }
+  /** `SET` or `RESET` for the session. A later statement with the same `name` replaces it. */
+  | { readonly type: "setting"; readonly name: string; readonly sql: string }
+  /** It begins a transaction in a way that no savepoint can replace. */
+  | { readonly type: "unsupported" }
+  | { readonly type: "query"; readonly sql: string };
+
+const COMMENTS = /--.*|\/\*(?!M?!)[^]*?\*\//g;
+const FIRST_WORDS = /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SET|RESET|DISCARD)$/;
+const MODE = `(?:ISOLATION LEVEL (?:${LEVELS.join("|")})|READ ONLY|READ WRITE|(?:NOT )?DEFERRABLE|WITH CONSISTENT SNAPSHOT)`;
+const BEGIN = new RegExp(`^(BEGIN( WORK| TRANSACTION)?|START TRANSACTION)( ${MODE})*$`);
+const MODES = new RegExp(`^SET TRANSACTION( ${MODE})+$`);
+const SETTING =
+  /^(?:(?:RE)?SET|DISCARD) (?:SESSION |@@SESSION\.|@@)?(?!(?:LOCAL|CONSTRAINTS|STATEMENT|GLOBAL|PERSIST|PASSWORD|TRANSACTION SNAPSHOT)\b)([\w."]+)/;
+
+export function classify(type: DatabaseType, sql: string): Statement {
+  // Long texts without a semicolon are not scanned.
+  const isControl = FIRST_WORDS.test(mariaDbKeyword(sql));
+  if (isControl) {
+    const words = sql
+      .replace(COMMENTS, " ")
+      .replace(/[\s,]+/g, " ")
+      .toUpperCase();
+    const parts = words.split(";").flatMap((part) => part.trim() || []);
+    const single = parts.length === 1 ? controlOf(parts[0]!) : undefined;
+    if (single !== undefined) return single;
+    if (type === "mariadb" && /^ ?SET .*\bAUTOCOMMIT ?= ?(0|OFF|FALSE)\b/.test(words)) {
+      return { type: "unsupported" };
+    }
+    const names = parts.map((part) => SETTING.exec(part)?.[1]);
+    if (!names.includes(undefined)) return { type: "setting", name: names.join(), sql };
+  }
+  const mayBegin = type === "postgres" && (isControl || sql.includes(";"));
+  const begins = mayBegin && postgresKeywords(sql).some((words) => /^(BEGIN|START)\b/.test(words));
+  return begins ? { type: "unsupported" } : { type: "query", sql };
+}
+
+function controlOf(words: string): Statement | undefined {
+  if (/^(COMMIT|END)( WORK| TRANSACTION)?$/.test(words)) return { type: "commit" };
+  if (/^(ROLLBACK|ABORT)( WORK| TRANSACTION)?$/.test(words)) return { type: "rollback" };
+  const type = BEGIN.test(words) ? "begin" : MODES.test(words) ? "modes" : undefined;
+  const level = LEVELS.find((each) => words.includes(each));
+  const isReadOnly = words.includes("READ ONLY");
+  return type && { type, modes: { ...(level && { level }), ...(isReadOnly && { isReadOnly }) } };
+}
+
+/** The inner statements of `BEGIN; …; COMMIT` in one query of PostgreSQL, or else the query. */
+export function withoutTransaction(sql: string): string {
+  return /^\s*BEGIN\s*;([^]*;)\s*COMMIT[\s;]*$/i.exec(sql)?.[1] ?? sql;
+}

@@ -1,0 +1,141 @@
+/**
+ * The same operations in each ORM. `scope` has the names that the ORM's lines in the guide expect. `handle` is the ORM or
+ * its transaction; `nested` is given only if it differs from `transaction`.
+ */
+
+import { EntitySchema as MikroSchema } from "@mikro-orm/core";
+import * as mysqlCore from "drizzle-orm/mysql-core";
+import * as pgCore from "drizzle-orm/pg-core";
+import { DataTypes } from "sequelize";
+import { EntitySchema } from "typeorm";
+
+const drizzleTables = {
+  orders: pgCore.pgTable("items", {
+    id: pgCore.integer(),
+    at: pgCore.timestamp({ withTimezone: true }),
+  }),
+  stock: mysqlCore.mysqlTable("items", { id: mysqlCore.int(), at: mysqlCore.datetime() }),
+};
+const typeOrmItem = new EntitySchema({
+  name: "items",
+  columns: { id: { type: Number, primary: true }, at: { type: Date, nullable: true } },
+});
+const mikroItem = new MikroSchema({
+  name: "Item",
+  tableName: "items",
+  properties: {
+    id: { type: "integer", primary: true, autoincrement: false },
+    at: { type: "datetime", nullable: true },
+  },
+});
+let savepoints = 0;
+
+export const ORMS = {
+  Prisma: {
+    use: (db) => ({
+      root: () => db,
+      insert: (handle, item) => handle.item.create({ data: item }),
+      all: (handle) => handle.item.findMany(),
+      transaction: (handle, work) => handle.$transaction(work),
+      serializable: (work) => db.$transaction(work, { isolationLevel: "Serializable" }),
+      close: () => db.$disconnect(),
+    }),
+  },
+  Drizzle: {
+    use: (db, name) => ({
+      root: () => db,
+      insert: (handle, item) => handle.insert(drizzleTables[name]).values(item),
+      all: (handle) => handle.select().from(drizzleTables[name]),
+      transaction: (handle, work) => handle.transaction(work),
+      serializable: (work) => db.transaction(work, { isolationLevel: "serializable" }),
+      close: () => (name === "orders" ? db.$client : db.$client.promise()).end(),
+    }),
+  },
+  Kysely: {
+    use: (db) => ({
+      root: () => db,
+      insert: (handle, item) => handle.insertInto("items").values(item).execute(),
+      all: (handle) => handle.selectFrom("items").selectAll().execute(),
+      transaction: async (handle, work) => {
+        const trx = await handle.startTransaction().execute();
+        return settle(
+          work(trx),
+          () => trx.commit().execute(),
+          () => trx.rollback().execute(),
+        );
+      },
+      nested: async (trx, work) => {
+        const name = `s${savepoints++}`;
+        const inner = await trx.savepoint(name).execute();
+        return settle(
+          work(inner),
+          () => inner.releaseSavepoint(name).execute(),
+          () => inner.rollbackToSavepoint(name).execute(),
+        );
+      },
+      serializable: (work) => db.transaction().setIsolationLevel("serializable").execute(work),
+      close: () => db.destroy(),
+    }),
+  },
+  Knex: {
+    use: (db, name) => ({
+      root: () => db,
+      insert: (handle, item) => handle("items").insert(item),
+      all: (handle) => handle("items"),
+      transaction: (handle, work) => handle.transaction(work),
+      serializable: (work) => db.transaction(work, { isolationLevel: "serializable" }),
+      close: () => {
+        const pool = db.client.config.connectionPool;
+        return (name === "orders" ? pool : pool.promise()).end();
+      },
+    }),
+  },
+  TypeORM: {
+    scope: { entities: [typeOrmItem] },
+    use: (db) => ({
+      root: () => db.manager,
+      insert: (handle, item) => handle.save(typeOrmItem, { ...item }),
+      all: (handle) => handle.find(typeOrmItem),
+      transaction: (handle, work) => handle.transaction(work),
+      serializable: (work) => db.transaction("SERIALIZABLE", work),
+      close: () => db.destroy(),
+    }),
+  },
+  Sequelize: {
+    parameters: { flags: "-FOUND_ROWS" },
+    use: (db) => {
+      db.options.logging = false;
+      const columns = { id: { type: DataTypes.INTEGER, primaryKey: true }, at: DataTypes.DATE };
+      const Item = db.define("item", columns, { timestamps: false });
+      return {
+        root: () => undefined,
+        insert: (transaction, item) => Item.create(item, { transaction }),
+        all: (transaction) => Item.findAll({ transaction, raw: true }),
+        transaction: (transaction, work) => db.transaction({ transaction }, work),
+        serializable: (work) => db.transaction({ isolationLevel: "SERIALIZABLE" }, work),
+        close: () => db.close(),
+      };
+    },
+  },
+  MikroORM: {
+    scope: { entities: [mikroItem] },
+    use: (db) => ({
+      root: () => db.em.fork(),
+      insert: (em, item) => em.persist(em.create(mikroItem, item)).flush(),
+      all: async (em) => (await em.findAll(mikroItem)).map(({ id, at }) => ({ id, at })),
+      transaction: (em, work) => em.transactional(work, { clear: true }),
+      serializable: (work) => db.em.fork().transactional(work, { isolationLevel: "serializable" }),
+      close: () => db.close(),
+    }),
+  },
+};
+
+async function settle(work, commit, rollback) {
+  try {
+    await work;
+  } catch (error) {
+    await rollback();
+    throw error;
+  }
+  await commit();
+}

@@ -1,0 +1,214 @@
+/** The pools without an ORM. */
+
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+
+import { PrismaPg } from "@prisma/adapter-pg";
+import knex from "knex";
+import pg from "pg";
+import QueryStream from "pg-query-stream";
+import { mysqlPool } from "quorate/mysql2";
+import { pgPool } from "quorate/pg";
+
+import { ids, open } from "./databases.js";
+
+const FAILURE = new Error("the application has failed");
+const transactions = open();
+const run = (work) => transactions.run(work, { timeoutMs: 60_000 });
+const insert = (id) => `INSERT INTO items (id) VALUES (${id})`;
+const aborted = (work) =>
+  assert.rejects(
+    run(async () => Promise.reject((await work(), FAILURE))),
+    FAILURE,
+  );
+const orders = pgPool(transactions, "orders", { max: 1 });
+const stock = mysqlPool(transactions, "stock", { connectionLimit: 1 });
+const POOLS = {
+  orders: { pool: orders, callbacks: orders, connect: () => orders.connect() },
+  stock: {
+    pool: stock.promise(),
+    callbacks: stock,
+    connect: () => stock.promise().getConnection(),
+  },
+};
+after(() => Promise.all([orders.end(), stock.promise().end()]));
+
+for (const [name, pool] of Object.entries(POOLS)) {
+  describe(name, () => {
+    routing(name, pool);
+    savepoints(name, pool);
+  });
+}
+
+function routing(name, { pool, callbacks, connect }) {
+  test("a query in the callback of another belongs to the same run", async () => {
+    await aborted(
+      () =>
+        new Promise((done) => callbacks.query(insert(1), () => callbacks.query(insert(2), done))),
+    );
+    assert.deepEqual(await ids(name), []);
+  });
+
+  test("a connection from outside joins a run, unless it has a transaction of its own", async () => {
+    const connection = await connect();
+    await aborted(() => connection.query(insert(1)));
+    await connection.query("BEGIN");
+    await aborted(() => connection.query(insert(2)));
+    await connection.query("COMMIT");
+    connection.release();
+    assert.deepEqual(await ids(name), [2]);
+  });
+
+  test("a caller that has waited for a connection does not join the run that releases it", async () => {
+    const connection = await connect();
+    const waiting = pool.query(insert(1));
+    await aborted(async () => (connection.release(), waiting));
+    assert.deepEqual(await ids(name), [1]);
+  });
+
+  test("a connection of a run refuses queries after its end, in any context", async () => {
+    const { value: connection } = await run(connect);
+    await assert.rejects(connection.query(insert(1)), /has ended/);
+    await assert.rejects(
+      run(() => connection.query(insert(1))),
+      /has ended/,
+    );
+    assert.deepEqual(await ids(name), []);
+  });
+
+  test("`outside` commits alone", async () => {
+    await aborted(() => transactions.outside(() => pool.query(insert(1))));
+    assert.deepEqual(await ids(name), [1]);
+  });
+}
+
+function savepoints(name, { pool, connect }) {
+  const within = async (work, end) => {
+    const connection = await connect();
+    await connection.query("BEGIN");
+    await work(connection);
+    await connection.query(end);
+    connection.release();
+  };
+
+  test("a transaction that waits for a query outside it commits", async () => {
+    await run(() =>
+      within((own) => own.query(insert(1)).then(() => pool.query(insert(2))), "COMMIT"),
+    );
+    assert.deepEqual(await ids(name), [1, 2]);
+  });
+
+  test("its rollback would undo that query, and fails the run", async () => {
+    await assert.rejects(
+      run(() => within(() => pool.query(insert(1)), "ROLLBACK")),
+      /would undo/,
+    );
+    assert.deepEqual(await ids(name), []);
+  });
+
+  test("the rollback of a slow transaction spares a query that only overlaps with it", async () => {
+    await run(async () => {
+      let other;
+      await within((own) => {
+        other = pool.query(insert(1));
+        other.catch(() => {});
+        return own.query(insert(2)).then(() => setTimeout(60));
+      }, "ROLLBACK");
+      await other;
+    });
+    assert.deepEqual(await ids(name), [1]);
+  });
+
+  test("an open transaction fails the run, and the release of its connection rolls it back", async () => {
+    const begin = async () => {
+      const connection = await connect();
+      await Promise.all([connection.query("BEGIN"), connection.query(insert(1))]);
+      return connection;
+    };
+    await assert.rejects(run(begin), /await each/);
+    await run(() => begin().then((connection) => (connection.release(), pool.query(insert(2)))));
+    assert.deepEqual(await ids(name), [2]);
+  });
+
+  test("a read-only transaction refuses writes, and later ones do not", async () => {
+    await run(async () => {
+      const connection = await connect();
+      await connection.query("START TRANSACTION READ ONLY");
+      await assert.rejects(connection.query(insert(1)), /read-only/);
+      await connection.query("COMMIT");
+      await connection.query(insert(2));
+    });
+    assert.deepEqual(await ids(name), [2]);
+  });
+}
+
+test("the options and settings of a pool of pg hold in the branch, and end with it", async () => {
+  const types = { getTypeParser: () => (text) => `<${text}>` };
+  const pool = pgPool(transactions, "orders", { types, options: "-c app.tenant=7" });
+  pool.on("connect", (client) => void client.query("SET TIME ZONE 'Asia/Tokyo'"));
+  const sql =
+    "SELECT current_setting('app.tenant', true) AS tenant, current_setting('TimeZone') AS zone";
+  const expected = [{ tenant: "<7>", zone: "<Asia/Tokyo>" }];
+  assert.deepEqual((await run(() => pool.query(sql))).value.rows, expected);
+  assert.deepEqual((await pool.query(sql)).rows, expected);
+  assert.notEqual((await run(() => orders.query(sql))).value.rows[0].zone, "Asia/Tokyo");
+  await pool.end();
+});
+
+test("the options and settings of a pool of mysql2 hold in the branch", async () => {
+  const pool = mysqlPool(transactions, "stock", { dateStrings: true, namedPlaceholders: true });
+  pool.on("connection", (connection) => connection.query("SET time_zone = ?", ["+09:00"]));
+  const sql = "SELECT cast(:day AS date) AS day, @@time_zone AS zone";
+  for (const method of ["query", "execute"]) {
+    const { value } = await run(() => pool.promise()[method](sql, { day: "2024-03-31" }));
+    assert.deepEqual(value[0], [{ day: "2024-03-31", zone: "+09:00" }]);
+  }
+  await pool.promise().end();
+  assert.throws(
+    () => mysqlPool(transactions, "stock", { multipleStatements: true }),
+    /add \?multipleStatements=true/,
+  );
+});
+
+test("streams read the rows of their run", async () => {
+  const sql = "SELECT id FROM items";
+  await aborted(async () => {
+    await Promise.all([orders.query(insert(1)), stock.promise().query(insert(2))]);
+    const client = await orders.connect();
+    assert.deepEqual(await client.query(new QueryStream(sql)).toArray(), [{ id: 1 }]);
+    await assert.rejects(client.query(new QueryStream("SELECT nothing")).toArray(), /nothing/);
+    await assert.rejects(stock.query("SELECT nothing").stream().toArray(), /nothing/);
+    assert.deepEqual(await stock.query(sql).stream().toArray(), [{ id: 2 }]);
+  });
+  assert.deepEqual((await run(() => stock.query(sql).stream().toArray())).value, []);
+});
+
+test("a whole transaction in one query joins the run, and half of one is refused", async () => {
+  await run(async () => {
+    await orders.query(`BEGIN; ${insert(1)}; COMMIT;`);
+    await assert.rejects(orders.query(`BEGIN; ${insert(2)}`), /a query of its own/);
+    await assert.rejects(orders.query(`${insert(3)}; COMMIT`));
+    await assert.rejects(stock.promise().query("SET autocommit = 0"), /a query of its own/);
+    assert.deepEqual(await ids("orders"), []);
+  });
+  assert.deepEqual(await ids("orders"), [1]);
+});
+
+test("a library that takes a branch or a pool for something else gets a clear error", async () => {
+  await assert.rejects(
+    run((tx) => new PrismaPg(tx.postgres("orders")).connect()),
+    /pgPool/,
+  );
+  for (const [client, branch] of [
+    ["pg", (tx) => tx.postgres("orders")],
+    ["mysql2", (tx) => tx.mariadb("stock")],
+  ]) {
+    await assert.rejects(
+      run((tx) => knex({ client })("items").insert({ id: 1 }).connection(branch(tx))),
+      /Pool/,
+    );
+  }
+  await assert.rejects(async () => new pg.Pool(orders).connect(), /another copy of pg/);
+  assert.throws(() => pgPool(transactions, "stock"), /needs an address/);
+});
