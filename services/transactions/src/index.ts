@@ -1,1 +1,2 @@
-export { openParticipant } from "./participants/open.ts";
+export { Administration } from "./administration.ts";
+export { openParticipant, typeOf } from "./participants/open.ts";

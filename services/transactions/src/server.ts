@@ -4,6 +4,7 @@ import { randomBytes, randomInt } from "node:crypto";
 
 import type { TxId } from "@quorate/commit";
 import {
+  abortAtDecider,
   Coordinator,
   forgetLosses,
   inspect,
@@ -12,9 +13,7 @@ import {
   type LedgerCommand,
   type LedgerResult,
   type Listing,
-  mayBeForgotten,
   messageOf,
-  outcomeAt,
   parseTxId,
   PARTICIPANT_NAME,
   Recovery,
@@ -40,7 +39,7 @@ import { checkParticipant } from "./participants/check.ts";
 import { hasSameData } from "./participants/identity.ts";
 import type { Keyspace } from "./participants/keyspace.ts";
 import type { Candidate } from "./participants/open.ts";
-import { answerOf, ENABLE_PREPARED } from "./participants/participant.ts";
+import { ENABLE_PREPARED } from "./participants/participant.ts";
 import { isTemporary } from "./participants/temporary.ts";
 import { perform } from "./tasks.ts";
 
@@ -223,24 +222,16 @@ export class TransactionServer {
     const refusal = this.whyForeign(tx);
     if (refusal !== "") return refusal;
     const { decider } = parseTxId(tx)!;
-    if (decider !== undefined) return this.abortAt(decider, tx);
+    if (decider !== undefined) return this.abortAt(tx);
     const { outcome } = await perform(this.coordinator.abort(tx));
     if (outcome === "unknown") return "the ledger does not answer: try again";
     return viewOf(this.coordinator, tx);
   }
 
   /** Aborts at the database that decides. Recovery applies the outcome at the other participants. */
-  private async abortAt(decider: string, tx: TxId): Promise<TxView | Refusal> {
+  private async abortAt(tx: TxId): Promise<TxView | Refusal> {
     try {
-      const outcome = await answerOf(
-        decider,
-        perform(outcomeAt(this.participants, tx, this.coordinator, true)),
-      );
-      if (outcome === undefined) {
-        return mayBeForgotten(tx, this.coordinator.nowMs)
-          ? `${decider} decided ${tx} more than a day ago, and has forgotten it: end the branches by hand`
-          : `${decider}, which decides ${tx}, is not registered`;
-      }
+      const outcome = await perform(abortAtDecider(this.participants, tx, this.coordinator));
       return { ...viewOf(this.coordinator, tx), state: outcome };
     } catch (error) {
       return messageOf(error);

@@ -1,5 +1,6 @@
 /** `quorate tx list | show | resolve | participants | add | remove`. */
 
+import { Administration, typeOf } from "@quorate/transactions";
 import * as v from "valibot";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
@@ -9,7 +10,12 @@ import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
 
-export interface ResolveFlags extends ClusterFlags {
+export interface InspectFlags extends ClusterFlags {
+  /** `NAME=URL` of each participant, for transactions without a cluster. */
+  readonly participant?: readonly string[];
+}
+
+export interface ResolveFlags extends InspectFlags {
   readonly abandon?: string;
   readonly acknowledge?: boolean;
 }
@@ -30,7 +36,7 @@ const txSchema = v.object({
   deadlineMs: v.number(),
   branches: v.array(v.object({ participant: v.string(), state: v.string() })),
 });
-type Tx = v.InferOutput<typeof txSchema>;
+type Tx = Awaited<ReturnType<Administration["show"]>> | v.InferOutput<typeof txSchema>;
 
 const listSchema = v.object({
   transactions: v.array(txSchema),
@@ -51,8 +57,10 @@ const ADVICE: Readonly<Record<string, string>> = {
 };
 
 /** @throws CliError if no node answers. Exits with 1 while something needs attention. */
-export async function list(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { transactions, problems } = await ask(flags, "/transactions/list", {}, listSchema);
+export async function list(flags: InspectFlags, terminal: Terminal): Promise<ExitStatus> {
+  const { transactions, problems } =
+    (await withoutCluster(flags, (own) => own.list())) ??
+    (await ask(flags, "/transactions/list", {}, listSchema));
   if (flags.json === true) terminal.write(`${JSON.stringify({ transactions, problems })}\n`);
   else {
     terminal.write(
@@ -68,10 +76,11 @@ export async function list(flags: ClusterFlags, terminal: Terminal): Promise<Exi
 /** @throws CliError as {@link list}. */
 export async function show(
   tx: string,
-  flags: ClusterFlags,
+  flags: InspectFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  return print(await ask(flags, "/transactions/show", { tx }, txSchema), flags, terminal);
+  const view = await withoutCluster(flags, (own) => own.show(tx));
+  return print(view ?? (await ask(flags, "/transactions/show", { tx }, txSchema)), flags, terminal);
 }
 
 /** @throws CliError as {@link list}, or if the transaction cannot be resolved so. */
@@ -81,6 +90,13 @@ export async function resolve(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const { abandon, acknowledge = false } = flags;
+  const view = await withoutCluster(flags, async (own) => {
+    if (abandon === undefined) return acknowledge ? own.acknowledge(tx) : own.resolve(tx);
+    throw new Error(
+      `--abandon needs a cluster: without one, remove ${abandon} from the participants`,
+    );
+  });
+  if (view !== undefined) return print(view, flags, terminal);
   if (abandon !== undefined) {
     await ask(flags, "/transactions/abandon", { tx, participant: abandon }, v.unknown());
   }
@@ -120,7 +136,7 @@ export async function add(
   }
   const file = passwordFile === undefined ? "" : `file:${passwordFile}`;
   const secret = passwordEnv === undefined ? file : `env:${passwordEnv}`;
-  const body = { name, type: typeOf(url), url, secret };
+  const body = { name, type: orUsage(() => typeOf(name, url)), url, secret };
   const { warnings } = await ask(flags, "/transactions/register", body, addedSchema);
   for (const warning of warnings) terminal.warn(`warning: ${name}: ${warning}`);
   terminal.write(flags.json === true ? `${JSON.stringify(body)}\n` : `${name} takes part now\n`);
@@ -143,20 +159,46 @@ export async function remove(
   return EXIT.fine;
 }
 
-function typeOf(url: string): string {
-  const scheme = /^([a-z]+):/.exec(url)?.[1] ?? "";
-  const types = {
-    postgres: "postgres",
-    postgresql: "postgres",
-    mysql: "mariadb",
-    mariadb: "mariadb",
-    quorate: "keyspace",
-    quorates: "keyspace",
-  };
-  const type = new Map(Object.entries({ ...types, http: "http", https: "http" })).get(scheme);
-  if (type !== undefined) return type;
-  const reason = `${url} must begin with postgres:, mysql:, http:, https:, quorate: or quorates:`;
-  throw new CliError({ code: "usage", reason });
+/** Runs a command at the participants that the flags or the environment name. Resolves to undefined if they name a cluster. */
+async function withoutCluster<T>(
+  flags: InspectFlags,
+  command: (own: Administration) => Promise<T>,
+): Promise<T | undefined> {
+  const hasCluster = (flags.endpoints ?? flags.portBase ?? flags.dataDir) !== undefined;
+  if (hasCluster && flags.participant !== undefined) {
+    throw new CliError({
+      code: "usage",
+      reason: "--participant and the flags of a cluster exclude each other",
+    });
+  }
+  const pairs = flags.participant ?? process.env["QUORATE_PARTICIPANTS"]?.match(/\S+/g) ?? [];
+  if (hasCluster || pairs.length === 0) return undefined;
+  const entries = pairs.map((pair) => {
+    const [, name, url] = /^([^=:]+)=(.*)$/.exec(pair) ?? [];
+    if (name !== undefined) return [name, url!] as const;
+    throw new CliError({ code: "usage", reason: "a participant must be given as NAME=URL" });
+  });
+  const own = orUsage(() => new Administration(Object.fromEntries(entries)));
+  try {
+    return await command(own);
+  } catch (error) {
+    const endpoint = entries.map(([name]) => name).join(",");
+    throw new CliError({ code: "refused", endpoint, reason: messageOf(error) });
+  } finally {
+    await own.close();
+  }
+}
+
+function orUsage<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw new CliError({ code: "usage", reason: messageOf(error) });
+  }
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 function print(tx: Tx, flags: ClusterFlags, terminal: Terminal): ExitStatus {

@@ -20,19 +20,20 @@ export function addTx(
       "after",
       `
 Examples:
+  quorate tx list --participant orders=postgres://app@db1/shop --participant stock=mysql://app@db2/stock
   quorate tx add orders postgres://app@db1:5432/orders --password-env ORDERS_PASSWORD
   quorate tx add billing http://billing:8080/transactions
   quorate tx add eu quorate://eu1:7000,eu2:7000,eu3:7000/etcd
   quorate tx list
   quorate tx resolve q.k3v9x.mfw3k8zq.7c1e`,
     );
-  overHttp(
+  inBothModes(
     addDefault(tx, "list").description("list transactions that have not ended at all participants"),
   ).action(async (flags) => onEnd(await (await load()).list(flags, terminal)));
-  overHttp(
+  inBothModes(
     tx.command("show <transaction>").description("show the outcome and branches of a transaction"),
   ).action(async (id, flags) => onEnd(await (await load()).show(id, flags, terminal)));
-  overHttp(
+  inBothModes(
     tx
       .command("resolve <transaction>")
       .description("abort an undecided transaction, or record what was done about a decided one"),
@@ -56,4 +57,12 @@ Examples:
   overHttp(tx.command("remove <name>").description("remove a participant"))
     .option("--force", "even if it does not answer: its prepared branches keep their locks")
     .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
+}
+
+function inBothModes(command: Command): Command {
+  return overHttp(command).option(
+    "--participant <name=url>",
+    "without a cluster: each participant, named as in the application (default: QUORATE_PARTICIPANTS)",
+    (pair, earlier: readonly string[] = []) => [...earlier, pair],
+  );
 }

@@ -4,6 +4,7 @@ import { test, type TestContext } from "node:test";
 import { HttpPort } from "@quorate/http";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
+import { Transactions } from "@quorate/transactions/client";
 
 import { addressIn, ask, Running } from "../harness.fixture.ts";
 
@@ -65,4 +66,26 @@ test("participants are registered, transactions in doubt listed and resolved", a
   prepared = [];
   assert.equal((await tx("remove", "billing")).status, 0);
   assert.match((await tx("remove", "billing")).stderr, /there is no participant billing/);
+
+  // A client registers its own participants, or names the command without the password.
+  const participants = { billing: url, shop: "postgres://app:secret@127.0.0.1:1/shop" };
+  const transactions = new Transactions({ endpoints: [endpoint], participants });
+  t.after(() => transactions.close());
+  assert.equal(
+    (await transactions.run((each) => each.http("billing").add(1))).outcome,
+    "committed",
+  );
+  assert.match((await tx("participants")).stdout, new RegExp(`billing +http +${url}`));
+  await assert.rejects(
+    transactions.run((each) => each.postgres("shop").query("SELECT 1")),
+    /nothing was committed: shop: .* run quorate tx add shop postgres:\/\/app@127.0.0.1:1\/shop --password-file/,
+  );
+});
+
+test("without a cluster, the participants are given by name", async () => {
+  const shop = "--participant=shop=postgres://app:secret@127.0.0.1:1/shop";
+  assert.match((await ask("tx", "list", shop)).stdout, /cannot ask shop: .*ECONNREFUSED/);
+  assert.match((await ask("tx", "list", "--participant=postgres://db/shop")).stderr, /as NAME=URL/);
+  assert.match((await ask("tx", "list", shop, "--endpoints=db:1")).stderr, /exclude each other/);
+  assert.match((await ask("tx", "show", "q.k3v9x.1.x", shop)).stderr, /give --endpoints instead/);
 });

@@ -2,9 +2,9 @@
 
 import type { Outcome, TxId } from "../outcome.ts";
 import { mayBeForgotten, parseBranchId, parseTxId } from "./names.ts";
-import type { Resources } from "./resource.ts";
+import { answerFrom, type Resources } from "./resource.ts";
 import { messageOf, type Task, wait } from "./task.ts";
-import { sleep, type Timers, withDeadline } from "./timers.ts";
+import { type LedgerClock, sleep, type Timers, withDeadline } from "./timers.ts";
 
 const RETRY_MS = 100;
 
@@ -34,6 +34,29 @@ export function* outcomeAt(
   // After a restart a database shows rows that its synchronous replica lacks. `decide` waits for the replica.
   const outcome = isDue ? yield* wait(decider.decide?.(branch.tx)) : undefined;
   return outcome === "aborted" && mayBeForgotten(tx, clock.nowMs) ? undefined : outcome;
+}
+
+/**
+ * For administrators: aborts such a transaction unless it has committed.
+ * @throws if the database does not answer, or cannot know the outcome
+ */
+export function* abortAtDecider(
+  participants: Pick<Resources, "get">,
+  tx: TxId,
+  clock: LedgerClock,
+): Task<Outcome> {
+  const { decider = "" } = parseTxId(tx)!;
+  const outcome = yield* answerFrom(
+    clock.timers,
+    decider,
+    outcomeAt(participants, tx, clock, true),
+  );
+  if (outcome !== undefined) return outcome;
+  throw new Error(
+    mayBeForgotten(tx, clock.nowMs)
+      ? `${decider} decided ${tx} more than a day ago, and has forgotten it: end the branches by hand`
+      : `${decider}, which decides ${tx}, is not registered`,
+  );
 }
 
 /**

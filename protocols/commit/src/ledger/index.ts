@@ -14,8 +14,8 @@ export {
   type Executed,
   type LedgerReplica,
 } from "./coordinator.ts";
-export { outcomeAt, resolveOutcome } from "./decider.ts";
-export { inspectDatabases } from "./inspection/database-inspection.ts";
+export { abortAtDecider, outcomeAt, resolveOutcome } from "./decider.ts";
+export { inspectDatabases, resolveAtDatabases } from "./inspection/database-inspection.ts";
 export { inspectAtDecider } from "./inspection/decider-inspection.ts";
 export { forgetLosses, withLosses } from "./inspection/decider-losses.ts";
 export { inspect, type Listing, type TxView, viewOf } from "./inspection/inspection.ts";
@@ -53,4 +53,4 @@ export {
 } from "./resource.ts";
 export { STEP_MS } from "./retained-keys.ts";
 export { Future, messageOf, orElse, type Reply, start, type Task, wait } from "./task.ts";
-export { ownClock, sleep, Timeout, type Timers, withDeadline } from "./timers.ts";
+export { type LedgerClock, ownClock, sleep, Timeout, type Timers, withDeadline } from "./timers.ts";

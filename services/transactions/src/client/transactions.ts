@@ -35,7 +35,7 @@ export interface TransactionsOptions {
    * The databases and services by name, each a URL such as `postgres://app:secret@db1/shop` or `mysql://…`. With a
    * cluster, operators may leave out those that are registered there.
    */
-  readonly participants?: Readonly<Record<string, string | ParticipantAddress>>;
+  readonly participants?: Readonly<Record<string, string | ParticipantAddress | undefined>>;
   /** `host:port` of the HTTP ports of a cluster, which then decides and recovers. Default: the databases decide. */
   readonly endpoints?: readonly string[];
   /** Certificates, if the nodes use TLS. */

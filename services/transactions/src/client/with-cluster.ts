@@ -14,7 +14,7 @@ import type { Candidate } from "../participants/open.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
 import { perform, systemTimers } from "../tasks.ts";
-import { TransactionAborted } from "./aborted.ts";
+import { explained, TransactionAborted } from "./aborted.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
@@ -172,7 +172,7 @@ export class WithCluster implements Coordination {
     } catch (error) {
       const remedy = `quorate tx add ${name} ${url.split("?")[0]} --password-file FILE`;
       const reason = `it is not registered, and this client could not register it: run ${remedy} (${messageOf(error)})`;
-      throw new ParticipantError(name, reason);
+      throw explained(new ParticipantError(name, reason), name, []);
     }
   }
 

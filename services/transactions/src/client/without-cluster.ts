@@ -137,8 +137,14 @@ export class WithoutCluster implements Coordination {
 
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
-    const known = this.directory.known(decider);
-    if (!this.isDatabase(decider) || (known !== undefined && known.ledger !== ledger)) {
+    // A database that does not answer yet is asked until the deadline.
+    const found = within(deadlineMs, this.participants.get(decider, ledger));
+    if (
+      await found.then(
+        (database) => database === undefined,
+        () => false,
+      )
+    ) {
       throw new QuorateError(
         "refused",
         `none of these databases has decided ${tx}: ask with the participants or endpoints of its run`,

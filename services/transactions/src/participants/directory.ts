@@ -35,7 +35,7 @@ export const NO_TABLE: readonly string[] = ["42P01", "ER_NO_SUCH_TABLE"];
 
 /** @throws ParticipantError for an invalid name or address */
 export function candidatesOf(
-  addresses: Readonly<Record<string, string | ParticipantAddress>>,
+  addresses: Readonly<Record<string, string | ParticipantAddress | undefined>>,
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
     // An unset variable gives no address.

@@ -54,7 +54,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "28000": "the user may not connect: allow it in pg_hba.conf",
   "3D000": "the database does not exist: create it",
   "42501": "the user lacks a privilege: grant it",
-  "42P01": "a table of Quorate is missing: with a cluster, repeat quorate tx add",
+  "42P01":
+    "a table of Quorate is missing: check the address, and with a cluster repeat quorate tx add",
   "55000": "the prepared transaction is busy, as while it waits for a synchronous standby",
   "25006": "the server is a standby: register the address of the primary",
 };

@@ -1,11 +1,12 @@
 /** `quorate tx` without a cluster: the state of a transaction is only in its participants. */
 
 import type { TxId } from "../../outcome.ts";
-import { outcomeAt } from "../decider.ts";
+import { abortAtDecider, outcomeAt } from "../decider.ts";
 import { DATABASE_LEDGERS, mayBeForgotten, parseTxId } from "../names.ts";
 import { answerFrom, type Resources } from "../resource.ts";
 import { messageOf, type Task, together, wait } from "../task.ts";
 import type { LedgerClock } from "../timers.ts";
+import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./inspection.ts";
 
 /** The transactions with prepared branches. They are `undecided` also while their deciding database does not answer. */
@@ -39,4 +40,22 @@ export function* inspectDatabases(participants: Resources, clock: LedgerClock): 
     transactions.push({ tx, state, decidedMs: null, deadlineMs, branches });
   }
   return { transactions, problems };
+}
+
+/**
+ * Aborts a transaction unless it has committed, and ends its branches, since no copy of the application may be running.
+ * @throws the error of a participant
+ */
+export function* resolveAtDatabases(
+  participants: Resources,
+  tx: TxId,
+  clock: LedgerClock,
+): Task<TxView> {
+  const outcome = yield* abortAtDecider(participants, tx, clock);
+  const { branches } = yield* inspectAtDecider(participants, tx, clock);
+  for (const { participant: name } of branches.filter(({ state }) => state === "prepared")) {
+    const participant = yield* wait(participants.get(name));
+    yield* answerFrom(clock.timers, name, wait(participant?.settle(tx, outcome, "")));
+  }
+  return yield* inspectAtDecider(participants, tx, clock);
 }

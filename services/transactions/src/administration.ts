@@ -1,0 +1,87 @@
+/** The commands of administrators without a cluster. They connect to the participants themselves. */
+
+import type { TxId } from "@quorate/commit";
+import {
+  DATABASE_LEDGERS,
+  forgetLosses,
+  inspectAtDecider,
+  inspectDatabases,
+  isOfLedger,
+  type Listing,
+  messageOf,
+  ownClock,
+  parseTxId,
+  resolveAtDatabases,
+  type TxView,
+  withLosses,
+} from "@quorate/commit/ledger";
+
+import { candidatesOf, type Connections, Directory } from "./participants/directory.ts";
+import { answerOf } from "./participants/participant.ts";
+import { perform, systemTimers } from "./tasks.ts";
+
+const CONNECTIONS = 4;
+const CLOCK = ownClock(systemTimers);
+
+export class Administration {
+  private readonly directory: Directory;
+  private readonly participants: Connections;
+
+  /** @param addresses - URLs by the names that the application uses. @throws ParticipantError */
+  constructor(addresses: Readonly<Record<string, string>>) {
+    this.directory = new Directory(candidatesOf(addresses));
+    this.participants = this.directory.connect(CONNECTIONS, false);
+  }
+
+  /** Transactions with prepared branches, or with heuristic outcomes. */
+  async list(): Promise<Listing> {
+    const { participants } = this;
+    let listing = await perform(inspectDatabases(participants, CLOCK));
+    for (const { name } of this.directory.databases) {
+      if (Object.hasOwn(listing.problems, name)) continue;
+      try {
+        // Fails in a database that no application has used, where the check would create tables.
+        await answerOf(name, (await participants.get(name))!.committed(["q"]));
+        const { ledger } = await this.directory.check(name);
+        listing = await perform(withLosses(listing, ledger, CLOCK, participants));
+      } catch (error) {
+        listing = { ...listing, problems: { ...listing.problems, [name]: messageOf(error) } };
+      }
+    }
+    return listing;
+  }
+
+  /** @throws Error if none of the databases decides it, or that database does not answer */
+  async show(tx: TxId): Promise<TxView> {
+    await this.checkOwn(tx);
+    return perform(inspectAtDecider(this.participants, tx, CLOCK));
+  }
+
+  /** Aborts a transaction if it is undecided, and ends its branches. @throws Error as {@link show} */
+  async resolve(tx: TxId): Promise<TxView> {
+    await this.checkOwn(tx);
+    return perform(resolveAtDatabases(this.participants, tx, CLOCK));
+  }
+
+  /** Removes a transaction with heuristic outcomes from the list. @throws Error as {@link show}, or if it has none */
+  async acknowledge(tx: TxId): Promise<TxView> {
+    await this.checkOwn(tx);
+    if (await perform(forgetLosses(this.participants, tx, CLOCK))) return this.show(tx);
+    throw new Error(`${tx} needs no attention, or a participant does not answer`);
+  }
+
+  close(): Promise<void> {
+    return this.participants.close();
+  }
+
+  private async checkOwn(tx: TxId): Promise<void> {
+    const { ledger, decider } = parseTxId(tx) ?? {};
+    if (decider === undefined || !isOfLedger(tx, DATABASE_LEDGERS)) {
+      throw new Error(`${tx} is not a transaction without a cluster: give --endpoints instead`);
+    }
+    if ((await this.participants.get(decider, ledger)) !== undefined) return;
+    throw new Error(
+      `none of these databases decides ${tx}: give the ${decider} of its application`,
+    );
+  }
+}

@@ -1,0 +1,286 @@
+/** Transactions without a cluster. `plain` and `plain2` are on a PostgreSQL with default settings. */
+
+import assert from "node:assert/strict";
+import { after, before, beforeEach, test, type TestContext } from "node:test";
+
+import { branchId, nameAt, parseTxId } from "@quorate/commit/ledger";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { until } from "@quorate/testkit/wait";
+import pg from "pg";
+
+import { Administration } from "../administration.ts";
+import { addresses, administer, manager, query, urlOf } from "../participants/databases.fixture.ts";
+import { candidatesOf, Directory } from "../participants/directory.ts";
+import { withPassword } from "../participants/participant.ts";
+import {
+  type RecoveryEvent,
+  type Transaction,
+  Transactions,
+  type TransactionsOptions,
+} from "./index.ts";
+import { newTxId } from "./transaction.ts";
+
+const OFF = ["max_prepared_transactions=0"];
+const server = new PostgresServer();
+const [plain, plain2] = ["bank", "postgres"].map((database) => {
+  return withPassword(urlOf("postgres", database, server.url), server.password);
+}) as [string, string];
+const { a, b, m } = addresses;
+
+async function sql(url: string, text: string): Promise<readonly Record<string, unknown>[]> {
+  if (url === m) return administer("mariadb", "m", text);
+  const client = new pg.Client(url);
+  await client.connect();
+  return client
+    .query(text)
+    .then(({ rows }) => rows)
+    .finally(() => client.end());
+}
+
+function counts(...urls: readonly string[]): Promise<readonly number[]> {
+  return Promise.all(urls.map(async (url) => (await sql(url, "SELECT id FROM items")).length));
+}
+
+function open(
+  t: TestContext,
+  participants: Record<string, string>,
+  options: TransactionsOptions = {},
+): Transactions {
+  const transactions = new Transactions({ ...options, participants });
+  t.after(() => transactions.close());
+  return transactions;
+}
+
+let lastId = 0;
+
+/** Work that inserts a row into each database, and counts its runs. */
+function insertInto(
+  ...names: readonly string[]
+): ((tx: Transaction) => Promise<void>) & { runs: number } {
+  const work = async (tx: Transaction): Promise<void> => {
+    work.runs++;
+    for (const name of names) await query(tx, name, `INSERT INTO items VALUES (${++lastId}, 1)`);
+  };
+  work.runs = 0;
+  return work;
+}
+
+/** What a killed application leaves: prepared branches at `b` and `m`, with or without the decision of `a`. */
+async function leave(isDecided: boolean, timeoutMs: number): Promise<string> {
+  const directory = new Directory(candidatesOf(addresses));
+  const participants = directory.connect(1, true);
+  const id = newTxId((await directory.check("a")).ledger, Date.now() + timeoutMs);
+  for (const name of ["b", "m", "a"]) {
+    const participant = (await participants.get(name))!;
+    assert.ok(participant.type === "postgres" || participant.type === "mariadb");
+    const branch = await participant.begin(nameAt(name, id, "a"), { lockMs: 5000, idleMs: 10_000 });
+    const work: { query(text: string): Promise<unknown> } = branch;
+    await work.query(`INSERT INTO items VALUES (${++lastId}, 1)`);
+    if (name !== "a") await branch.prepare();
+    else if (isDecided) await branch.commit(["b", "m"].map((other) => `${id}.${other}.a`));
+    branch.abandon();
+  }
+  await participants.close();
+  // MariaDB may lose a commit that arrives while the session closes.
+  const sessions = "SELECT 1 FROM information_schema.innodb_trx WHERE trx_mysql_thread_id <> 0";
+  await until("the session has closed", async () => (await sql(m, sessions)).length === 0);
+  return branchId(id, "a");
+}
+
+before(async () => {
+  await server.start(OFF);
+  for (const url of [plain, plain2])
+    await sql(url, "CREATE TABLE items (id int PRIMARY KEY, amount int)");
+});
+after(() => server.remove());
+beforeEach(async () => {
+  await until("the databases exist", () => manager?.ledger.participants.size === 3, 60_000);
+  await Promise.all([a, b, m, plain, plain2].map((url) => sql(url, "DELETE FROM items")));
+});
+
+test("copies that start at once write atomically to MariaDB and a PostgreSQL with default settings", async (t) => {
+  const work = insertInto("m", "plain");
+  const copies = Array.from({ length: 4 }, () => open(t, { m, plain }));
+  const results = await Promise.all(copies.map((copy) => copy.run(work)));
+  assert.deepEqual(await counts(m, plain), [4, 4]);
+  assert.equal(await copies[1]!.outcome(results[0]!.tx), "committed");
+  const failing = copies[0]!.run(async (tx) => {
+    await work(tx);
+    throw new RangeError("out of stock");
+  });
+  await assert.rejects(failing, new RangeError("out of stock"));
+  assert.deepEqual(await counts(m, plain), [4, 4]);
+  await assert.rejects(
+    open(t, { m: b, plain: a }).outcome(results[0]!.tx),
+    /none of these databases/,
+  );
+});
+
+test("the deciding database is one that cannot prepare, else PostgreSQL, else the first one used", async (t) => {
+  const decider = async (
+    participants: Record<string, string>,
+    work: ReturnType<typeof insertInto>,
+  ) => {
+    const transactions = open(t, participants);
+    // On a busy machine the first run may begin before all databases are checked.
+    for (const name of Object.keys(participants).filter((each) => each !== "absent")) {
+      await transactions.run((tx) => query(tx, name, "SELECT 1"));
+    }
+    const { tx } = await transactions.run(work);
+    assert.equal(await transactions.outcome(tx), "committed");
+    return [parseTxId(tx)!.decider, work.runs];
+  };
+  assert.deepEqual(await decider({ a, plain }, insertInto("a", "plain")), ["plain", 1]);
+  assert.deepEqual(await decider({ m, a }, insertInto("m", "a")), ["a", 1]);
+  assert.deepEqual(await decider({ a, b }, insertInto("b", "a")), ["b", 1]);
+  assert.deepEqual(await decider({ plain, m }, insertInto("m")), ["m", 1]);
+  assert.deepEqual(await decider({ plain, a, m }, insertInto("a", "m")), ["plain", 1]);
+  assert.deepEqual(await decider({ plain, plain2, m }, insertInto("m", "plain2")), ["plain2", 2]);
+  const absent = "postgres://app@127.0.0.1:1/shop";
+  assert.deepEqual(await decider({ absent, m, b }, insertInto("m", "b")), ["b", 1]);
+});
+
+test("a database with NOTIFY decides, with or without a cluster", async (t) => {
+  for (const options of [{}, { endpoints: [manager.endpoint] }]) {
+    const transactions = open(t, addresses, options);
+    const notifyAt = (...names: readonly string[]) =>
+      transactions.run(async (tx) => {
+        await insertInto("a", "b", "m")(tx);
+        for (const name of names) await query(tx, name, "NOTIFY jobs");
+      });
+    assert.equal(parseTxId((await notifyAt("b")).tx)!.decider, "b");
+    await assert.rejects(
+      notifyAt("a", "b"),
+      /nothing was committed: [ab]: .*NOTIFY.*only the deciding database/,
+    );
+  }
+  assert.deepEqual(await counts(a, b, m), [2, 2, 2]);
+});
+
+test("a new copy and a running one end the branches that a killed copy has left", async (t) => {
+  const events: RecoveryEvent[] = [];
+  const start = () => open(t, addresses, { onRecovery: (event) => events.push(event) });
+  const ends = (tx: string) =>
+    new Set(
+      events.flatMap((each) =>
+        each.type === "settled" && each.tx === tx ? `${each.participant} ${each.outcome}` : [],
+      ),
+    );
+  const decided = await leave(true, 3_600_000);
+  const copies = [start(), start(), start()];
+  await until("the branches are committed", async () => (await counts(b, m)).join() === "1,1");
+  const undecided = await leave(false, 500);
+  await until("the branches are rolled back", () => ends(undecided).size === 2);
+  assert.deepEqual(ends(decided), new Set(["b committed", "m committed"]));
+  assert.deepEqual(ends(undecided), new Set(["b aborted", "m aborted"]));
+  assert.deepEqual(
+    [await copies[0]!.outcome(undecided), await counts(a, b, m)],
+    ["aborted", [1, 1, 1]],
+  );
+});
+
+test("an administrator lists and resolves transactions, which another application leaves alone", async (t) => {
+  const [own, other] = [new Administration(addresses), new Administration({ a: plain, b, m })];
+  t.after(() => Promise.all([own.close(), other.close()]));
+  const [decided, undecided] = [await leave(true, -1000), await leave(false, 3_600_000)];
+  // Its `a` has no decision, and the deadline has passed.
+  await open(t, { a: plain, b, m }).close();
+  await other.list();
+  await assert.rejects(other.resolve(decided), /none of these databases decides/);
+  const { transactions, problems } = await own.list();
+  assert.deepEqual(
+    [
+      new Map(transactions.map(({ tx, state, branches }) => [tx, `${state} ${branches.length}`])),
+      problems,
+    ],
+    [
+      new Map([
+        [decided, "committed 2"],
+        [undecided, "undecided 2"],
+      ]),
+      {},
+    ],
+  );
+  assert.deepEqual(
+    (await own.resolve(decided)).branches.map(({ state }) => state),
+    ["done", "done", "done"],
+  );
+  assert.equal((await own.resolve(undecided)).state, "aborted");
+  assert.deepEqual([(await own.list()).transactions, await counts(a, b, m)], [[], [1, 1, 1]]);
+
+  await sql(m, `DELETE FROM quorate_branches WHERE branch = '${decided}.m'`);
+  assert.deepEqual((await own.list()).transactions[0]?.branches, [
+    { participant: "m", state: "contrary" },
+  ]);
+  await own.acknowledge(decided);
+  assert.deepEqual((await own.list()).transactions, []);
+});
+
+test("one of the runs with an idempotency key commits, until the key is a day old", async (t) => {
+  for (const [participants, first] of [
+    [{ plain, m }, plain],
+    [{ m, plain }, m],
+  ] as const) {
+    const [before = 0] = await counts(m);
+    const run = () => open(t, participants).run(insertInto("m", "plain"), { key: "invoice 7" });
+    const results = [...(await Promise.all([run(), run(), run()])), await run()];
+    assert.equal(new Set(results.map(({ tx }) => tx)).size, 1);
+    assert.deepEqual(await counts(m, plain), [before + 1, before + 1]);
+    await sql(first, "UPDATE quorate_keys SET at = at - INTERVAL '25' HOUR");
+    await run();
+    await until(async () => (await sql(first, "SELECT 1 FROM quorate_keys")).length === 0);
+  }
+});
+
+test("with decidedBy, a client of a cluster needs no node", async (t) => {
+  const transactions = open(t, { a, m }, { endpoints: ["127.0.0.1:1"] });
+  await transactions.run(insertInto("a", "m"), { decidedBy: "a" });
+  assert.deepEqual(await counts(a, m), [1, 1]);
+  const other = transactions.run(insertInto("a"), { timeoutMs: 300 });
+  await assert.rejects(other, /no node answers at 127.0.0.1:1: start a node/);
+});
+
+test("a client goes on after the tables or the whole database were dropped", async (t) => {
+  const transactions = open(t, { plain2, m });
+  await transactions.run(insertInto("plain2", "m"));
+  await sql(plain2, "DROP TABLE quorate_branches, quorate_identity");
+  await transactions.run(insertInto("plain2", "m"));
+  await sql(plain, "DROP DATABASE postgres WITH (FORCE)");
+  await sql(plain, "CREATE DATABASE postgres");
+  await sql(plain2, "CREATE TABLE items (id int PRIMARY KEY, amount int)");
+  await transactions.run(insertInto("plain2", "m"));
+  assert.deepEqual(await counts(plain2, m), [1, 3]);
+});
+
+test("errors name the participant, the outcome and a step that works without a restart", async (t) => {
+  assert.throws(() => new Transactions({}), /participants must have a database/);
+  assert.throws(
+    () => new Transactions({ participants: { a: undefined } }),
+    /a: its address must begin with/,
+  );
+  const transactions = open(t, { plain, plain2, m });
+  await assert.rejects(
+    transactions.run((tx) => tx.keyspace("etcd").put("a", "b")),
+    /needs a cluster: set endpoints/,
+  );
+  const work = insertInto("plain", "plain2", "m");
+  const { message } = await transactions.run(work).then(
+    () => assert.fail(),
+    (error: Error) => error,
+  );
+  const [, statement] =
+    /^nothing was committed: plain2: prepared transactions are off.* run (ALTER .*;) there and restart/.exec(
+      message,
+    ) ?? assert.fail(message);
+  assert.deepEqual(await counts(plain, plain2, m), [0, 0, 0]);
+  await sql(plain2, statement!);
+  await server.stop();
+  await assert.rejects(
+    transactions.run(work, { timeoutMs: 1000 }),
+    /nothing was committed: .*plain.*raise timeoutMs/,
+  );
+  // The flags of the test's server override the statement.
+  await server.start();
+  await transactions.run(work);
+  assert.deepEqual(await counts(plain, plain2, m), [1, 1, 1]);
+});
