@@ -1,4 +1,4 @@
-/** Planted bugs of the transaction manager. It once had each of them; the comment names the commit that repaired it. */
+/** Planted bugs of the transaction manager. It once had those whose comment names the commit that repaired them. */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import {
@@ -8,6 +8,8 @@ import {
   type CommitAnswer,
   type CommitDriver,
   Coordinator,
+  DatabaseRecovery,
+  type DatabaseRecoveryOptions,
   Future,
   Ledger,
   type LedgerCommand,
@@ -29,6 +31,7 @@ export interface Code {
   readonly Ledger: typeof Ledger;
   readonly Coordinator: typeof Coordinator<unknown>;
   readonly Recovery: typeof Recovery;
+  readonly DatabaseRecovery: typeof DatabaseRecovery;
   readonly Commit: typeof Commit;
   readonly outcomeAt: typeof outcomeAt;
   /** Changes the requests to a database. */
@@ -39,6 +42,7 @@ const PRODUCTION: Code = {
   Ledger,
   Coordinator,
   Recovery,
+  DatabaseRecovery,
   Commit,
   outcomeAt,
   resource: (database) => database,
@@ -112,6 +116,19 @@ class StopsAtFirstError extends Recovery {
 class WaitsForLostReply extends Recovery {
   constructor(options: RecoveryOptions) {
     super({ ...options, pollMs: MAX_TIMEOUT_MS });
+  }
+}
+
+class AsksByName extends DatabaseRecovery {
+  constructor(options: DatabaseRecoveryOptions) {
+    const { participants } = options;
+    super({ ...options, participants: { ...participants, get: (name) => participants.get(name) } });
+  }
+}
+
+class CopySweepsDecisions extends DatabaseRecovery {
+  protected override maySweep(): boolean {
+    return true;
   }
 }
 
@@ -232,6 +249,20 @@ const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code>
     breaks: ["true-outcome"],
     code: { outcomeAt: ignoresAge },
   },
+  {
+    name: "asks-by-name",
+    sentence: "an application leaves the branches that another database of the same name decides",
+    breaks: SPLIT,
+    settings: { cluster: 0 },
+    code: { DatabaseRecovery: AsksByName },
+  },
+  {
+    name: "copy-sweeps-needed-decision",
+    sentence: "also without a cluster, a database keeps the decisions that a branch may need",
+    breaks: ["liveness"],
+    settings: { cluster: 0 },
+    code: { DatabaseRecovery: CopySweepsDecisions },
+  },
 ];
 
 export const BUGS: readonly Bug[] = PLANTED.map(({ name, sentence, breaks, settings }) => {
@@ -239,7 +270,7 @@ export const BUGS: readonly Bug[] = PLANTED.map(({ name, sentence, breaks, setti
     name,
     sentence,
     breaks,
-    settings: { asynchronous: 0, pauseMs: 300, ...settings },
+    settings: { asynchronous: 0, cluster: 1, pauseMs: 300, ...settings },
     scenarios: ["calm", "partitions"],
   };
 });

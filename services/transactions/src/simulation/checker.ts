@@ -4,7 +4,6 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { parseBranchId } from "@quorate/commit/ledger";
 import type { Guarantee } from "@quorate/simulation";
 
 import type { Run } from "./messages.ts";
@@ -43,7 +42,7 @@ export class Checker {
   }
 
   begun(id: TxId, key: string, participants: readonly string[]): void {
-    this.transactions.set(id, { id, key, participants, durable: new Set() });
+    this.transactions.set(ownPart(id), { id, key, participants, durable: new Set() });
   }
 
   /** A client or an operator has received an outcome. */
@@ -64,9 +63,9 @@ export class Checker {
     durable.add(participant);
   }
 
-  /** Also by a name with the deciding database. */
+  /** By any of its names. */
   get(tx: TxId): Checked {
-    return this.transactions.get(tx) ?? this.transactions.get(parseBranchId(tx)!.tx)!;
+    return this.transactions.get(ownPart(tx))!;
   }
 
   /** The branches of committed transactions that have not committed. */
@@ -95,4 +94,9 @@ export class Checker {
     if (other !== id)
       this.run.violated("idempotency", `${other} and ${id} have committed with the key ${key}`);
   }
+}
+
+/** The name of a transaction without its ledger and its deciding database. */
+function ownPart(tx: TxId): string {
+  return tx.split(".", 4).slice(2).join(".");
 }

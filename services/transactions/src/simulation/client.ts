@@ -20,7 +20,7 @@ import {
 } from "@quorate/commit/ledger";
 
 import type { Checker } from "./checker.ts";
-import { KEYS, type Request, type Response } from "./messages.ts";
+import { KEYS, ledgerOf, type Request, type Response } from "./messages.ts";
 import { checkError, connectAll, type Models } from "./node.ts";
 import { type Deliver, LOST } from "./world.ts";
 
@@ -116,6 +116,7 @@ export class SimulatedClient {
       {
         ...this.driver,
         begin,
+        ...(!this.models.hasCluster && { ledgerOf }),
         commit: () =>
           start(this.decision({ type: "commit", tx, key, participants, hasKeys }, deadlineMs)),
         abort: (endMs) => start(this.decision({ type: "abort", tx }, endMs)),

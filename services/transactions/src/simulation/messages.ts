@@ -1,11 +1,16 @@
 /** The requests to a simulated node. */
 
 import type { TxId } from "@quorate/commit";
-import type { Ledger, TxState } from "@quorate/commit/ledger";
+import { DATABASE_LEDGERS, type Ledger, type TxState } from "@quorate/commit/ledger";
 import type { ServiceRun } from "@quorate/simulation";
 
 export const DATABASES: readonly string[] = ["orders", "stock"];
 export const KEYS = "keys";
+
+/** Without a cluster: the ledger of a database. */
+export function ledgerOf(database: string): string {
+  return database.padEnd(DATABASE_LEDGERS.length, "0");
+}
 
 export type Request =
   | { readonly type: "describe" }

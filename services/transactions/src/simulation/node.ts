@@ -1,4 +1,7 @@
-/** The transaction manager of a simulated node: the production coordinator and recovery, connected to the models. */
+/**
+ * The transaction manager of a simulated node: the production coordinator and recovery, connected to the models. Without a
+ * cluster, the node is a copy of the application, and its ledger stays empty.
+ */
 
 import type { TxId } from "@quorate/commit";
 import {
@@ -6,8 +9,11 @@ import {
   Future,
   inspectAtDecider,
   type Ledger,
+  type LedgerClock,
   messageOf,
+  ownClock,
   parseTxId,
+  type RecoveryEvent,
   type RecoveryTimes,
   type Resources,
   start,
@@ -23,7 +29,15 @@ import type { Code } from "./bugs.ts";
 import type { Checker } from "./checker.ts";
 import type { ModelDatabase } from "./database.ts";
 import type { ModelKeyspace } from "./keyspace.ts";
-import { DATABASES, type Down, KEYS, type Request, type Response, type Up } from "./messages.ts";
+import {
+  DATABASES,
+  type Down,
+  KEYS,
+  ledgerOf,
+  type Request,
+  type Response,
+  type Up,
+} from "./messages.ts";
 import { type Deliver, Fault, LOST, type World } from "./world.ts";
 
 /** Shorter than in production, since a run takes seconds. */
@@ -42,12 +56,14 @@ export interface Models {
   readonly databases: ReadonlyMap<string, ModelDatabase>;
   readonly keyspace: ModelKeyspace;
   readonly code: Code;
+  readonly hasCluster: boolean;
 }
 
 export class SimulatedNode {
   private readonly models: Models;
   private readonly coordinator: Coordinator;
   private readonly participants: Resources;
+  private readonly clock: LedgerClock;
   /** Replies of participants on their way. They take a connection to the node, so that each is handled in a step of it. */
   private readonly replies = new Map<number, () => void>();
   private lastReply = 0;
@@ -72,23 +88,16 @@ export class SimulatedNode {
       timers: clock,
       onError: (error) => checkError(world, error),
     });
-    const recovery = new code.Recovery({
+    this.clock = models.hasCluster ? this.coordinator : ownClock(clock);
+    const options = {
       ...TIMES,
-      coordinator: this.coordinator,
       participants: this.participants,
-      ledgerName: node,
-      isTemporary: (error) => error === LOST,
-      onEvent: (event) => {
-        if (event.type === "settled") world.run.mark(`recovery-${event.outcome}`);
-        else if (event.type === "heuristic") world.run.mark(event.type);
-        else if (
-          event.type === "unreachable" &&
-          !/(connection lost|refuses|does not answer)$/.test(event.reason)
-        ) {
-          checkError(world, event.reason);
-        }
-      },
-    });
+      isTemporary: (error: unknown) => error === LOST,
+      onEvent: (event: RecoveryEvent) => this.onEvent(event),
+    };
+    const recovery = models.hasCluster
+      ? new code.Recovery({ ...options, coordinator: this.coordinator, ledgerName: node })
+      : new code.DatabaseRecovery({ ...options, timers: clock, isUsed: () => true });
     clock.every(TIMES.intervalMs / 2, () => recovery.tick());
   }
 
@@ -107,6 +116,19 @@ export class SimulatedNode {
       },
       onClose: () => {},
     };
+  }
+
+  private onEvent(event: RecoveryEvent): void {
+    const { world, hasCluster } = this.models;
+    if (event.type === "settled")
+      world.run.mark(hasCluster ? `recovery-${event.outcome}` : "copy-recovered");
+    else if (event.type === "heuristic") world.run.mark(event.type);
+    else if (
+      event.type === "unreachable" &&
+      !/(connection lost|refuses|does not answer)$/.test(event.reason)
+    ) {
+      checkError(world, event.reason);
+    }
   }
 
   private *answer(request: Request): Task<Response> {
@@ -128,20 +150,22 @@ export class SimulatedNode {
     if (parseTxId(tx)!.decider === undefined) return yield* coordinator.abort(tx);
     return {
       outcome:
-        (yield* this.models.code.outcomeAt(participants, tx, coordinator, true)) ?? "forgotten",
+        (yield* this.models.code.outcomeAt(participants, tx, this.clock, true)) ?? "forgotten",
     };
   }
 
   private *show(tx: TxId): Task<TxState> {
     const { coordinator, participants } = this;
     if (parseTxId(tx)!.decider === undefined) return viewOf(coordinator, tx).state;
-    return (yield* inspectAtDecider(participants, tx, coordinator)).state;
+    return (yield* inspectAtDecider(participants, tx, this.clock)).state;
   }
 
   /** Registers the databases first, in a new cluster. */
   private *describe(): Task<Response> {
     const { coordinator } = this;
     const { ledger } = coordinator;
+    if (!this.models.hasCluster)
+      return { outcome: "unknown", cluster: { ledger: "", timeMs: this.clock.nowMs } };
     for (const name of DATABASES.filter((each) => !ledger.participants.has(each))) {
       const registration = { name, type: "postgres", url: "", secret: "", identity: name } as const;
       yield* coordinator.execute({ type: "register", registration });
@@ -155,11 +179,11 @@ export class SimulatedNode {
 }
 
 /** The databases as one process reaches them. */
-export function connectAll({ databases, code }: Models, deliver: Deliver): Resources {
+export function connectAll({ databases, code, hasCluster }: Models, deliver: Deliver): Resources {
   return {
     names: DATABASES,
-    get(name) {
-      const database = databases.get(name);
+    get(name, ledger = ledgerOf(name)) {
+      const database = hasCluster || ledger === ledgerOf(name) ? databases.get(name) : undefined;
       return Future.of(database && code.resource(database.connect(deliver)));
     },
   };

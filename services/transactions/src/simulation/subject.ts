@@ -25,11 +25,19 @@ export const subject: Subject = serviceSubject<Ledger, Up, Down>({
       swarm: [600, 2500, 2500, 2500],
     },
     asynchronous: {
-      summary: "1: a fail-over loses acknowledged writes of a database, which recovery must report",
+      summary:
+        "1: a fail-over loses acknowledged writes of a database, which the cluster must report",
       fallback: 0,
       min: 0,
       max: 1,
       swarm: [0, 0, 0, 1],
+    },
+    cluster: {
+      summary: "0: databases decide, and each node is a copy of the application that runs recovery",
+      fallback: 1,
+      min: 0,
+      max: 1,
+      swarm: [0, 1, 1],
     },
   },
   guarantees: GUARANTEES,
@@ -45,6 +53,7 @@ export const subject: Subject = serviceSubject<Ledger, Up, Down>({
     { name: "recovery-committed", text: "recovery commits a branch" },
     { name: "recovery-aborted", text: "recovery rolls a branch back" },
     { name: "heuristic", text: "recovery reports a lost commit" },
+    { name: "copy-recovered", text: "a copy of the application ends a branch, without a cluster" },
     { name: "swept", text: "old marker rows are removed" },
   ],
   bugs: BUGS,

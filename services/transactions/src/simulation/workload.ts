@@ -3,6 +3,7 @@
 import type { TxId } from "@quorate/commit";
 import {
   branchId,
+  isOfLedger,
   type Ledger,
   mayBeForgotten,
   parseTxId,
@@ -19,12 +20,13 @@ import { Checker } from "./checker.ts";
 import { type Plan, SimulatedClient } from "./client.ts";
 import { ModelDatabase } from "./database.ts";
 import { ModelKeyspace } from "./keyspace.ts";
-import { DATABASES, type Down, type Run, type Up } from "./messages.ts";
+import { DATABASES, type Down, ledgerOf, type Run, type Up } from "./messages.ts";
 import { type Models, SimulatedNode } from "./node.ts";
 import { World } from "./world.ts";
 
 /** Longer than decisions and marker rows are kept. */
 const SUSPENSION_MS = 25 * 3_600_000;
+const FOREIGN = ledgerOf("foreign");
 
 export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   private readonly run: Run;
@@ -46,7 +48,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     this.run = run;
     this.world = world;
     this.checker = checker;
-    this.isSynchronous = run.settings["asynchronous"] === 0;
+    const hasCluster = run.settings["cluster"] === 1;
+    this.isSynchronous = !hasCluster || run.settings["asynchronous"] === 0;
     const databases = new Map(
       DATABASES.map((name) => [name, new ModelDatabase(name, world, checker, this.isSynchronous)]),
     );
@@ -56,6 +59,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
       databases,
       keyspace: new ModelKeyspace(world, checker),
       code: codeWith(run.bug),
+      hasCluster,
     };
   }
 
@@ -77,7 +81,13 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     if (cluster === undefined) return void (this.nextMs = run.now + 200);
     if (world.fault(5)) run.after(random.below(40), () => this.disturb());
     if (world.fault(4) && this.names.length > 0) this.inquire(op);
-    start(this.transact(this.plan(op, cluster.ledger, cluster.originMs + world.timeMs)));
+    const nowMs = cluster.originMs + world.timeMs;
+    const { hasCluster } = this.models;
+    start(
+      this.transact(
+        hasCluster ? this.plan(op, cluster.ledger, nowMs) : this.planWithoutCluster(op, nowMs),
+      ),
+    );
   }
 
   missing(core: readonly NodeId[]): string | undefined {
@@ -131,6 +141,31 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     return world.fault(4) ? { ...plan, participants: [decidedBy] } : { ...plan, decidedBy };
   }
 
+  private planWithoutCluster(op: number, nowMs: number): Plan {
+    const { world } = this;
+    const timeoutMs = world.pick([100, 1000, 2000]);
+    const errorMs = world.fault(8) ? world.pick([-world.suspendedMs, -3000, 3000]) : 0;
+    const nameAt = (database: string): TxId =>
+      txIdOf({ ledger: ledgerOf(database), deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
+    const decidedBy = world.pick(DATABASES);
+    const participants = world.fault(3) ? [world.pick(DATABASES)] : DATABASES;
+    // With a key, the chosen database decides even without work. The model has no table of keys, so each is new.
+    const key = world.fault(2) ? `key${op}` : "";
+    const decider = participants.length === 1 && key === "" ? participants[0]! : decidedBy;
+    this.names.push(branchId(nameAt(decider), decider));
+    return { id: nameAt(decidedBy), timeoutMs, participants, key, hasKeys: false, decidedBy };
+  }
+
+  /** Another application shares `stock`, and has committed at an `orders` of its own. */
+  private leaveForeignBranch(op: number): void {
+    const { checker, world } = this;
+    const deadlineMs = this.cluster!.originMs + world.timeMs;
+    const tx = branchId(txIdOf({ ledger: FOREIGN, deadlineMs }, `x${op}`), "orders");
+    checker.begun(tx, "", []);
+    checker.ended(tx, "committed", "another application");
+    this.models.databases.get("stock")!.rows.write([tx], "prepared");
+  }
+
   private *transact(plan: Plan): Task<void> {
     const { hasFaults } = this.world;
     const client = this.newClient();
@@ -143,6 +178,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   private inquire(op: number): void {
     const { world, checker, names } = this;
     if (world.fault(10)) {
+      if (!this.models.hasCluster) return this.leaveForeignBranch(op);
       const tx = txIdOf({ ledger: "other", deadlineMs: 1 }, String(op));
       checker.begun(tx, "", []);
       checker.ended(tx, "committed", "another cluster");
@@ -185,6 +221,9 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     const databases = [...this.models.databases.values()];
     if (!databases.every(({ rows }) => rows.isReplicated)) return "a standby is behind";
     const open: string[] = [];
+    const nowMs = this.models.hasCluster
+      ? ledger.timeMs
+      : this.cluster!.originMs + this.world.timeMs;
     for (const participant of [...databases, this.models.keyspace]) {
       for (const tx of participant.prepared) {
         if (databases.some(({ forbidden }) => forbidden === tx)) continue;
@@ -196,10 +235,10 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
         const isForgotten =
           decider === undefined
             ? ledger.state(tx) === "forgotten"
-            : (outcome === "aborted" || hasReturned) && mayBeForgotten(tx, ledger.timeMs);
-        if (isForgotten) participant.settle(tx, outcome);
+            : (outcome === "aborted" || hasReturned) && mayBeForgotten(tx, nowMs);
+        if (isForgotten || isOfLedger(tx, FOREIGN)) participant.settle(tx, outcome);
         // Its deadline is from a wrong clock.
-        else if (deadlineMs > ledger.timeMs + 10_000) start(this.newClient().inquire(tx, "abort"));
+        else if (deadlineMs > nowMs + 10_000) start(this.newClient().inquire(tx, "abort"));
       }
     }
     if (open.length > 0) return open[0];
