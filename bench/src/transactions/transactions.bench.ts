@@ -26,45 +26,10 @@ import { runLoad } from "../etcd/h2-load.ts";
 import { report, type Row } from "../report.ts";
 import { startRelay } from "../zookeeper/relay.ts";
 import { loadHttp } from "./http-load.ts";
+import { compare, repeat, rows } from "./rates.ts";
 import { RelayedDecisions } from "./relayed-decisions.ts";
 
-const ROUNDS = 3;
-const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
-const WARM_UP_MS = 1500;
 const LIMITS = { lockMs: 5000, idleMs: 10_000 };
-
-/** Runs the loads in turns and returns the best rate of each. */
-async function compare(loads: Readonly<Record<string, (ms: number) => Promise<number>>>) {
-  const best = new Map<string, number>();
-  for (const load of Object.values(loads)) await load(WARM_UP_MS);
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [name, load] of Object.entries(loads)) {
-      best.set(name, Math.max(best.get(name) ?? 0, await load(ROUND_MS)));
-    }
-  }
-  return best;
-}
-
-function rows(clients: number, best: ReadonlyMap<string, number>): readonly Row[] {
-  const floor = [...best.values()].at(-1)!;
-  return Array.from(best, ([what, rate]) => {
-    return { what, clients, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2) };
-  });
-}
-
-/** Repeats `work` on behalf of some clients. Resolves to its rate per second. */
-async function repeat(clients: number, ms: number, work: () => Promise<unknown>): Promise<number> {
-  const startedAt = performance.now();
-  let done = 0;
-  const client = async (): Promise<void> => {
-    while (performance.now() - startedAt < ms) {
-      await work();
-      done++;
-    }
-  };
-  await Promise.all(Array.from({ length: clients }, client));
-  return (done / (performance.now() - startedAt)) * 1000;
-}
 
 async function post(endpoint: string, path: string, body: object): Promise<unknown> {
   const headers = { "Content-Type": "application/json", ...operatorHeaders(endpoint) };

@@ -1,0 +1,42 @@
+/** Rates of transactions, and their ratios. */
+
+import type { Row } from "../report.ts";
+
+const ROUNDS = 3;
+const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 5000);
+const WARM_UP_MS = 1500;
+
+/** Runs the loads in turns and returns the best rate of each. */
+export async function compare(loads: Readonly<Record<string, (ms: number) => Promise<number>>>): Promise<ReadonlyMap<string, number>> {
+  const best = new Map<string, number>();
+  for (const load of Object.values(loads)) await load(WARM_UP_MS);
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const [name, load] of Object.entries(loads)) {
+      best.set(name, Math.max(best.get(name) ?? 0, await load(ROUND_MS)));
+    }
+  }
+  return best;
+}
+
+/** The ratios are to the last load. */
+export function rows(clients: number, best: ReadonlyMap<string, number>): readonly Row[] {
+  const floor = [...best.values()].at(-1)!;
+  return Array.from(best, ([what, rate]) => {
+    return { what, clients, "per s": Math.round(rate), ratio: (rate / floor).toFixed(2) };
+  });
+}
+
+/** Repeats `work` on behalf of some clients. Resolves to its rate per second. */
+export async function repeat(clients: number, ms: number, work: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  let done = 0;
+  const client = async (): Promise<void> => {
+    while (performance.now() - startedAt < ms) {
+      await work();
+      done++;
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+  return (done / (performance.now() - startedAt)) * 1000;
+}
+
