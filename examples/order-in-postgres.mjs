@@ -1,23 +1,14 @@
 // An order is stored in one PostgreSQL database and taken from the stock in another: both happen, or neither.
-// Give two scratch databases with `max_prepared_transactions` above 0, and their password in PGPASSWORD.
+// There is no cluster. Give two scratch databases, one of them with `max_prepared_transactions` above 0,
+// and their password in PGPASSWORD.
 //
 //     npm install quorate pg
 //     node order-in-postgres.mjs postgres://app@localhost/orders postgres://app@localhost/stock
 
-import { execFileSync } from "node:child_process";
-import { Cluster } from "quorate/testing";
 import { Transactions } from "quorate/transactions";
 
 const [orders, stock] = process.argv.slice(2);
-if (!stock) throw new Error("give the addresses of two databases: see the first comment");
-const cluster = await Cluster.start({ services: ["transactions"] });
-const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
-for (const [name, url] of Object.entries({ orders, stock })) {
-  const flags = ["--password-env", "PGPASSWORD", "--endpoints", endpoints.join()];
-  execFileSync("node_modules/.bin/quorate", ["tx", "add", name, url, ...flags]);
-}
-
-const transactions = new Transactions({ endpoints });
+const transactions = new Transactions({ participants: { orders, stock } });
 await transactions.run(async (tx) => {
   await tx.postgres("orders").query("CREATE TABLE example_orders (customer text)");
   await tx.postgres("stock").query("CREATE TABLE example_stock (lamps int CHECK (lamps >= 0))");
@@ -42,7 +33,6 @@ const { value } = await transactions.run(async (tx) => {
 });
 console.log(value);
 await transactions.close();
-await cluster.stop();
 
 // Prints:
 // refused: 1

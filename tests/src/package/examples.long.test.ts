@@ -6,10 +6,13 @@ import path from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { Program } from "@quorate/testkit/programs";
+import mysql from "mysql2/promise";
+import pg from "pg";
 
-import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
+import { COMMAND_MS, exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const EXAMPLES = path.join(ROOT, "examples");
 const installed = new InstalledPackage();
@@ -35,6 +38,69 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       assert.deepEqual([ran.status, ran.stdout], [0, output], ran.stderr);
     });
   }
+});
+
+test("the first example of the guide to transactions works in an empty folder", async (t) => {
+  if (!PostgresServer.isInstalled || !MariaDbServer.isInstalled)
+    return t.skip("needs PostgreSQL and MariaDB");
+  const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
+  atEnd(t, () => Promise.all([postgres.remove(), mariadb.remove()]));
+  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start()]);
+  const [ORDERS_URL, STOCK_URL] = [postgres, mariadb].map(({ url, password }) =>
+    url.replace("@", `:${password}@`),
+  );
+  const [orders, stock] = [
+    new pg.Pool({ connectionString: ORDERS_URL }),
+    mysql.createPool(STOCK_URL!),
+  ];
+  atEnd(t, () => Promise.all([orders.end(), stock.end()]));
+  const guide = "docs/guides/transactions.md";
+  const page = fs.readFileSync(path.join(ROOT, guide), "utf8");
+  for (const [, text, place] of page.matchAll(/^(.*); -- in (PostgreSQL|MariaDB)$/gm)) {
+    await (place === "PostgreSQL" ? orders.query(text!) : stock.query(text!));
+  }
+  const folder = temporaryDirectory(t);
+  const start = (file: string, code: string): Program => {
+    fs.writeFileSync(path.join(folder, file), code);
+    const program = new Program(
+      process.execPath,
+      [file],
+      { ORDERS_URL, STOCK_URL },
+      { cwd: folder },
+    );
+    atEnd(t, () => program.kill());
+    return program;
+  };
+
+  provide("quorate", folder);
+  const waiting = start(
+    "waiting.mjs",
+    `import { Transactions } from "quorate/transactions";
+    const transactions = new Transactions({ participants: { orders: process.env.ORDERS_URL } });
+    const read = () => transactions.run((tx) => tx.postgres("orders").query("SELECT 1"));
+    await read().catch((error) => console.log(error.message));
+    for await (const _ of process.stdin);
+    console.log((await read()).outcome);
+    await transactions.close();`,
+  );
+  await waiting.prints(/orders: its driver is missing: npm install pg\n/, COMMAND_MS);
+  for (const name of /^npm install quorate (.*)$/m.exec(page)![1]!.split(" "))
+    provide(name, folder);
+  assert.match(
+    (await waiting.complete("", COMMAND_MS)).stdout,
+    /committed\n$/,
+    "no restart is needed",
+  );
+
+  const order = () =>
+    start("order.mjs", exampleOf("Transactions across databases", guide)).complete("", COMMAND_MS);
+  assert.deepEqual(await order(), { status: 0, stdout: "committed\n", stderr: "" });
+  assert.equal((await order()).status, 1);
+  const [[counts], { rows }] = [
+    await stock.query("SELECT count FROM stock"),
+    await orders.query("TABLE orders"),
+  ];
+  assert.deepEqual([counts, rows], [[{ count: 0 }], [{ item: "lamp" }]]);
 });
 
 function instructionsIn(text: string): { packages: string[]; command: string; output: string } {
