@@ -12,10 +12,9 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { Transactions } from "@quorate/transactions/client";
-import mysql from "mysql2/promise";
-import pg from "pg";
 
 import { ACCOUNTS, type ReportedTransfer } from "./bank-client.ts";
+import { rowsAt } from "./sql.ts";
 
 const BALANCE = 1000;
 const CLIENT = fileURLToPath(new URL("bank-client.js", import.meta.url));
@@ -38,9 +37,9 @@ export class Bank {
   async open(): Promise<void> {
     const { cluster, postgres, mariadb } = this;
     await Promise.all([postgres.start(), mariadb.start()]);
-    await this.inPostgres(`${TABLE}; INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`);
-    await this.inMariaDb(TABLE);
-    await this.inMariaDb(`INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`);
+    await rowsAt(this.postgres, `${TABLE}; INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`);
+    await rowsAt(this.mariadb, TABLE);
+    await rowsAt(this.mariadb, `INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`);
     for (let account = 0; account < ACCOUNTS; account++) {
       await this.run("kv", "put", `account/${account}`, String(BALANCE));
     }
@@ -77,8 +76,8 @@ export class Bank {
       },
       90_000,
     );
-    const orders = await this.inPostgres("SELECT balance FROM accounts");
-    const stock = await this.inMariaDb("SELECT balance FROM accounts");
+    const orders = await rowsAt(this.postgres, "SELECT balance FROM accounts");
+    const stock = await rowsAt(this.mariadb, "SELECT balance FROM accounts");
     const keys = JSON.parse(await this.run("kv", "get", "account/", "--prefix", "--json")) as {
       readonly kvs: readonly { readonly value: string }[];
     };
@@ -101,7 +100,7 @@ export class Bank {
   /** Checks that each transfer that was reported as committed has committed at all its participants. */
   private async checkMarkers(): Promise<void> {
     const query = "SELECT branch FROM quorate_branches";
-    const rows = [...(await this.inPostgres(query)), ...(await this.inMariaDb(query))];
+    const rows = [...(await rowsAt(this.postgres, query)), ...(await rowsAt(this.mariadb, query))];
     const branches = new Set(rows.map((row) => String(row["branch"])));
     for (const { tx, outcome, places } of this.reported) {
       if (outcome !== "committed") continue;
@@ -117,8 +116,8 @@ export class Bank {
   /** Writes each account once more, which fails if one of them has an orphaned lock. */
   private async checkLocks(): Promise<void> {
     const update = "UPDATE accounts SET balance = balance";
-    await this.inPostgres(`SET lock_timeout = 1000; ${update}`);
-    await this.inMariaDb("SET SESSION innodb_lock_wait_timeout = 1", update);
+    await rowsAt(this.postgres, `SET lock_timeout = 1000; ${update}`);
+    await rowsAt(this.mariadb, "SET SESSION innodb_lock_wait_timeout = 1", update);
     const endpoints = NAMES.map((name) => this.cluster.http(name));
     const transactions = new Transactions({ endpoints });
     try {
@@ -136,31 +135,5 @@ export class Bank {
     const ran = await quorate(...args, ...this.cluster.endpointsFor(args[0]!));
     assert.equal(ran.status, 0, ran.stderr);
     return ran.stdout;
-  }
-
-  private async inPostgres(text: string): Promise<readonly Record<string, unknown>[]> {
-    const { url, password } = this.postgres;
-    const client = new pg.Client({ connectionString: url.replace("@", `:${password}@`) });
-    await client.connect();
-    try {
-      return (await client.query<Record<string, unknown>>(text)).rows;
-    } finally {
-      await client.end();
-    }
-  }
-
-  /** Runs statements in one session, and resolves to the rows of the last one. */
-  private async inMariaDb(
-    ...texts: readonly string[]
-  ): Promise<readonly Record<string, unknown>[]> {
-    const { url, password } = this.mariadb;
-    const connection = await mysql.createConnection(url.replace("@", `:${password}@`));
-    try {
-      let rows: unknown;
-      for (const text of texts) [rows] = await connection.query(text);
-      return Array.isArray(rows) ? (rows as Record<string, unknown>[]) : [];
-    } finally {
-      await connection.end();
-    }
   }
 }

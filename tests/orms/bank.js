@@ -1,0 +1,83 @@
+/**
+ * A bank without a cluster, which `orm-bank.clients.test.ts` kills. Drizzle keeps the accounts in two PostgreSQL
+ * databases, and Knex those in MariaDB. Each line of the input is a number of milliseconds for which it moves money.
+ * It prints the outcome of each transfer, and each branch that its recovery has ended.
+ */
+
+import { randomInt, randomUUID } from "node:crypto";
+import { createInterface } from "node:readline";
+
+import { eq, sql } from "drizzle-orm";
+import { drizzle } from "drizzle-orm/node-postgres";
+import { integer, pgTable, text } from "drizzle-orm/pg-core";
+import knex from "knex";
+import { mysqlPool } from "quorate/mysql2";
+import { pgPool } from "quorate/pg";
+import { Transactions } from "quorate/transactions";
+
+const WORKERS = 4;
+const { participants, accountCount } = JSON.parse(process.argv[2]);
+const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
+const transactions = new Transactions({
+  participants,
+  onRecovery: ({ type, outcome }) => type === "settled" && print({ recovered: outcome }),
+});
+
+const accounts = pgTable("accounts", { id: integer(), balance: integer() });
+const entries = pgTable("entries", { transfer: text(), amount: integer() });
+
+function withDrizzle(name) {
+  const db = drizzle({ client: pgPool(transactions, name) });
+  return (transfer, id, amount) =>
+    db.transaction(async (tx) => {
+      const balance = sql`${accounts.balance} + ${amount}`;
+      await tx.update(accounts).set({ balance }).where(eq(accounts.id, id));
+      await tx.insert(entries).values({ transfer, amount });
+    });
+}
+
+function withKnex(name) {
+  const db = knex({ client: "mysql2", connectionPool: mysqlPool(transactions, name) });
+  return (transfer, id, amount) =>
+    db.transaction(async (tx) => {
+      await tx("accounts").where({ id }).increment("balance", amount);
+      await tx("entries").insert({ transfer, amount });
+    });
+}
+
+const books = [withDrizzle("checking"), withDrizzle("savings"), withKnex("loans")];
+
+/** Moves money between any two accounts, so transfers also deadlock. */
+async function move() {
+  const [transfer, amount] = [randomUUID(), randomInt(1, 10)];
+  const sides = [-amount, amount].map((each) => {
+    const [book, id] = [books[randomInt(books.length)], randomInt(accountCount)];
+    return () => book(transfer, id, each);
+  });
+  const work = async () => {
+    for (const side of sides) await side();
+  };
+  try {
+    const { outcome, tx } = await transactions.run(work, { timeoutMs: 3000 });
+    print({ transfer, outcome, tx });
+  } catch (error) {
+    print({ transfer, outcome: "aborted", reason: error.message });
+  }
+}
+
+let endMs = 0;
+let workers = 0;
+async function moveUntilEnd() {
+  for (workers++; performance.now() < endMs;) await move();
+  workers--;
+}
+
+print({ isReady: true });
+for await (const line of createInterface(process.stdin)) {
+  endMs = performance.now() + Number(line);
+  for (let idle = WORKERS - workers; idle > 0; idle--) void moveUntilEnd();
+}
+endMs = 0;
+await transactions.close();
+// The pools of the ORMs are still open.
+process.stdout.write("", () => process.exit(0));

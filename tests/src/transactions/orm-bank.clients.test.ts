@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
+import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { OrmBank, type Place } from "./orm-bank.ts";
+
+/** Duration of the transfers, during which processes are killed. */
+const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 15);
+/** Pause after each kill, so that a long run leaves the processors to others. */
+const REST_MS = Number(process.env["QUORATE_BANK_REST_MS"] ?? 0);
+/** Each kill comes during a burst of transfers. */
+const BURST_MS = 400;
+/** The run goes on until recovery has had work, for at most this many kills. */
+const MOST_KILLS = 100;
+const REPORT_MS = 60_000;
+
+test("without a cluster, a bank with two ORMs keeps its sum while its copies and databases are killed", async (t) => {
+  const bank = new OrmBank();
+  t.after(() => bank.close());
+  await bank.open();
+  const copies = await Promise.all([bank.startCopy(), bank.startCopy()]);
+  const killCopy = async (): Promise<void> => {
+    const copy = copies.shift()!;
+    assert.ok(!copy.isEnded, copy.stderr);
+    await copy.killed();
+    copies.push(await bank.startCopy());
+  };
+  const killServer = async (place: Place): Promise<void> => {
+    await bank.servers[place].kill();
+    await bank.startServer(place);
+  };
+  const faults = [
+    killCopy,
+    () => killServer("checking"),
+    killCopy,
+    () => killServer("savings"),
+    // No copy is left to recover, and a database fails with prepared branches.
+    () => Promise.all([killCopy(), killCopy(), killServer("loans")]),
+    () => killServer("loans"),
+  ];
+  const hasRecovered = (): boolean => bank.lines.some(({ recovered }) => recovered !== undefined);
+  const startMs = performance.now();
+  let kills = 0;
+  const report = (): void => {
+    const seconds = Math.round((performance.now() - startMs) / 1000);
+    console.log(`${seconds} s, ${kills} kills: ${JSON.stringify(bank.counts)}`);
+  };
+  const reporter = setInterval(report, REPORT_MS);
+  t.after(() => clearInterval(reporter));
+  while (
+    performance.now() < startMs + SECONDS * 1000 ||
+    kills < faults.length ||
+    (kills < MOST_KILLS && !hasRecovered())
+  ) {
+    for (const copy of copies) copy.write(`${BURST_MS}\n`);
+    await pause(BURST_MS / 2 + randomInt(BURST_MS / 2));
+    await faults[kills++ % faults.length]!();
+    await pause(REST_MS);
+  }
+  for (const copy of copies) copy.closeInput();
+  for (const copy of copies) assert.equal(await copy.ended(), 0, copy.stderr);
+  await bank.startCopy();
+  await bank.audit();
+  report();
+  assert.ok(hasRecovered(), "no kill has left a prepared branch");
+  assert.ok((bank.counts["committed"] ?? 0) > kills, "too few transfers have committed");
+
+  const { tx } = bank.lines.findLast(({ outcome }) => outcome === "committed")!;
+  assert.match(await bank.administer("show", tx!), /committed .* done/);
+  assert.match(await bank.administer("resolve", tx!), /committed .* done/);
+});

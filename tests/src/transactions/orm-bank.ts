@@ -1,0 +1,138 @@
+/** The databases and processes of the bank in `tests/orms/bank.js`, and its audit. */
+
+import assert from "node:assert/strict";
+
+import { quorate } from "@quorate/testkit/node-process";
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import type { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { Transactions } from "@quorate/transactions/client";
+
+import { OrmProject } from "./orm-project.ts";
+import { addressOf, rowsAt } from "./sql.ts";
+
+const ACCOUNTS = 50;
+const BALANCE = 1000;
+const ACCOUNT_ROWS = Array.from({ length: ACCOUNTS }, (_, id) => `(${id}, ${BALANCE})`).join();
+const TABLES = [
+  "CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)",
+  `INSERT INTO accounts VALUES ${ACCOUNT_ROWS}`,
+  "CREATE TABLE entries (transfer char(36) NOT NULL, amount int NOT NULL)",
+];
+
+/** A line that the application prints. */
+interface Line {
+  readonly transfer?: string;
+  readonly outcome?: "committed" | "aborted" | "unknown";
+  readonly tx?: string;
+  readonly reason?: string;
+  /** The outcome of a branch that recovery has ended. */
+  readonly recovered?: string;
+}
+
+export type Place = "checking" | "savings" | "loans";
+
+export class OrmBank {
+  readonly servers: Readonly<Record<Place, PostgresServer | MariaDbServer>> = {
+    checking: new PostgresServer(),
+    savings: new PostgresServer(),
+    loans: new MariaDbServer(),
+  };
+  private readonly participants = Object.fromEntries(
+    Object.entries(this.servers).map(([name, server]) => [name, addressOf(server)]),
+  );
+  private readonly project = new OrmProject();
+  private readonly copies: Program[] = [];
+
+  async open(): Promise<void> {
+    await Promise.all(
+      (["checking", "savings", "loans"] as const).map((place) => this.startServer(place)),
+    );
+    await this.everywhere(...TABLES);
+  }
+
+  /** `checking` has PostgreSQL's default settings. */
+  startServer(place: Place): Promise<void> {
+    return this.servers[place].start(place === "checking" ? ["max_prepared_transactions=0"] : []);
+  }
+
+  async startCopy(): Promise<Program> {
+    const { participants } = this;
+    const copy = this.project.start([
+      "bank.js",
+      JSON.stringify({ participants, accountCount: ACCOUNTS }),
+    ]);
+    this.copies.push(copy);
+    await copy.prints(/isReady/, 120_000);
+    return copy;
+  }
+
+  /** The numbers of transfers by their reported outcome, and of recovered branches. */
+  get counts(): Readonly<Record<string, number>> {
+    const counts: Record<string, number> = {};
+    for (const { outcome, recovered } of this.lines) {
+      const kind = outcome ?? (recovered && `recovery ${recovered}`);
+      if (kind !== undefined) counts[kind] = (counts[kind] ?? 0) + 1;
+    }
+    return counts;
+  }
+
+  /** Runs `quorate tx` on the databases. @throws its output unless it succeeds */
+  async administer(...args: readonly string[]): Promise<string> {
+    const flags = Object.entries(this.participants).map(
+      ([name, url]) => `--participant=${name}=${url}`,
+    );
+    const { status, stdout, stderr } = await quorate("tx", ...args, ...flags);
+    assert.equal(status, 0, stdout + stderr);
+    return stdout;
+  }
+
+  /** Waits until a running copy has ended all branches. Checks the sum, each transfer and the locks. */
+  async audit(): Promise<void> {
+    await until("nothing is in doubt", () => this.administer("list"), 90_000);
+    const balances = (await this.everywhere("SELECT balance FROM accounts")).map((row) =>
+      Number(row["balance"]),
+    );
+    assert.equal(balances.length, 3 * ACCOUNTS);
+    const sum = balances.reduce((total, balance) => total + balance, 0);
+    assert.equal(sum, 3 * ACCOUNTS * BALANCE, "the sum of all balances has changed");
+
+    const booked = new Map<unknown, readonly number[]>();
+    for (const { transfer, amount } of await this.everywhere(
+      "SELECT transfer, amount FROM entries",
+    )) {
+      booked.set(transfer, [...(booked.get(transfer) ?? []), Number(amount)]);
+    }
+    for (const [transfer, [one = 0, ...others]] of booked) {
+      assert.deepEqual(others, [-one], `${String(transfer)} is not booked once on each side`);
+    }
+    const transactions = new Transactions({ participants: this.participants });
+    try {
+      for (const { transfer, outcome, tx = "" } of this.lines) {
+        if (transfer === undefined) continue;
+        const known = outcome === "unknown" ? await transactions.outcome(tx) : outcome;
+        assert.equal(booked.has(transfer) ? "committed" : "aborted", known, `${transfer} ${tx}`);
+      }
+    } finally {
+      await transactions.close();
+    }
+    await this.everywhere("SELECT id FROM accounts FOR UPDATE NOWAIT");
+  }
+
+  get lines(): readonly Line[] {
+    return this.copies.flatMap(({ lines }) => lines.map((line) => JSON.parse(line) as Line));
+  }
+
+  async close(): Promise<void> {
+    for (const copy of this.copies) copy.kill();
+    await Promise.all(Object.values(this.servers).map((server) => server.remove()));
+    this.project.remove();
+  }
+
+  private async everywhere(...texts: readonly string[]): ReturnType<typeof rowsAt> {
+    return (
+      await Promise.all(Object.values(this.servers).map((server) => rowsAt(server, ...texts)))
+    ).flat();
+  }
+}

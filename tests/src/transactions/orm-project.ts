@@ -1,0 +1,30 @@
+/** A copy of the project in `tests/orms`, whose packages are installed apart from the workspaces. */
+
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program, type Variables } from "@quorate/testkit/programs";
+
+const CLONE = new URL("../../../", import.meta.url);
+
+export class OrmProject {
+  private readonly directory = mkdtempSync(path.join(tmpdir(), "quorate-orms-"));
+
+  constructor() {
+    cpSync(new URL("tests/orms", CLONE), this.directory, { recursive: true });
+    symlinkSync(peerFile("orms", "node_modules"), path.join(this.directory, "node_modules"));
+  }
+
+  /** Starts a Node that all ORMs support. It finds `quorate` in this clone. */
+  start(args: readonly string[], variables: Variables = {}): Program {
+    const node = peerFile("node-24", "env/bin/node");
+    const all = { ...variables, QUORATE_CLONE: CLONE.href };
+    return new Program(node, ["--import=./resolve.js", ...args], all, { cwd: this.directory });
+  }
+
+  remove(): void {
+    rmSync(this.directory, { recursive: true });
+  }
+}
