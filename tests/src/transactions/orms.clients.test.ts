@@ -1,17 +1,14 @@
 /** Runs the tests of the project in `tests/orms`, which is installed apart from the workspaces, on one pair of servers. */
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { after, before, test } from "node:test";
 
-import { peerFile } from "@quorate/testkit/peers/installed";
 import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
-import { run } from "@quorate/testkit/programs";
 
-const CLONE = new URL("../../../", import.meta.url);
+import { OrmProject } from "./orm-project.ts";
+import { addressOf } from "./sql.ts";
+
 const DEADLINE_MS = 280_000;
 const FILES = {
   pools: "the pools send the queries of a run to its branch",
@@ -21,47 +18,24 @@ const FILES = {
 
 const postgres = new PostgresServer();
 const mariadb = new MariaDbServer();
-const directory = mkdtempSync(path.join(tmpdir(), "quorate-orms-"));
+const project = new OrmProject();
 
-before(async () => {
-  cpSync(new URL("tests/orms", CLONE), directory, { recursive: true });
-  symlinkSync(peerFile("orms", "node_modules"), path.join(directory, "node_modules"));
-  await Promise.all([postgres.start(["deadlock_timeout=20ms"]), mariadb.start()]);
-});
+before(() => Promise.all([postgres.start(["deadlock_timeout=20ms"]), mariadb.start()]));
 
 after(async () => {
   await Promise.all([postgres.remove(), mariadb.remove()]);
-  rmSync(directory, { recursive: true });
+  project.remove();
 });
 
 for (const [file, title] of Object.entries(FILES)) {
   test(title, async () => {
-    const environment = [
-      `QUORATE_CLONE=${CLONE.href}`,
-      `ORDERS_URL=${addressOf(postgres)}`,
-      `STOCK_URL=${addressOf(mariadb)}`,
+    const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
+      ORDERS_URL: addressOf(postgres),
+      STOCK_URL: addressOf(mariadb),
       // Values of time must not depend on the options that only one of two connections has.
-      "TZ=America/New_York",
-    ];
-    const node = [
-      peerFile("node-24", "env/bin/node"),
-      "--import=./resolve.js",
-      "--test-force-exit",
-    ];
-    const args = [
-      "-C",
-      directory,
-      "-u",
-      "NODE_TEST_CONTEXT",
-      ...environment,
-      ...node,
-      `test/${file}.test.js`,
-    ];
-    const { status, stdout, stderr } = await run("env", args, "", DEADLINE_MS);
+      TZ: "America/New_York",
+    });
+    const { status, stdout, stderr } = await program.complete("", DEADLINE_MS);
     assert.equal(status, 0, stdout + stderr);
   });
-}
-
-function addressOf({ url, password }: PostgresServer | MariaDbServer): string {
-  return Object.assign(new URL(url), { password }).href;
 }

@@ -63,6 +63,6 @@ function inBothModes(command: Command): Command {
   return overHttp(command).option(
     "--participant <name=url>",
     "without a cluster: each participant, named as in the application (default: QUORATE_PARTICIPANTS)",
-    (pair, earlier: readonly string[] = []) => [...earlier, pair],
+    (pair, earlier: readonly string[] | undefined) => [...(earlier ?? []), pair],
   );
 }

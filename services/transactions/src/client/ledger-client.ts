@@ -18,7 +18,6 @@ import * as v from "valibot";
 
 import type { KeyRange } from "../participants/keyspace.ts";
 import { LEDGER_HEADER, WRONG_LEDGER } from "../ledger-header.ts";
-import type { Candidate } from "../participants/open.ts";
 import { codeOf } from "../participants/participant.ts";
 import { SilentNodes } from "./silent-nodes.ts";
 
@@ -206,7 +205,7 @@ export class LedgerClient {
   }
 
   /** Needs the rights of an operator. @throws BadRequest, or Error without an answer in time */
-  async register(candidate: Candidate, deadlineMs: number): Promise<void> {
+  async register(candidate: Omit<Registration, "identity">, deadlineMs: number): Promise<void> {
     await this.ask(REGISTER, candidate, v.unknown(), deadlineMs);
   }
 

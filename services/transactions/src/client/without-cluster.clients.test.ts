@@ -31,10 +31,11 @@ async function sql(url: string, text: string): Promise<readonly Record<string, u
   if (url === m) return administer("mariadb", "m", text);
   const client = new pg.Client(url);
   await client.connect();
-  return client
-    .query(text)
-    .then(({ rows }) => rows)
-    .finally(() => client.end());
+  try {
+    return (await client.query(text)).rows;
+  } finally {
+    await client.end();
+  }
 }
 
 function counts(...urls: readonly string[]): Promise<readonly number[]> {
@@ -94,7 +95,7 @@ before(async () => {
 });
 after(() => server.remove());
 beforeEach(async () => {
-  await until("the databases exist", () => manager?.ledger.participants.size === 3, 60_000);
+  await until("the databases exist", () => manager.ledger.participants.size === 3, 60_000);
   await Promise.all([a, b, m, plain, plain2].map((url) => sql(url, "DELETE FROM items")));
 });
 
@@ -230,6 +231,17 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
     await run();
     await until(async () => (await sql(first, "SELECT 1 FROM quorate_keys")).length === 0);
   }
+});
+
+test("a cluster registers a PostgreSQL with default settings, and lets it decide", async (t) => {
+  const warning = await manager.register(
+    { name: "plain", type: "postgres", url: server.url },
+    server.password,
+  );
+  assert.match(warning, /prepared transactions are off.*ALTER SYSTEM SET/);
+  const { tx } = await open(t, {}, { endpoints: [manager.endpoint] }).run(insertInto("m", "plain"));
+  assert.deepEqual([parseTxId(tx)!.decider, await counts(m, plain)], ["plain", [1, 1]]);
+  await until(async () => (await manager.server.unregister("plain")) === "");
 });
 
 test("with decidedBy, a client of a cluster needs no node", async (t) => {

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { after, before, beforeEach, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { branchId, parseTxId } from "@quorate/commit/ledger";
+import { branchId } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
@@ -484,21 +484,8 @@ test("a running node reads a changed password from its file", async () => {
   assert.equal(await manager.server.unregister("other"), "");
 });
 
-test("a wrong password is refused at the registration, and default settings get a warning", async () => {
-  const { url, password } = server;
+test("a wrong password is refused at the registration", async () => {
+  const { url } = server;
   const registration = { name: "broken", type: "postgres", url } as const;
   assert.match(await manager.register(registration, "wrong"), /broken: the password is wrong/);
-  await server.stop();
-  await server.start(["max_prepared_transactions=0"]);
-  const refusal = await manager.register(registration, password);
-  assert.match(
-    refusal,
-    /prepared transactions are off.*ALTER SYSTEM SET max_prepared_transactions/,
-  );
-  // It decides the transactions that write to it.
-  const { tx } = await transactions.run(async (tx) => {
-    await tx.http("alice").add(-10);
-    await tx.postgres("broken").query("INSERT INTO items VALUES ('lamp', 1)");
-  });
-  assert.deepEqual([parseTxId(tx)!.decider, await countItems(), alice.balance], ["broken", 1, 90]);
 });

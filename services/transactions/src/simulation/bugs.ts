@@ -1,4 +1,4 @@
-/** Planted bugs of the transaction manager. It once had those whose comment names the commit that repaired them. */
+/** Planted bugs of the transaction manager. It once had most of them; a comment then names the commit of the repair. */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import {
