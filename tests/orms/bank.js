@@ -1,6 +1,6 @@
 /**
  * A bank without a cluster, which `orm-bank.clients.test.ts` kills. Drizzle keeps the accounts in two PostgreSQL
- * databases, and Knex those in MariaDB. Each line of the input is a number of milliseconds for which it moves money.
+ * databases, and Knex those in MariaDB. It moves money from the input line `work` to the line `rest`.
  * It prints the outcome of each transfer, and each branch that its recovery has ended.
  */
 
@@ -65,19 +65,21 @@ async function move() {
   }
 }
 
-let endMs = 0;
+let isWorking = false;
 let workers = 0;
-async function moveUntilEnd() {
-  for (workers++; performance.now() < endMs;) await move();
+async function keepMoving() {
+  workers++;
+  // oxlint-disable-next-line no-unmodified-loop-condition -- The input changes it.
+  while (isWorking) await move();
   workers--;
 }
 
 print({ isReady: true });
 for await (const line of createInterface(process.stdin)) {
-  endMs = performance.now() + Number(line);
-  for (let idle = WORKERS - workers; idle > 0; idle--) void moveUntilEnd();
+  isWorking = line === "work";
+  for (let idle = WORKERS - workers; idle > 0; idle--) void keepMoving();
 }
-endMs = 0;
+isWorking = false;
 await transactions.close();
 // The pools of the ORMs are still open.
 process.stdout.write("", () => process.exit(0));

@@ -3,14 +3,17 @@ import { randomInt } from "node:crypto";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import type { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
 import { OrmBank, type Place } from "./orm-bank.ts";
 
 /** Duration of the transfers, during which processes are killed. */
 const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 15);
 /** Pause after each kill, so that a long run leaves the processors to others. */
 const REST_MS = Number(process.env["QUORATE_BANK_REST_MS"] ?? 0);
-/** Each kill comes during a burst of transfers. */
-const BURST_MS = 400;
+/** Number of commits between two kills, at least. */
+const BURST = 20;
 /** The run goes on until recovery has had work, for at most this many kills. */
 const MOST_KILLS = 100;
 const REPORT_MS = 60_000;
@@ -53,9 +56,13 @@ test("without a cluster, a bank with two ORMs keeps its sum while its copies and
     kills < faults.length ||
     (kills < MOST_KILLS && !hasRecovered())
   ) {
-    for (const copy of copies) copy.write(`${BURST_MS}\n`);
-    await pause(BURST_MS / 2 + randomInt(BURST_MS / 2));
-    await faults[kills++ % faults.length]!();
+    const wanted = commitsOf(copies) + BURST;
+    for (const copy of copies) copy.write("work\n");
+    await until("transfers commit", () => commitsOf(copies) >= wanted, 120_000);
+    await pause(randomInt(50));
+    const killing = faults[kills++ % faults.length]!();
+    if (REST_MS > 0) for (const copy of copies) copy.write("rest\n");
+    await killing;
     await pause(REST_MS);
   }
   for (const copy of copies) copy.closeInput();
@@ -64,9 +71,12 @@ test("without a cluster, a bank with two ORMs keeps its sum while its copies and
   await bank.audit();
   report();
   assert.ok(hasRecovered(), "no kill has left a prepared branch");
-  assert.ok((bank.counts["committed"] ?? 0) > kills, "too few transfers have committed");
 
   const { tx } = bank.lines.findLast(({ outcome }) => outcome === "committed")!;
   assert.match(await bank.administer("show", tx!), /committed .* done/);
   assert.match(await bank.administer("resolve", tx!), /committed .* done/);
 });
+
+function commitsOf(copies: readonly Program[]): number {
+  return copies.flatMap(({ stdout }) => stdout.match(/"outcome":"committed"/g) ?? []).length;
+}

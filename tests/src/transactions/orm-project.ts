@@ -1,4 +1,4 @@
-/** A copy of the project in `tests/orms`, whose packages are installed apart from the workspaces. */
+/** A copy of the project in `tests/orms`. Its packages are installed apart from the workspaces. */
 
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,7 +20,7 @@ export class OrmProject {
   /** Starts a Node that all ORMs support. It finds `quorate` in this clone. */
   start(args: readonly string[], variables: Variables = {}): Program {
     const node = peerFile("node-24", "env/bin/node");
-    const all = { ...variables, QUORATE_CLONE: CLONE.href };
+    const all = { ...variables, QUORATE_CLONE: CLONE.href, NODE_COMPILE_CACHE: "compiled" };
     return new Program(node, ["--import=./resolve.js", ...args], all, { cwd: this.directory });
   }
 
