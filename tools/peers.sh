@@ -16,11 +16,13 @@ declare -A recipes=(
   [bun]="from_npm bun@1.5.0"
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(cat tests/data/earlier-commit)"
+  [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
   [etcd]="from_debian_suite trixie etcd-server etcd-client"
   [etcd-tests]="etcd_tests_from_source bookworm"
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [grpcurl]="from_conda grpcurl"
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
+  [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [libraries]="from_npm @collabs/collabs@0.13.4 @thi.ng/vclock@0.1.10 delta-crdts@0.10.3 vectorclock@0.0.0" # For bench/.
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
