@@ -3,6 +3,7 @@
 import { ValueLost } from "@quorate/consensus";
 import type { Outcome } from "@quorate/service";
 
+import { authorsOf } from "../state/authors.ts";
 import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
@@ -22,6 +23,8 @@ export interface VersionSummary {
   /** Time of the last edit in it, in milliseconds since 1970: identifies the version. */
   readonly timeMs: number;
   readonly label: string;
+  /** The users that have edited since the version before it. */
+  readonly authors: readonly string[];
   readonly bytes: number;
 }
 
@@ -77,6 +80,7 @@ export class Administration {
       return document.versions.map(({ timeMs, label, content }) => ({
         timeMs,
         label,
+        authors: authorsOf(document, timeMs),
         bytes: content.length,
       }));
     });
@@ -89,6 +93,11 @@ export class Administration {
 
   delete(name: string): Promise<Answer<undefined>> {
     return this.execute({ type: "delete", name });
+  }
+
+  /** Ends the sessions of a user on all nodes. No later edit of them is stored. */
+  revoke(user: string): Promise<Answer<undefined>> {
+    return this.execute({ type: "revoke", user });
   }
 
   /**

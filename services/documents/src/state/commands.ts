@@ -8,13 +8,17 @@ import {
   decodes,
   list,
   oneOf,
+  option,
   struct,
   text,
   uint,
   union,
 } from "@quorate/kernel";
 
-export interface Edit {
+import type { Receipt } from "./changes.ts";
+import type { Author } from "./revocations.ts";
+
+interface AnonymousEdit {
   readonly name: string;
   /** Version of the editor's schema; 0 for clients that state none. */
   readonly schema: number;
@@ -22,6 +26,12 @@ export interface Edit {
   readonly isFirst: boolean;
   /** In the Yjs v1 format. */
   readonly update: Uint8Array;
+}
+
+export interface Edit extends AnonymousEdit {
+  readonly author?: Author | undefined;
+  /** Whether it is the first content of the document. It has no effect if there has ever been one of that name. */
+  readonly isLoad?: boolean | undefined;
 }
 
 /** Gives a document the content of a version. */
@@ -46,9 +56,15 @@ export interface Part {
 
 export type DocumentCommand =
   /** Merges an update. Creates the document if necessary. */
-  | ({ readonly type: "edit" } & Edit)
+  | ({ readonly type: "edit" } & AnonymousEdit)
   /** Makes edits in this order, each with a result of its own. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
+  /** The same, in logs of earlier builds. */
+  | { readonly type: "anonymousEdits"; readonly edits: readonly AnonymousEdit[] }
+  /** Refuses further edits of a user's present sessions. */
+  | { readonly type: "revoke"; readonly user: string }
+  /** The application has confirmed these changes. */
+  | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
   /** Deletes the content for good, also from copies that connect later. */
   | { readonly type: "delete"; readonly name: string }
   /** Keeps the current state as a version with a label. */
@@ -59,14 +75,18 @@ export type DocumentCommand =
   | ({ readonly type: "part"; readonly isLast: boolean } & Part);
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
+const author = option(struct<Author>({ user: text, epoch: uint }));
 
 const COMMANDS = {
   edit: [1, edit],
   delete: [2, { name: text }],
   keep: [3, { name: text, label: text }],
-  edits: [4, { edits: list(struct<Edit>(edit)) }],
+  anonymousEdits: [4, { edits: list(struct<AnonymousEdit>(edit)) }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
+  edits: [7, { edits: list(struct<Edit>({ ...edit, author, isLoad: option(bool) })) }],
+  revoke: [8, { user: text }],
+  delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
 } as const;
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
@@ -90,6 +110,8 @@ const REFUSALS = [
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",
+  /** The access of the author was ended. */
+  "revoked",
 ] as const;
 
 export type EditResult =

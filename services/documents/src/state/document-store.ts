@@ -19,6 +19,8 @@ import {
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, utf8 } from "@quorate/kernel";
 
+import { AUTHORSHIP_BYTES, withAuthor } from "./authors.ts";
+import { Changes } from "./changes.ts";
 import {
   commandCodec,
   type DocumentCommand,
@@ -33,6 +35,7 @@ import { Contents } from "./contents.ts";
 import { DocumentReader, DocumentRows } from "./snapshot-format.ts";
 import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
+import { Revocations } from "./revocations.ts";
 import { StoredDocument } from "./stored-document.ts";
 import type { Version } from "./versions.ts";
 
@@ -50,6 +53,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   documents: Map<string, StoredDocument> = new Map();
   /** Number of documents, without deleted ones. */
   size = 0;
+  changes: Changes = new Changes();
+  revocations: Revocations = new Revocations();
+  /** Called for each revocation on this node. Not part of the state. */
+  onRevoked: () => void = () => {};
   /** Called for each change on this node. Not part of the state. */
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Open snapshots. */
@@ -90,7 +97,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   /** Estimated memory that stays while all documents are closed. */
   get memoryBytes(): number {
-    return this.contents.indexBytes;
+    return this.contents.indexBytes + this.changes.bytes;
   }
 
   /** A document, only for reading; empty if there is none. @throws ValueLost */
@@ -135,7 +142,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   snapshot(): SnapshotSource {
-    const rows = new DocumentRows(this.documents.values(), this.partial.all(), (closed) =>
+    const rows = new DocumentRows(this.documents.values(), this.partial.all(), this, (closed) =>
       this.snapshots.delete(closed),
     );
     this.snapshots.add(rows);
@@ -152,6 +159,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.documents = rows.documents;
     this.partial = rows.partial;
     this.contents = rows.contents;
+    this.changes = rows.changes;
+    this.revocations = rows.revocations;
     this.checksum = 0;
     this.size = 0;
     for (const each of this.documents.values()) this.count(each, 1);
@@ -159,11 +168,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   digest(): number {
-    return this.checksum + this.documents.size + this.partial.all().length;
+    const { documents, partial, changes, revocations } = this;
+    return (
+      this.checksum + documents.size + partial.all().length + changes.bytes + revocations.epoch
+    );
   }
 
   private execute(command: DocumentCommand, timeMs: number): DocumentResult {
-    if (command.type === "edits") {
+    if (command.type === "edits" || command.type === "anonymousEdits") {
       return {
         type: "edits",
         results: command.edits.map((edit) => this.change({ type: "edit", ...edit }, timeMs)),
@@ -174,7 +186,13 @@ export class DocumentStore implements StateMachine<DocumentResult> {
         return refused("incomplete", "parts are missing");
       return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
     }
-    return this.change(command, timeMs);
+    if (command.type === "revoke") {
+      this.revocations.add(command.user, timeMs);
+      this.onRevoked();
+    } else if (command.type === "delivered") {
+      for (const receipt of command.receipts) this.changes.confirm(receipt);
+    } else return this.change(command, timeMs);
+    return DONE;
   }
 
   private change(command: Change, timeMs: number): EditResult {
@@ -191,6 +209,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.checksum = (this.checksum + sign * checksumOf(document)) >>> 0;
     this.size += sign * Number(document.exists);
     this.contents.indexBytes += sign * (DOCUMENT_BYTES + 2 * document.name.length);
+    this.contents.indexBytes += sign * AUTHORSHIP_BYTES * document.authors.length;
   }
 
   private manage(command: Exclude<Change, { type: "edit" }>, timeMs: number): EditResult {
@@ -202,7 +221,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (command.type === "restore") return this.restore(document, command, timeMs);
     if (command.type === "keep") document.keep(command.label);
     else {
-      this.onUpdate(command.name, document.delete(timeMs));
+      const update = document.delete(timeMs);
+      this.changes.add(command.name, "", timeMs);
+      this.onUpdate(command.name, update);
       this.opened.close(document);
     }
     return DONE;
@@ -227,7 +248,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.edit({ name, schema: document.schema, isFirst: false, update }, timeMs);
   }
 
-  private edit({ name, schema, isFirst, update }: Edit, timeMs: number): EditResult {
+  private edit(edit: Edit, timeMs: number): EditResult {
+    const { name, schema, isFirst, update, author, isLoad = false } = edit;
+    if (isLoad && this.documents.has(name)) return DONE;
+    if (this.revocations.isRevoked(author)) return refused("revoked", "the access was revoked");
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     if (schema < document.schema) {
       const text = `this document was edited with schema ${document.schema}, which is later than ${schema}`;
@@ -247,8 +271,16 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     }
     document.schema = schema;
     this.documents.set(name, document);
+    // The application has the first content already.
+    if (!isLoad) this.record(document, author?.user ?? "", timeMs);
     this.onUpdate(name, update);
     return isIncomplete(this.opened.open(document), update) ? WAITING : DONE;
+  }
+
+  private record(document: StoredDocument, user: string, timeMs: number): void {
+    const { name, authors, versions, changedMs } = document;
+    this.changes.add(name, user, timeMs);
+    if (user !== "") document.authors = withAuthor(authors, versions, { user, timeMs: changedMs });
   }
 
   private capture(document: StoredDocument): void {

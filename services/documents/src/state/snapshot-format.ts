@@ -7,6 +7,7 @@
 import type { RowSink, RowSource, Values } from "@quorate/consensus";
 import {
   bytes,
+  list,
   MalformedInput,
   type Reader,
   struct,
@@ -15,8 +16,11 @@ import {
   type Writer,
 } from "@quorate/kernel";
 
+import type { Authorship } from "./authors.ts";
+import { Changes, type PendingChange } from "./changes.ts";
 import { type Content, Contents } from "./contents.ts";
 import { PartialCommands, type StoredPart } from "./partial-commands.ts";
+import { type Revocation, Revocations } from "./revocations.ts";
 import { type DocumentState, StoredDocument } from "./stored-document.ts";
 import type { Version } from "./versions.ts";
 
@@ -32,6 +36,20 @@ const PART = 6;
 const DOCUMENT = 7;
 /** A version of the document before it. */
 const VERSION = 8;
+/** The authors of the document before it. Absent without any. */
+const AUTHORS = 20;
+const PENDING_CHANGE = 21;
+/** The version of the last change. */
+const LAST_CHANGE = 22;
+const REVOCATION = 23;
+
+const authorsCodec = list(struct<Authorship>({ user: text, timeMs: uint }));
+const changeCodec = struct<PendingChange>({
+  name: text,
+  version: uint,
+  users: list(struct<PendingChange["users"][number]>({ user: text, version: uint })),
+});
+const revocationCodec = struct<Revocation>({ user: text, epoch: uint, timeMs: uint });
 
 const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, bytes });
 
@@ -51,6 +69,7 @@ interface Row {
   readonly state: DocumentState;
   readonly versions: readonly Version[];
   readonly restores: number;
+  readonly authors: readonly Authorship[];
 }
 
 export class DocumentRows implements RowSource {
@@ -66,18 +85,28 @@ export class DocumentRows implements RowSource {
   private versions: readonly Version[] = [];
   /** Restores of the last document, until their row is written. */
   private restores = 0;
+  /** The same for its authors. */
+  private authors: readonly Authorship[] = [];
   private readonly parts: StoredPart[];
+  private readonly changes: PendingChange[];
+  /** 0 once its row is written. */
+  private lastChange: number;
+  private readonly revocations: Revocation[];
   private readonly onClose: (rows: DocumentRows) => void;
 
   constructor(
     documents: Iterable<StoredDocument>,
     parts: StoredPart[],
+    { changes, revocations }: Pick<DocumentReader, "changes" | "revocations">,
     onClose: (rows: DocumentRows) => void,
   ) {
     this.unchanged = new Set(documents);
     this.rest = this.unchanged.values();
     this.count = this.unchanged.size;
     this.parts = parts;
+    this.changes = [...changes.pending.values()];
+    this.lastChange = changes.version;
+    this.revocations = [...revocations.byUser.values()];
     this.onClose = onClose;
   }
 
@@ -101,6 +130,11 @@ export class DocumentRows implements RowSource {
       this.restores = 0;
       return RESTORES;
     }
+    if (this.authors.length > 0) {
+      authorsCodec.write(writer, this.authors);
+      this.authors = [];
+      return AUTHORS;
+    }
     const [version, ...rest] = this.versions;
     if (version !== undefined) {
       this.versions = rest;
@@ -109,9 +143,10 @@ export class DocumentRows implements RowSource {
       return VERSION;
     }
     const row = this.captured.pop() ?? this.takeUnchanged();
-    if (row === undefined) return undefined;
+    if (row === undefined) return this.writeOther(writer);
     this.versions = row.versions;
     this.restores = row.restores;
+    this.authors = row.authors;
     documentCodec.write(writer, row.state);
     const { content } = row.state;
     if (content instanceof Uint8Array) {
@@ -130,6 +165,22 @@ export class DocumentRows implements RowSource {
     this.onClose(this);
   }
 
+  /** The rows after the documents. */
+  private writeOther(writer: Writer): number | undefined {
+    if (this.changes.length > 0) {
+      changeCodec.write(writer, this.changes.pop()!);
+      return PENDING_CHANGE;
+    }
+    if (this.revocations.length > 0) {
+      revocationCodec.write(writer, this.revocations.pop()!);
+      return REVOCATION;
+    }
+    if (this.lastChange === 0) return undefined;
+    uint.write(writer, this.lastChange);
+    this.lastChange = 0;
+    return LAST_CHANGE;
+  }
+
   private takeUnchanged(): Row | undefined {
     const next = this.rest.next();
     if (next.done === true) return undefined;
@@ -139,7 +190,9 @@ export class DocumentRows implements RowSource {
 }
 
 function rowOf(document: StoredDocument): Row {
-  return { state: document.state(), versions: document.versions, restores: document.restores };
+  const state = document.state();
+  const { versions, restores, authors } = document;
+  return { state, versions, restores, authors };
 }
 
 export class DocumentReader implements RowSink {
@@ -148,6 +201,8 @@ export class DocumentReader implements RowSink {
   readonly values: Values = this.contents.values;
   readonly documents: Map<string, StoredDocument> = new Map();
   readonly partial: PartialCommands = new PartialCommands();
+  readonly changes: Changes = new Changes();
+  readonly revocations: Revocations = new Revocations();
   private last: StoredDocument | undefined;
 
   readHeader(): void {
@@ -168,6 +223,14 @@ export class DocumentReader implements RowSink {
       last.addVersion({ timeMs, label, content });
     } else if (kind === RESTORES && last !== undefined) {
       last.restores = uint.read(reader);
+    } else if (kind === AUTHORS && last !== undefined) {
+      last.authors = authorsCodec.read(reader);
+    } else if (kind === PENDING_CHANGE) {
+      this.changes.set(changeCodec.read(reader));
+    } else if (kind === LAST_CHANGE) {
+      this.changes.version = uint.read(reader);
+    } else if (kind === REVOCATION) {
+      this.revocations.set(revocationCodec.read(reader));
     } else if (kind === PART) {
       const part = partCodec.read(reader);
       // The reader's bytes are overwritten later.

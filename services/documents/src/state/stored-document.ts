@@ -6,6 +6,7 @@
 import { Doc, type DocOptions, erasureOf, load, save } from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
+import type { Authorship } from "./authors.ts";
 import type { Content, Contents } from "./contents.ts";
 import { surplusOf, type Version } from "./versions.ts";
 
@@ -45,6 +46,7 @@ export class StoredDocument {
   changedMs = 0;
   /** Oldest first. */
   versions: readonly Version[] = [];
+  authors: readonly Authorship[] = [];
   /** Number of restores. A deletion does not reset it. */
   restores = 0;
   /** Bytes of the stored form when it was last written, and of the updates since. */
@@ -119,6 +121,7 @@ export class StoredDocument {
     this.store();
     this.edits = 0;
     this.schema = 0;
+    this.authors = [];
     for (const version of this.versions) this.removeVersion(version);
     return update;
   }
