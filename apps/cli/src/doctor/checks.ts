@@ -6,7 +6,7 @@ import { wrongClocks } from "../status/clocks.ts";
 import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
 import { rejectedBlocks, upgradesOf } from "../status/status.ts";
 import type { Survey } from "../status/survey.ts";
-import { counted, duration, mebibytes } from "../terminal/units.ts";
+import { byteSize, counted, duration } from "../terminal/units.ts";
 
 interface Finding {
   readonly problem: string;
@@ -178,15 +178,15 @@ function quotas(reports: Reports): Result {
     // The other quotas on memory follow from the heap, and so from the memory.
     const chosen = limited.filter(({ group }) => /^(etcd$|keyspace-)/.test(group));
     const total = chosen.reduce((sum, { size }) => sum + memoryOf(size).maxBytes, 0);
-    summary = `${mebibytes(total)} in all, with ${mebibytes(memoryBytes)} of memory`;
+    summary = `${byteSize(total)} in all, with ${byteSize(memoryBytes)} of memory`;
     const neededBytes = PER_QUOTA * total + BASE_BYTES;
     if (neededBytes > memoryBytes) {
       const parts = chosen.map(
-        ({ group, size }) => `${group} ${mebibytes(memoryOf(size).maxBytes)}`,
+        ({ group, size }) => `${group} ${byteSize(memoryOf(size).maxBytes)}`,
       );
       findings.push({
-        problem: `${name} has ${mebibytes(memoryBytes)} of memory, and could run out of it within its quotas: ${parts.join(", ")}`,
-        remedy: `give it ${mebibytes(neededBytes)}, or lower --quota-memory-bytes on all members`,
+        problem: `${name} has ${byteSize(memoryBytes)} of memory, and could run out of it within its quotas: ${parts.join(", ")}`,
+        remedy: `give it ${byteSize(neededBytes)}, or lower --quota-memory-bytes on all members`,
       });
     }
     for (const { group, size } of limited) {

@@ -2,7 +2,7 @@
 
 import type { GroupReport } from "@quorate/server/client";
 
-import { mebibytes } from "../terminal/units.ts";
+import { byteSize } from "../terminal/units.ts";
 import type { Survey } from "./survey.ts";
 
 export type Size = NonNullable<GroupReport["size"]>;
@@ -14,7 +14,7 @@ export function memoryOf({ bytes, maxBytes, memoryBytes, maxMemoryBytes }: Size)
 
 /** `12 MiB of 2048 MiB` */
 export function usedOf({ bytes, maxBytes }: Size): string {
-  return `${mebibytes(bytes)} of ${mebibytes(maxBytes)}`;
+  return `${byteSize(bytes)} of ${byteSize(maxBytes)}`;
 }
 
 /** A line for each group with values on disk, about the member at which it is largest. */
@@ -25,7 +25,10 @@ export function sizeLines({ groups, nodes }: Survey): readonly string[] {
     const [size] = sizes.toSorted((a, b) => b.bytes - a.bytes);
     if (size === undefined || memoryOf(size).bytes === size.bytes) return [];
     const memory = memoryOf(size);
-    const disk = `${mebibytes(size.bytes - memory.bytes)} in a file of ${mebibytes(size.fileBytes ?? 0)}`;
+    const [valueBytes, fileBytes] = [size.bytes - memory.bytes, size.fileBytes ?? 0];
+    // The latest values are only in the log.
+    const place = fileBytes < valueBytes ? "on disk" : `in a file of ${byteSize(fileBytes)}`;
+    const disk = `${byteSize(valueBytes)} ${place}`;
     return `${name} uses ${usedOf(size)}: ${usedOf(memory)} in memory, ${disk}`;
   });
 }

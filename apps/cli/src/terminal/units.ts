@@ -22,6 +22,7 @@ export function counted(count: number, noun: string, nouns: string = `${noun}s`)
   return `${count} ${count === 1 ? noun : nouns}`;
 }
 
-export function mebibytes(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+/** `3 KiB`, `2048 MiB`; rounded up. */
+export function byteSize(bytes: number): string {
+  return bytes < 2 ** 20 ? `${Math.ceil(bytes / 1024)} KiB` : `${Math.ceil(bytes / 2 ** 20)} MiB`;
 }
