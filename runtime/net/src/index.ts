@@ -32,7 +32,7 @@ export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";
 export { type Incoming, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
 export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
-export { budgetBytes, memoryBytes } from "./memory.ts";
+export { budgetBytes, heapPart, memoryBytes } from "./memory.ts";
 export { SharedBudget } from "./shared-budget.ts";
 export {
   CLOSED_WITHOUT_ANSWER,

@@ -1,6 +1,7 @@
 /** The memory of the process, and the sizes of caches and buffers that follow from it. */
 
 import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 
 /** The memory that this process may use: of its control group if that is limited, otherwise of the machine. */
 export function memoryBytes(): number {
@@ -16,4 +17,9 @@ const LEAST_PART = 1 / 8;
 /** The size of a cache or a shared buffer: `fullBytes`, or less in proportion if the process has little memory. */
 export function budgetBytes(fullBytes: number, memory: number = memoryBytes()): number {
   return Math.floor(fullBytes * Math.min(1, Math.max(LEAST_PART, memory / AMPLE_BYTES)));
+}
+
+/** A part of the bytes that the heap of this thread may have. NODE_OPTIONS=--max-old-space-size=MB changes them. */
+export function heapPart(part: number): number {
+  return Math.floor(getHeapStatistics().heap_size_limit * part);
 }

@@ -146,6 +146,13 @@ export class Port {
     return address;
   }
 
+  /** Listens at `listener` in place of the former addresses. Open connections continue. @throws ListenError */
+  async move(listener: Listener): Promise<Address> {
+    const address = await this.listen(listener);
+    for (const former of this.servers.splice(0, this.servers.length - 1)) former.close();
+    return address;
+  }
+
   /**
    * Accepts no more connections and drains the open ones. Those still open after `graceMs` are
    * destroyed. Resolves when all are closed.

@@ -3,7 +3,7 @@
  * reject additions while their states together exceed a part of it, whatever their quotas.
  */
 
-import { getHeapStatistics } from "node:v8";
+import { heapPart } from "@quorate/net";
 
 export class HeapBudget {
   private readonly bytes: number;
@@ -30,4 +30,4 @@ export class HeapBudget {
 }
 
 /** Half of this thread's heap; the rest is for requests and snapshots. NODE_OPTIONS=--max-old-space-size=MB changes it. */
-export const heapBudget: HeapBudget = new HeapBudget(getHeapStatistics().heap_size_limit / 2);
+export const heapBudget: HeapBudget = new HeapBudget(heapPart(1 / 2));
