@@ -19,7 +19,7 @@ import {
 } from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
 import { LOG_SETTINGS } from "./log-settings.ts";
-import type { ZooKeeperSettings } from "./settings.ts";
+import { MAX_COMMAND_BYTES, type ZooKeeperSettings } from "./settings.ts";
 import { ZooKeeperStore } from "./state/store.ts";
 
 /** What `quorate zookeeper` adds to the settings. */
@@ -44,6 +44,7 @@ export function prepare(
   const group = host.node.replicate({
     ...host.group,
     log,
+    replica: { ...host.group.replica, commandBytes: MAX_COMMAND_BYTES },
     machine: store,
     quotaBytes: settings.zookeeperBytes,
     memoryQuotaBytes: TREE_MEMORY_BYTES,

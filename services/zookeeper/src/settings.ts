@@ -45,8 +45,9 @@ export const DIGESTS = [
   "md5",
 ] as const;
 
-/** A packet becomes a command of the log, which has at most 16 MiB, with up to 64 KiB about its client. */
-export const MAX_PACKET_BYTES: number = (16 << 20) - (64 << 10);
+/** A packet becomes a command of the log, with up to 64 KiB about its client. That must fit into a message between servers. */
+export const MAX_COMMAND_BYTES: number = 48 << 20;
+export const MAX_PACKET_BYTES: number = MAX_COMMAND_BYTES - (64 << 10);
 const MAX_INT = 2 ** 31 - 1;
 
 export const settings: SettingTable<ZooKeeperSettings> = {

@@ -1,7 +1,7 @@
 /** A ZooKeeper ensemble with hierarchical quorums, in which server 1 is a quorum alone. */
 
 import assert from "node:assert/strict";
-import { appendFileSync } from "node:fs";
+import { appendFileSync, rmSync } from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
@@ -40,16 +40,20 @@ function writes(t: TestContext, ensemble: Ensemble, id: number): Promise<string>
 
 test("a minority with most of the weight serves, and a majority without it does not", async (t) => {
   const ensemble = prepare(t);
-  const address = (id: number) => `${ensemble.member(id)}${id === 4 ? ":observer" : ""}`;
+  const address = (id: number) => `${ensemble.member(id)}${id > 3 ? ":observer" : ""}`;
   for (const id of [1, 2, 3, 4]) {
     ensemble.configure(id, [1, 2, 3, 4], GROUPS, address);
     ensemble.launch(id);
   }
   await ensemble.serves();
   await writes(t, ensemble, 4);
+  // Observers can be added, since they change no quorum.
+  ensemble.configure(5, [1, 2, 3, 4, 5], GROUPS, address);
+  ensemble.launch(5);
+  await writes(t, ensemble, 5);
   assert.match(await ensemble.word(4, "conf"), /group\.1=1:2:3\nweight\.1=3\nweight\.2=1\n/);
 
-  await Promise.all([2, 3, 4].map((id) => ensemble.kill(id)));
+  await Promise.all([2, 3, 4, 5].map((id) => ensemble.kill(id)));
   const alone = await writes(t, ensemble, 1);
   for (const id of [2, 3]) ensemble.launch(id);
   await ensemble.serves();
@@ -69,7 +73,7 @@ test("a minority with most of the weight serves, and a majority without it does 
   assert.equal(await write(t, ensemble, 2, alone), NODE_EXISTS);
 });
 
-test("a server with other weights is refused by the others, and by its own data", async (t) => {
+test("a server with other weights is refused by the others and by its own data, and a participant without data stops", async (t) => {
   const ensemble = prepare(t);
   const logs = (id: number, line: RegExp) =>
     until(`server ${id} logs ${line.source}`, () => line.test(ensemble.log(id)));
@@ -84,4 +88,10 @@ test("a server with other weights is refused by the others, and by its own data"
   appendFileSync(path.join(ensemble.directory, "2.cfg"), "weight.2=9\n");
   ensemble.launch(2);
   await logs(2, /has the data of an ensemble with other founders, groups or weights/);
+
+  await ensemble.kill(2);
+  rmSync(path.join(ensemble.dataDir(2), "quorate"), { recursive: true });
+  ensemble.configure(2, [1, 2, 3], GROUPS);
+  ensemble.launch(2);
+  await logs(2, /server 2 has lost its data, and with group\.N/);
 });

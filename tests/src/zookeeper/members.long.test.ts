@@ -283,18 +283,18 @@ test("a server that was down while all were replaced waits to be added again", a
   await holds(t, ensemble, 3, "/");
 });
 
-test("a server opens the port for clients that a reconfig gives it", async (t) => {
+test("a server moves to the port for clients that a reconfig gives it, and keeps its connections", async (t) => {
   const ensemble = new Ensemble();
   t.after(() => ensemble.stop());
   await ensemble.start(...SETTINGS);
-  const client = await connectAdministrator(t, ensemble);
+  const client = await connectAdministrator(t, ensemble, 2);
   for (const number of [7, 8]) {
     const joining = `server.2=${ensemble.member(2)};${ensemble.host}:${ensemble.port(number)}`;
     assert.equal((await reconfigure(client, { joining }))[0], 0);
     await holds(t, ensemble, number, "/");
   }
-  await assert.rejects(ensemble.word(7, "ruok"), { code: "ECONNREFUSED" });
-  assert.equal(await ensemble.word(2, "ruok"), "imok");
+  for (const former of [2, 7])
+    await assert.rejects(ensemble.word(former, "ruok"), { code: "ECONNREFUSED" });
 });
 
 test("of concurrent reconfigs with the same version, one succeeds", async (t) => {

@@ -57,7 +57,7 @@ export class ConfiguredPorts {
     return bound;
   }
 
-  /** `/zookeeper/config` has new data. The port in `zoo.cfg` stays open until the restart. */
+  /** `/zookeeper/config` has new data. */
   follow(configuration: string): void {
     const { flags, file, id, client } = this.config;
     if (flags.zookeeperReconfig !== true) return;
@@ -69,9 +69,7 @@ export class ConfiguredPorts {
     if (wanted === undefined || client === undefined || wanted.port === this.clientPort) return;
     this.clientPort = wanted.port;
     const listener = toBind({ ...client, ...wanted }, this.config);
-    this.change("open the new port for clients", () =>
-      this.server.listenAlso(wanted.port === client.port ? undefined : listener, this.tls),
-    );
+    this.change("open the new port for clients", () => this.server.move(listener));
   }
 
   async close(): Promise<void> {

@@ -36,7 +36,8 @@ const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureCli
 const REJECTED = `electionAlg=1 oraclePath=/a metricsProvider.className=a.B -Dz.emulate353TTLNodes=true -Dz.audit.enable=true
   -Dz.connection_throttle_tokens=1 -Dz.leaderServes=no -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B -Dz.allowSaslFailedClients=true
   -Dz.ssl.clientHostnameVerification=true -Dz.ssl.quorum.clientAuth=none -Dznode.container.maxNeverUsedIntervalMs=1
-  -Djute.maxbuffer=50000000 -Dz.DigestAuthenticationProvider.digestAlg=RipeMD160 -Dz.datadir.autocreate=false&dataLogDir=DIR/none
+  -Dz.extendedTypesEnabled=false
+  -Djute.maxbuffer=60000000 -Dz.DigestAuthenticationProvider.digestAlg=RipeMD160 -Dz.datadir.autocreate=false&dataLogDir=DIR/none
   ${both(`context.supplier.class=a.B crl=true ocsp=true enabledProtocols=TLSv1.1 keyStore.type=BCFKS|neither trustStore.type=BCFKS|neither
     trustStore.passwordPath=DIR/none|none trustStore.password=wrong&PREFIX.trustStore.location=DIR/jks`)}`;
 
@@ -45,7 +46,7 @@ const REPORTED = `observerMasterPort autopurge.snapRetainCount autopurge.purgeIn
   metricsProvider.maxQueueSize metricsProvider.workerShutdownTimeoutMs -Dznode.container.maxPerMinute -Dlearner.closeSocketAsync
   -Dleader.closeSocketAsync -Dlearner.asyncSending
   ${`preAllocSize snapCount commitLogCount snapSizeLimitInKb txnLogSizeLimitInKb fsync.warningthresholdms maxResponseCacheSize
-  maxGetChildrenResponseCacheSize observer.syncEnabled extendedTypesEnabled watchManagerName watcherCleanThreadsNum
+  maxGetChildrenResponseCacheSize observer.syncEnabled watchManagerName watcherCleanThreadsNum
   watcherCleanThreshold watcherCleanIntervalInSeconds maxInProcessingDeadWatchers bitHashCacheSize fastleader.minNotificationInterval
   fastleader.maxNotificationInterval connection_throttle_fill_time connection_throttle_fill_count connection_throttle_freeze_time
   connection_throttle_drop_increase connection_throttle_drop_decrease connection_throttle_decrease_ratio

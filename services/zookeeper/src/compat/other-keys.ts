@@ -17,6 +17,7 @@ const REJECTED: readonly (readonly [keys: string, accepted: RegExp, reason: stri
     OFF,
     "the rate of connections has no limit; maxCnxns limits their number",
   ],
+  ["extendedTypesEnabled", /^true$/i, "nodes with a time to live can always be created"],
   ["emulate353TTLNodes", OFF, "the TTL nodes of ZooKeeper 3.5.3 cannot be read"],
   [
     "znode.container.maxNeverUsedIntervalMs",
@@ -64,7 +65,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   "a server has one address": "multiAddress.*",
   "servers accept only TLS with sslQuorum=true, and no TLS without it; stop all to change that":
     "portUnification",
-  "always on": "digest.enabled extendedTypesEnabled tcpKeepAlive clientTcpKeepAlive",
+  "always on": "digest.enabled tcpKeepAlive clientTcpKeepAlive",
   "requests pass no such queue, cache or thread; globalOutstandingLimit applies": `request_* largeRequest* throttled_op_wait_time
     connection_throttle_* maxResponseCacheSize maxGetChildrenResponseCacheSize enableEagerACLCheck commitProcessor.*
     watchManagerName watcherClean* maxInProcessingDeadWatchers bitHashCacheSize znode.container.maxPerMinute`,

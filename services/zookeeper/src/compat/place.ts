@@ -76,7 +76,7 @@ interface Status {
 /** A founder's directory has no name in it. So a server that was wrong to assume that role joins with an empty one. */
 const DIRECTORY = /^quorate(?:-(\d+(?:\+\d+)?))?$/;
 const FIXED_GROUPS =
-  "with group.N and weight.N the members cannot change: restore the lines, or convert the data of a server back, and copy it to all";
+  "with group.N and weight.N the participants cannot change: restore the lines, or convert the data of a server back, and copy it to all";
 /** In `dataDir`. With `db.autocreate=false`, only a server with this file founds an ensemble. */
 export const INITIALIZE = "initialize";
 

@@ -126,7 +126,7 @@ function readLimits(settings: Settings, servers: number): Flags {
   const packetBytes = settings.number("jute.maxbuffer", 0xfffff);
   if (packetBytes > MAX_PACKET_BYTES) {
     throw new ZooConfigError(
-      `jute.maxbuffer must be at most ${MAX_PACKET_BYTES}: a request is one command of the log`,
+      `jute.maxbuffer must be at most ${MAX_PACKET_BYTES}: a request must fit into one message between servers`,
     );
   }
   const outstanding = settings.number("globalOutstandingLimit", 1000);

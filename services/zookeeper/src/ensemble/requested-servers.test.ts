@@ -16,6 +16,7 @@ test("a reconfiguration names joining and leaving servers, or all members", () =
   const fourth = "server.4=h4:1:2:observer";
   assert.deepEqual(linesAfter({ joining: fourth, leaving: "1" }), [...THREE.slice(1), fourth]);
   assert.deepEqual(linesAfter({ members: `${THREE[1]},${fourth}` }), [THREE[1], fourth]);
+  assert.deepEqual(linesAfter({ members: THREE.join(), joining: fourth, leaving: "1" }), THREE);
 });
 
 test("a reconfiguration with an unusable line is invalid", () => {

@@ -19,9 +19,9 @@ export function serversAfter(
   const present = serversIn(config);
   // The output of `config`, which `reconfig -file` may send back, ends with a version.
   const all = itemsOf(members).filter((line) => !line.startsWith("version="));
-  const removed = itemsOf(leaving).map(Number);
+  // As in ZooKeeper, the other two lists do not count then.
   const isBulk = all.length > 0;
-  if (isBulk && itemsOf(joining).length + removed.length > 0) return undefined;
+  const removed = isBulk ? [] : itemsOf(leaving).map(Number);
   const named = parseLines(isBulk ? all : itemsOf(joining));
   if (named === undefined || removed.some((id) => !Number.isInteger(id))) return undefined;
   if (new Set(named.map(({ id }) => id)).size < named.length) return undefined;

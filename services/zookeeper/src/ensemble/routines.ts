@@ -35,7 +35,7 @@ import { memberName, nextName, serverId } from "./member-names.ts";
 export interface RoutinesOptions {
   /** The lines of `zoo.cfg` by number. The node connects to these addresses, and a server that has moved changes its own. */
   readonly lines: Map<number, ConfiguredServer>;
-  /** The lines `group.N` and `weight.N`. With them, only addresses change. */
+  /** The lines `group.N` and `weight.N`. A server with other participants in them cannot connect, so only observers change. */
   readonly groupLines: readonly string[];
   /** If so, the files change nothing. */
   readonly allowsReconfig: boolean;
@@ -139,7 +139,8 @@ export class Routines {
       return host.logger.warn(`server ${line.id} has lost its data, and joins again as ${name}`);
     }
     const present = serversIn(store.configuration);
-    if (!this.followsFiles || present.some(({ id }) => id === line.id)) return;
+    if (options.allowsReconfig || !store.isConfigured || present.some(({ id }) => id === line.id))
+      return;
     const guest = { ...line, isObserver: true, ...(hasWildcards([line]) && { host: from }) };
     await this.write(byNumber([...present, guest]));
   }
@@ -165,18 +166,13 @@ export class Routines {
     const agreeing = voters.filter(
       (voter) => this.listingAt(voter) === this.listingAt(this.host.node.name),
     );
-    const isAgreed = this.followsFiles && agreeing.length > voters.length / 2;
+    const isAgreed = agreeing.length > voters.length / 2;
     const gone = this.findGone();
     const present = serversIn(store.configuration);
     const isGone = (id: number): boolean => memberName(id, gone) !== undefined;
     const next = nextServers(present, listed, { isAgreed, isLeader: group.isLeader, isGone });
     if (next.map(lineOf).join() !== byNumber(present).map(lineOf).join()) await this.write(next);
     else if (!isAgreed && listing !== listingOf(present)) this.warnOfList(listing, present);
-  }
-
-  private get followsFiles(): boolean {
-    const { allowsReconfig, groupLines } = this.options;
-    return !allowsReconfig && groupLines.length === 0 && this.store.isConfigured;
   }
 
   /** New servers found an ensemble of their own if they are a majority of their list, and reach no member. */
@@ -217,9 +213,7 @@ export class Routines {
   }
 
   private warnOfList(listing: string, present: readonly ConfiguredServer[]): void {
-    const remedy = this.followsFiles
-      ? "the list takes effect when a majority of the participants runs with it"
-      : "the members of an ensemble with group.N cannot change";
+    const remedy = "the list takes effect when a majority of the participants runs with it";
     const warning = `zoo.cfg lists the servers ${listing}, but the members are ${listingOf(present)}: ${remedy}`;
     if (warning !== this.warning) this.host.logger.warn(warning);
     this.warning = warning;

@@ -291,17 +291,6 @@ decision("`reconfig` with a line without an address for clients", () => {
   assert.deepEqual(["server.1=a:1:2", "server.2=b:1:2"].map(isAccepted), [false, true]);
 });
 
-decision("`reconfig` with all members and also with joining or leaving ones", () => {
-  const members = "server.1=a:1:2;3";
-  assert.equal(serversAfter(members, { ...NO_CHANGE, members, leaving: "9" }), undefined);
-});
-
-decision("`reconfig` gives a server another port for clients", async (t) => {
-  const { server, port } = await serve(t);
-  await server.listenAlso({ host: "127.0.0.1", port: 0 });
-  assert.equal(await answerTo(port, "ruok"), "imok");
-});
-
 decision("`reconfig` leaves a single server", async (t) => {
   assert.match(await answerTo((await serve(t)).port, "srvr"), /^Mode: standalone$/m);
   const { port } = await serve(t, { allowsStandalone: false });

@@ -2,9 +2,8 @@
 
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { getHeapStatistics } from "node:v8";
 
-import type { PeerWarnings, PortLimits } from "@quorate/net";
+import { heapPart, type PeerWarnings, type PortLimits } from "@quorate/net";
 import { systemClock } from "@quorate/service";
 import { defaultsOf, reasonOf, ServerError } from "@quorate/service/settings";
 
@@ -16,7 +15,7 @@ import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
 
 /** The quota on memory that this member asks for. */
-export const TREE_MEMORY_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 2);
+export const TREE_MEMORY_BYTES: number = heapPart(1 / 2);
 
 export interface ServerSettings extends GatewaySettings {
   readonly warnings: PeerWarnings | undefined;

@@ -40,8 +40,6 @@ export class ZooKeeperServer {
   private readonly tree: ReplicatedTree;
   private readonly settings: ServerSettings;
   private readonly ports: Port[] = [];
-  /** The port of {@link listenAlso}, which is also in `ports`. */
-  private further: Port | undefined;
   private readonly group: TreeGroup;
   private readonly elections: Elections;
   private readonly observers: ObserverTraffic;
@@ -81,22 +79,9 @@ export class ZooKeeperServer {
     return bound;
   }
 
-  /**
-   * Listens at a further port, instead of that of the previous call; at none if `address` is undefined.
-   * Call it after {@link listen}.
-   * @throws ListenError
-   */
-  async listenAlso(address: Listener | undefined, tls?: PortTls): Promise<void> {
-    const { further } = this;
-    this.further = undefined;
-    if (further !== undefined) {
-      this.ports.splice(this.ports.indexOf(further), 1);
-      await further.close();
-    }
-    if (address === undefined) return;
-    const listening = this.listen(address, tls);
-    this.further = this.ports.at(-1);
-    await listening;
+  /** Gives the first port another address. Its connections continue. @throws ListenError */
+  async move(address: Listener): Promise<void> {
+    this.address = await this.ports[0]!.move(address);
   }
 
   /** Also has the temporary files of imports. */
