@@ -8,13 +8,14 @@
  */
 
 import type { Socket } from "node:net";
-import { PendingMap } from "@quorate/kernel";
+import type { SharedBudget } from "@quorate/net";
 import type { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder } from "./hpack-decoder.ts";
 import { FrameReader, type FrameSink } from "./frame-reader.ts";
 import { HeaderFragments } from "./header-fragments.ts";
 import { PingPolicy, IdlePolicy } from "./keepalive.ts";
 import { type Http2Limits, FloodLimits } from "./limits.ts";
+import { OpenStreams } from "./open-streams.ts";
 import { Outbound, type OutboundHost } from "./outbound.ts";
 import {
   ConnectionError,
@@ -33,6 +34,8 @@ import type { Http2Stream, StreamOwner } from "./stream.ts";
 /** The part of the server that a connection uses. */
 export interface ConnectionHost extends OutboundHost {
   readonly limits: Http2Limits;
+  /** For the open streams of all connections. */
+  readonly streamHeap: SharedBudget;
   /** A request with valid headers has arrived. `undefined` refuses it. */
   openStream(
     connection: Http2Connection,
@@ -66,7 +69,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly limits: Http2Limits;
   private readonly reader: FrameReader;
   private readonly hpack: HpackDecoder;
-  private readonly streams = new PendingMap<number, Http2Stream>();
+  private readonly streams: OpenStreams;
   /** The highest stream id that the client has opened. */
   private lastId = 0;
   /** The same before the current chunk. */
@@ -96,6 +99,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     this.outbound = new Outbound(socket, host, () => this.onRoom());
     this.reader = new FrameReader(this, host.limits.maxFrameBytes);
     this.hpack = new HpackDecoder(headerTableBytes, host.limits.headerListBytes);
+    this.streams = new OpenStreams(host.limits.maxConcurrentStreams, host.streamHeap);
     this.floodLimits = new FloodLimits(host.limits);
     this.pings = new PingPolicy(host.limits);
     this.idlePolicy = new IdlePolicy(host.limits);
@@ -168,7 +172,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   onStreamClosed(stream: Http2Stream): void {
-    this.streams.delete(stream.id);
+    this.streams.delete(stream);
     if (!stream.remoteClosed) {
       if (this.recentResets.push(stream.id) > rememberedResets) this.recentResets.shift();
     }
@@ -321,14 +325,14 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (headers.tooLarge) refusal = Http2Code.enhanceYourCalm;
     else if (!headers.isRequest() || (ends && headers.contentLength > 0)) {
       refusal = Http2Code.protocolError;
-    } else if (this.streams.size >= this.limits.maxConcurrentStreams || this.outbound.isFull) {
+    } else if (this.streams.isFull || this.outbound.isFull) {
       refusal = Http2Code.refusedStream;
     }
     if (refusal !== Http2Code.noError) return this.refuse(id, refusal, ends);
     const stream = this.host.openStream(this, id, headers);
     if (stream === undefined) return this.refuse(id, Http2Code.protocolError, ends);
     if (stream.closed) return;
-    this.streams.set(id, stream);
+    this.streams.add(stream, headers);
     if (!ends) return;
     stream.remoteClosed = true;
     stream.onEnd();
@@ -421,7 +425,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   /** Resets a stream, open or not, because of an error of the peer. */
   private refuse(id: number, code: number, remoteClosed: boolean): void {
     this.floodLimits.spendReset();
-    if (this.streams.has(id)) return this.resetIfOpen(id, code);
+    if (this.streams.get(id) !== undefined) return this.resetIfOpen(id, code);
     this.outbound.number(frameType.rstStream, id, code);
     if (remoteClosed) return;
     if (this.recentResets.push(id) > rememberedResets) this.recentResets.shift();

@@ -35,6 +35,7 @@ const emptyData: Buffer = Buffer.from([0, 0, 0, frameType.data, flag.endStream, 
 
 /** The stream of such a request. */
 export class PlainRequest extends Http2Stream {
+  override heapBytes = 8192;
   readonly request: HttpRequest;
   readonly response: PlainResponse = new PlainResponse(this);
 

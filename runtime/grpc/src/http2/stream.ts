@@ -46,6 +46,8 @@ export abstract class Http2Stream implements SendingStream {
   localClosed = false;
   /** Nothing is sent or received any more. */
   closed = false;
+  /** Approximate size in the heap, with the state of its handler. */
+  heapBytes = 1024;
 
   constructor(owner: StreamOwner, id: number, receiveWindow: number, expectedBytes: number) {
     this.owner = owner;

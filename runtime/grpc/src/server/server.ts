@@ -8,6 +8,7 @@
 import {
   type Address,
   budgetBytes,
+  heapPart,
   type Incoming,
   type PeerWarnings,
   Port,
@@ -90,6 +91,8 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   readonly maxMessageBytes: number;
   readonly partialMessages: SharedBudget;
   readonly queuedResponses: SharedBudget;
+  /** One connection can take four fifths. */
+  readonly streamHeap: SharedBudget = new SharedBudget(heapPart(1 / 8), 4);
   /** Bytes of request messages received, without framing. */
   receivedBytes = 0;
   /** Bytes of response messages sent, without framing. */

@@ -6,6 +6,7 @@
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";
+import type { SharedBudget } from "@quorate/net";
 
 import { type Events } from "../state/changes.ts";
 import { FAILURES } from "../state/errors.ts";
@@ -33,6 +34,8 @@ export interface WatchStreamOptions {
   readonly hub: WatchHub;
   readonly headers: Headers;
   readonly responder: Responder;
+  /** For the watchers of all streams. */
+  readonly heap: SharedBudget;
   /** Size in bytes at which responses are split, for clients that requested it. */
   readonly fragmentBytes: number;
   /** Called with errors during delivery. They end the stream, since it has lost events. */
@@ -48,11 +51,14 @@ export interface StreamOwner {
 
 /** Unsent bytes above which a stream receives no new events. */
 const UNSENT_BYTES = 1 << 20;
+/** Approximate size of a watcher in the heap, without its keys. */
+const WATCHER_BYTES = 800;
 const FILTER_NO_PUT = 0;
 const FILTER_NO_DELETE = 1;
 
 const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 const EMPTY_RANGE = "mvcc: watcher range is empty";
+const TOO_MANY = "etcdserver: too many watchers for the heap of this member";
 
 /** A watcher and the stream it belongs to. */
 class StreamWatcher implements Watcher {
@@ -100,6 +106,7 @@ export class WatchStream implements StreamHandler {
   private readonly owner: StreamOwner;
   private readonly user: StreamUser;
   private readonly watchers = new Map<number, StreamWatcher>();
+  private heldBytes = 0;
   /** Lower ids are in use, or were chosen by the client. */
   private nextId = 0;
   /** Defined while a large list of events is being sent: the responses that follow it. */
@@ -154,7 +161,7 @@ export class WatchStream implements StreamHandler {
   }
 
   private create(request: WatchCreateRequest): void {
-    const { store, hub } = this.options;
+    const { store, hub, heap } = this.options;
     if (request.startRevision < 0) return this.refuse(FAILURES.compacted.message);
     const end = binaryOf(request.rangeEnd);
     const denial = this.denialOf({ key: keyOf(request), rangeEnd: end });
@@ -163,6 +170,9 @@ export class WatchStream implements StreamHandler {
     if (this.watchers.has(request.watchId) && request.watchId !== 0) {
       return this.refuse(DUPLICATE_ID);
     }
+    const bytes = heapBytesOf({ key: keyOf(request), rangeEnd: end });
+    if (!heap.take(bytes, this.heldBytes)) return this.refuse(TOO_MANY);
+    this.heldBytes += bytes;
     const id = request.watchId === 0 ? this.freeId() : request.watchId;
     const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
     const watcher = new StreamWatcher(this, id, request, next);
@@ -191,13 +201,21 @@ export class WatchStream implements StreamHandler {
   private cancel(id: number): void {
     const watcher = this.watchers.get(id);
     if (watcher === undefined) return;
-    this.watchers.delete(id);
-    this.options.hub.remove(watcher);
+    this.remove(watcher);
     this.send({ watchId: id, canceled: true });
   }
 
+  private remove(watcher: StreamWatcher): void {
+    const bytes = heapBytesOf(watcher.target);
+    this.heldBytes -= bytes;
+    this.options.heap.give(bytes);
+    this.watchers.delete(watcher.id);
+    this.options.hub.remove(watcher);
+  }
+
   lost(watcher: StreamWatcher, compactRevision: number): void {
-    if (!this.watchers.delete(watcher.id)) return;
+    if (!this.watchers.has(watcher.id)) return;
+    this.remove(watcher);
     this.send({ watchId: watcher.id, canceled: true, compactRevision });
   }
 
@@ -244,8 +262,7 @@ export class WatchStream implements StreamHandler {
     for (const watcher of this.watchers.values()) {
       const cancelReason = this.denialOf(watcher.target);
       if (cancelReason === undefined) continue;
-      this.watchers.delete(watcher.id);
-      this.options.hub.remove(watcher);
+      this.remove(watcher);
       this.send({ watchId: watcher.id, canceled: true, cancelReason });
     }
   }
@@ -278,10 +295,14 @@ export class WatchStream implements StreamHandler {
   private close(): void {
     if (this.closed) return;
     this.closed = true;
-    for (const watcher of this.watchers.values()) this.options.hub.remove(watcher);
-    this.watchers.clear();
+    for (const watcher of this.watchers.values()) this.remove(watcher);
     this.owner.onClosed(this);
   }
+}
+
+/** The index of watchers has the keys once more. */
+function heapBytesOf({ key, rangeEnd }: Pick<WatchTarget, "key" | "rangeEnd">): number {
+  return WATCHER_BYTES + 2 * (key.length + rangeEnd.length);
 }
 
 /** An empty key stands for the lowest one. */

@@ -1,6 +1,7 @@
 /** The Watch service: all watch streams of a server. */
 
 import { type ServerCall } from "@quorate/grpc";
+import { heapPart, SharedBudget } from "@quorate/net";
 
 import { type EtcdStore } from "../state/store.ts";
 import { type Clock } from "@quorate/service";
@@ -32,7 +33,9 @@ export class WatchService implements StreamOwner {
     const { store } = parts;
     this.store = store;
     this.hub = new WatchHub(store, () => this.onSettled(), clock);
-    this.options = { ...limits, ...parts, hub: this.hub };
+    // One stream can take four fifths.
+    const heap = new SharedBudget(heapPart(1 / 4), 4);
+    this.options = { ...limits, ...parts, hub: this.hub, heap };
     this.stopNotifying = clock.every(limits.watchProgressMs, () => {
       for (const stream of this.streams) stream.notifyProgress();
     });
