@@ -144,6 +144,7 @@ export class RunningNode {
       announced: (member) => this.node.announced.ports.get(member),
       request: this.request,
       sharesPeerPort: settings.listeners?.sharesPeerPort,
+      checksRemovals: settings.checksRemovals,
     });
     this.reporter = new Reporter(
       this.node,

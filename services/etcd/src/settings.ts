@@ -41,6 +41,8 @@ export interface MemberFlags {
   /** If there are any, they serve HTTP, and the others only gRPC. */
   readonly httpListeners: readonly Listener[];
   readonly hasJsonGateway: boolean;
+  /** Undefined for any number. */
+  readonly maxLearners: number | undefined;
   /** Those of web pages that may use the port; `*` for all. */
   readonly origins: readonly string[];
   /** If there are any, requests over HTTP without TLS must name one of them. */
@@ -53,6 +55,9 @@ export interface MemberFlags {
 export interface MemberSettings extends EtcdSettings {
   readonly member?: MemberFlags | undefined;
 }
+
+/** An entry of the log must fit into a message between nodes. */
+export const MOST_REQUEST_BYTES: number = 48 << 20;
 
 export const settings: SettingTable<EtcdSettings> = {
   quotaBytes: {
@@ -129,8 +134,7 @@ export const settings: SettingTable<EtcdSettings> = {
   maxRequestBytes: {
     argument: "<bytes>",
     description: "maximum size of a request of etcd clients",
-    // A log entry must fit into a message between nodes.
-    ...wholeNumber("a whole number of bytes", 1024, 48 << 20),
+    ...wholeNumber("a whole number of bytes", 1, MOST_REQUEST_BYTES),
     fallback: 3 << 19,
     isCompared: true,
   },

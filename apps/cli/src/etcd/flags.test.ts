@@ -72,6 +72,7 @@ const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "log-output": ["stdout"],
   "log-outputs": ["stderr,a.log"],
   "max-concurrent-streams": ["3"],
+  "max-learners": ["2"],
   "max-request-bytes": ["33554432"],
   "max-txn-ops": ["1000000"],
   name: ["_any text"],
@@ -87,6 +88,7 @@ const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "peer-skip-client-san-verification": ["true", PEER_TLS],
   "peer-trusted-ca-file": ["ca.pem", PEER_TLS],
   "quota-backend-bytes": ["53248"],
+  "strict-reconfig-check": ["false"],
   "tls-max-version": ["TLS1.2", CLIENT_TLS],
   "tls-min-version": ["TLS1.3", CLIENT_TLS],
   "trusted-ca-file": ["ca.pem", CLIENT_TLS],
@@ -201,6 +203,9 @@ test("settings that cannot be followed together are refused", async (t) => {
       /must be the same/,
     ],
     [{ "initial-cluster-state": "old" }, /new or existing/],
+    [{ "initial-cluster": "default=http://a:1,default=http://b:1" }, /several URLs for default/],
+    [{ "initial-advertise-peer-urls": "http://a:1,http://b:1" }, /members connect to only one/],
+    [{ "max-request-bytes": "104857600" }, /at most 50331648: a request must fit/],
   ] as const) {
     await assert.rejects(plan(...WAYS["flag"]!(given)), reason);
   }

@@ -320,3 +320,18 @@ test("a member advertises 0.0.0.0, and follows the flags for passwords and token
   await pause(2500);
   assert.match(await call("kv/range", { key: "YQ==" }, token), /invalid auth token/);
 });
+
+test("--max-learners limits the learners, and no other members", async (t) => {
+  const site = new Site(t);
+  const { host } = site;
+  const urls = `--listen-client-urls=http://${host}:2379 --listen-peer-urls=http://${host}:2380`;
+  await ready(site.start("a", `${urls} --max-learners=1`));
+  const add = async (port: number, isLearner: boolean): Promise<string> => {
+    const body = JSON.stringify({ peerURLs: [`http://${host}:${port}`], isLearner });
+    return (await request(`http://${host}:2379/v3/cluster/member/add`, {}, body)).body;
+  };
+  assert.match(await add(1, false), /"members"/);
+  assert.match(await add(2, true), /"members"/);
+  assert.match(await add(3, true), /etcdserver: too many learner members in cluster/);
+  assert.match(await add(4, false), /"members"/);
+});

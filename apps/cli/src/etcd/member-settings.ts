@@ -12,7 +12,7 @@ import type { MemberCertificates } from "./certificates.ts";
  * @throws ServerError
  */
 export function memberSettings(
-  { flags, urls, member }: Translation,
+  { flags, urls, member, checksRemovals }: Translation,
   certificates: MemberCertificates,
   membership: Translation["flags"],
 ): CompleteSettings {
@@ -32,6 +32,7 @@ export function memberSettings(
   const { clientTls, ofService, certificateFiles } = settings;
   return {
     ...settings,
+    checksRemovals,
     clientTls: clientTls && { ...clientTls, rules: certificates.clientRules },
     certificateFiles: [...certificateFiles, ...certificates.peerFiles],
     ofService: new Map(ofService).set("etcd", { ...ofService.get("etcd"), member }),

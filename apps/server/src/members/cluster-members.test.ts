@@ -12,7 +12,7 @@ import {
 } from "@quorate/host";
 import { TestGroup } from "@quorate/host/testing";
 
-import { ClusterMembers } from "./cluster-members.ts";
+import { ClusterMembers, type ClusterMembersOptions } from "./cluster-members.ts";
 import { memberOperations } from "./operations.ts";
 
 /** A group that records requests and fails as configured. */
@@ -69,14 +69,18 @@ const refusedFor = (problem: "pending" | "notReady" | "alreadyMember" | "usedNam
   ({ code: "changeRefused", problem, node: "n4" }) as const;
 
 function cluster(...groups: readonly (FakeGroup | Group<number>)[]): ClusterMembers {
-  return new ClusterMembers({
+  return new ClusterMembers(optionsOf(groups));
+}
+
+function optionsOf(groups: readonly (FakeGroup | Group<number>)[]): ClusterMembersOptions {
+  return {
     self: "n1",
     groups: () => groups,
     isHealthy: () => groups.every((group) => group.status().leader !== undefined),
     configured,
     announced: () => undefined,
     request: { timeoutMs: 1 },
-  });
+  };
 }
 
 test("the member list uses the addresses in the log, or else the configured ones", () => {
@@ -134,6 +138,11 @@ test("neither the last voter nor one needed for a quorum can be removed", async 
   const stuck = await cluster(few).change([remove("n2")]);
   assert.match(stuck?.reason ?? "", /no answer from n2, n3\. .* quorate recover --data-dir DIR/);
   assert.deepEqual([...last.asked, ...few.asked], []);
+
+  const unchecked = (group: FakeGroup) =>
+    new ClusterMembers({ ...optionsOf([group]), checksRemovals: false });
+  assert.equal(await unchecked(few).change([remove("n2")]), undefined);
+  assert.equal((await unchecked(last).change([remove("n1")]))?.problem, "noVoters");
 });
 
 test("a removal that one group cannot afford is made in no group", async () => {

@@ -49,6 +49,8 @@ export interface ClusterMembersOptions {
   readonly request: RequestOptions;
   /** Whether the members answer these requests at their peer ports. */
   readonly sharesPeerPort?: boolean | undefined;
+  /** If false, a voter is removed even if too few others are running. Default true. */
+  readonly checksRemovals?: boolean | undefined;
 }
 
 /** Maximum time to retry after temporary errors, such as an election or an earlier change. */
@@ -211,8 +213,12 @@ export class ClusterMembers {
     const { voters } = group.status();
     if (!voters.includes(node)) return undefined;
     const others = voters.filter((name) => name !== node);
-    if (others.length > 0) return this.checkQuorum(group, node, others);
-    return { problem: "noVoters", reason: `${node} is the last voter of ${group.name}` };
+    if (others.length === 0) {
+      return { problem: "noVoters", reason: `${node} is the last voter of ${group.name}` };
+    }
+    return this.options.checksRemovals === false
+      ? undefined
+      : this.checkQuorum(group, node, others);
   }
 
   /** Returns the reason if too few of `others` are running to form a quorum without `node`. */

@@ -49,6 +49,8 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly compared?: readonly SharedSetting[];
   /** As in `NodeOptions`. */
   readonly addressOf?: NodeOptions["addressOf"];
+  /** As in `ClusterMembersOptions`. */
+  readonly checksRemovals?: boolean;
   /** The removed members, for the status of a node that runs before it has been added. */
   readonly removed?: readonly string[] | undefined;
 }

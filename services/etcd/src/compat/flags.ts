@@ -25,11 +25,11 @@ const FOLLOWED = `advertise-client-urls auth-token auth-token-ttl auto-compactio
   config-file cors data-dir debug election-timeout enable-grpc-gateway force-new-cluster grpc-keepalive-interval
   grpc-keepalive-min-time grpc-keepalive-timeout heartbeat-interval host-whitelist initial-advertise-peer-urls
   initial-cluster initial-cluster-state initial-cluster-token key-file listen-client-http-urls listen-client-urls
-  listen-metrics-urls listen-peer-urls log-level log-output log-outputs max-concurrent-streams max-request-bytes
-  max-txn-ops name peer-auto-tls peer-cert-allowed-cn peer-cert-allowed-hostname peer-cert-file peer-client-cert-auth
-  peer-client-cert-file peer-client-key-file peer-crl-file peer-key-file peer-skip-client-san-verification
-  peer-trusted-ca-file quota-backend-bytes self-signed-cert-validity tls-max-version tls-min-version trusted-ca-file
-  watch-progress-notify-interval`;
+  listen-metrics-urls listen-peer-urls log-level log-output log-outputs max-concurrent-streams max-learners
+  max-request-bytes max-txn-ops name peer-auto-tls peer-cert-allowed-cn peer-cert-allowed-hostname peer-cert-file
+  peer-client-cert-auth peer-client-cert-file peer-client-key-file peer-crl-file peer-key-file
+  peer-skip-client-san-verification peer-trusted-ca-file quota-backend-bytes self-signed-cert-validity
+  strict-reconfig-check tls-max-version tls-min-version trusted-ca-file watch-progress-notify-interval`;
 
 /** Flags by the alternative. */
 const REFUSED: Readonly<Record<string, string>> = {
@@ -39,13 +39,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   "no spans are exported; /metrics has the durations of calls": "enable-distributed-tracing",
   "rotate the file of --log-outputs with logrotate and copytruncate": "enable-log-rotation",
   "stop the former process before the next one starts": "socket-reuse-port",
+  "the log stays with the other files, so put --data-dir on the disk for the log": "wal-dir",
 };
 
 /** Flags by the reason why they have no effect. `flag=value` names what the member does. */
 const INTERNAL: Readonly<Record<string, string>> = {
   "checkpoints follow the size of the log (QUORATE_CHECKPOINT_BYTES), and replace the files before them":
     "snapshot-count snapshot-catchup-entries max-snapshots max-wals",
-  "the log is in member/wal, where another disk can be mounted": "wal-dir",
   "every write is synced": "unsafe-no-fsync=false",
   "there is no bbolt database": `backend-batch-interval backend-batch-limit backend-bbolt-freelist-type memory-mlock=false
     bootstrap-defrag-threshold-megabytes txn-mode-write-with-shared-buffer stop-grpc-service-on-defrag=false`,
@@ -58,8 +58,6 @@ const INTERNAL: Readonly<Record<string, string>> = {
   "elections always have a pre-vote": "pre-vote=true",
   "timeouts between members follow from --election-timeout, or are fixed":
     "initial-election-tick-advance raft-read-timeout raft-write-timeout",
-  "a removal that would leave no running majority is always refused": "strict-reconfig-check=true",
-  "the number of learners has no limit": "max-learners",
   "listeners always reuse addresses": "socket-reuse-address=true",
   "the JSON gateway needs no connection to its own member": "client-cert-file client-key-file",
   "/metrics always has the histograms of calls": "metrics=extensive",

@@ -2,7 +2,7 @@
 
 import { formatUrl, listenersAt, type ServerUrl } from "@quorate/net";
 
-import type { MemberFlags } from "../settings.ts";
+import { type MemberFlags, MOST_REQUEST_BYTES } from "../settings.ts";
 import { memberDirectory } from "./member-directory.ts";
 import type { EtcdOptions } from "./options.ts";
 import { isReachable, listOf, type MemberUrls, nodeName, urlIn, urlsOf } from "./urls.ts";
@@ -21,6 +21,8 @@ export interface Translation {
   /** Settings of `quorate serve`, by name, without those for the cluster and for certificates. */
   readonly flags: Flags;
   readonly member: MemberFlags;
+  /** Whether a removal needs a running majority of the other voters. */
+  readonly checksRemovals: boolean;
   /** File descriptors and paths. */
   readonly logOutputs: readonly (number | string)[];
 }
@@ -89,7 +91,9 @@ export function translate(
   const outputs = [...options.list("log-outputs"), ...options.list("log-output")];
   const logOutputs =
     outputs.length === 0 ? [2] : [...new Set(outputs.map((each) => DESCRIPTORS[each] ?? each))];
-  return { name, root, dataDir, urls, flags, member: memberOf(options, alias, urls), logOutputs };
+  const member = memberOf(options, alias, urls);
+  const checksRemovals = options.get("strict-reconfig-check") !== "false";
+  return { name, root, dataDir, urls, flags, member, checksRemovals, logOutputs };
 }
 
 /** Settings with which a node behaves like etcd. Variables and the configuration file of Quorate override them. */
@@ -125,6 +129,7 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
     listeners: listenersAt(urls.clients),
     httpListeners: listenersAt(urls.http),
     hasJsonGateway: options.get("enable-grpc-gateway") !== "false",
+    maxLearners: options.number("max-learners"),
     origins: options.list("cors"),
     hosts: hosts.includes("*") ? [] : hosts,
     keepalive: {
@@ -137,6 +142,11 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
 
 /** In etcd, 0 selects the default of each, and a negative quota is none. */
 function limitsOf(options: EtcdOptions): Flags {
+  if ((options.number("max-request-bytes") ?? 0) > MOST_REQUEST_BYTES) {
+    throw usage(
+      `--max-request-bytes must be at most ${MOST_REQUEST_BYTES}: a request must fit into one message between members`,
+    );
+  }
   const quota = options.number("quota-backend-bytes") ?? 0;
   const quotaBytes = String(quota < 0 ? MOST_QUOTA_BYTES : quota);
   const streams = options.number("max-concurrent-streams") ?? 0;

@@ -17,12 +17,11 @@ export interface MemberUrls {
   readonly peers: readonly ServerUrl[];
   /** At which the other members reach this one. Its scheme also decides whether this one uses TLS to reach them. */
   readonly advertised: ServerUrl;
-  /** `--initial-cluster`, with the first URL of each member, and with names as {@link nodeName} returns them. */
+  /** `--initial-cluster`, with names as {@link nodeName} returns them. */
   readonly cluster: readonly (Member & ServerUrl)[];
 }
 
-const FURTHER_URL = "a second advertised peer URL of a member";
-const ONE_URL = "members connect to the first one";
+const ONE_URL = "members connect to only one, so keep one that all of them reach";
 
 /** @throws ServerError */
 export function urlsOf(options: EtcdOptions, name: string): MemberUrls {
@@ -33,7 +32,7 @@ export function urlsOf(options: EtcdOptions, name: string): MemberUrls {
   const peers = read("listen-peer-urls", "http://localhost:2380");
   const listed = clusterIn(options);
   const [first, ...further] = read("initial-advertise-peer-urls");
-  if (further.length > 0) options.note(FURTHER_URL, ONE_URL);
+  if (further.length > 0) throw usage(`--initial-advertise-peer-urls has several URLs: ${ONE_URL}`);
   const advertised = first ?? listed.find((member) => member.name === nodeName(name)) ?? peers[0]!;
   return {
     clients: read("listen-client-urls", "http://localhost:2379").map(forListening),
@@ -83,8 +82,9 @@ function clusterIn(options: EtcdOptions): MemberUrls["cluster"] {
     const equals = part.indexOf("=");
     const name = nodeName(part.slice(0, Math.max(0, equals)));
     const url = urlIn("initial-cluster", part.slice(equals + 1));
-    if (members.has(name)) options.note(FURTHER_URL, ONE_URL);
-    else members.set(name, url);
+    if (members.has(name))
+      throw usage(`--initial-cluster has several URLs for ${name}: ${ONE_URL}`);
+    members.set(name, url);
   }
   return Array.from(members, ([name, url]) => ({ name, ...url }));
 }

@@ -18,6 +18,7 @@ export interface ServiceParts {
   readonly group: Group<EtcdResult>;
   readonly memberList: MemberList;
   readonly change: ChangeMembers;
+  readonly maxLearners: number | undefined;
   /** Distinguishes clusters with the same members. */
   readonly token: string;
   readonly tokens: Tokens;

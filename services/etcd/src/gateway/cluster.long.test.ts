@@ -118,9 +118,14 @@ test("invalid changes get etcd's errors", async (t) => {
   const { client } = await three(t);
   const [founder, other] = (await client.list()).members;
   const bad = "given member URLs are invalid";
-  for (const urls of [[], ["nonsense"], ["http://h"], ["http://h:1", "http://h:2"]]) {
+  for (const urls of [[], ["nonsense"], ["http://h"]]) {
     await refused(client.add(urls, false), 3, bad);
   }
+  await refused(
+    client.add(["http://h:1", "http://h:2"], false),
+    3,
+    "a member has only one peer URL",
+  );
   await refused(client.add(founder!.peerUrls, false), 9, "Peer URLs already exists");
   await refused(client.update(other!.id, founder!.peerUrls), 9, "Peer URLs already exists");
   await refused(client.update(other!.id, ["nonsense"]), 3, bad);

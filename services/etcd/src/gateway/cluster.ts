@@ -31,6 +31,8 @@ import { type KnownMember, newId, type MemberList } from "./members.ts";
 export interface ClusterServiceOptions {
   readonly memberList: MemberList;
   readonly change: ChangeMembers;
+  /** Undefined for any number. */
+  readonly maxLearners: number | undefined;
   readonly token: string;
   readonly store: EtcdStore;
   readonly calls: Calls;
@@ -62,6 +64,14 @@ const REFUSALS: { readonly [P in MemberProblem]: Refusal } = {
   quorum: [Status.unavailable, "etcdserver: unhealthy cluster"],
 };
 const BAD_URLS: Refusal = [Status.invalidArgument, "etcdserver: given member URLs are invalid"];
+const SEVERAL_URLS: Refusal = [
+  Status.invalidArgument,
+  "etcdserver: a member has only one peer URL",
+];
+const TOO_MANY_LEARNERS: Refusal = [
+  Status.failedPrecondition,
+  "etcdserver: too many learner members in cluster",
+];
 const URLS_TAKEN: Refusal = [Status.failedPrecondition, "etcdserver: Peer URLs already exists"];
 
 export class ClusterService {
@@ -165,7 +175,7 @@ export class ClusterService {
     const { memberList } = this.options;
     const address = peerUrls.length === 1 ? placeOf(peerUrls[0]) : undefined;
     if (address === undefined) {
-      refuse(call, BAD_URLS);
+      refuse(call, peerUrls.length > 1 ? SEVERAL_URLS : BAD_URLS);
       return undefined;
     }
     const others = memberList.members.filter(({ id }) => id !== self?.id);
@@ -177,9 +187,12 @@ export class ClusterService {
   }
 
   private change(call: ServerCall, change: MembershipChange, onDone: () => void): void {
-    const { calls, change: changeMembers } = this.options;
+    const { calls, memberList, maxLearners = Infinity, change: changeMembers } = this.options;
     // This member may have just started, and not know yet that authentication is enabled.
     calls.whenReadable(call, needsRoot, () => {
+      const learners = memberList.members.filter(({ isLearner }) => isLearner).length;
+      const addsLearner = change.type === "add" && change.as === "learner";
+      if (addsLearner && learners >= maxLearners) return refuse(call, TOO_MANY_LEARNERS);
       calls.follow(call, changeMembers(change), (problem) => {
         if (problem === undefined) onDone();
         else refuse(call, REFUSALS[problem]);

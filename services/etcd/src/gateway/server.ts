@@ -15,7 +15,7 @@ import {
 } from "@quorate/grpc";
 import { changeGroup, type ChangeMembers, type Group, type Node } from "@quorate/host";
 import { type NodeId } from "@quorate/kernel";
-import { type Address, type Listener, type PortTls } from "@quorate/net";
+import { type Address, heapPart, type Listener, type PortTls } from "@quorate/net";
 import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
@@ -79,6 +79,8 @@ export interface EtcdServerOptions {
 
 /** Additional length of a message around its request, as in etcd. */
 const MESSAGE_OVERHEAD = 512 << 10;
+/** Those that fit into an eighth of the heap, at 8 KiB each. */
+const MOST_CONNECTIONS = Math.floor(heapPart(1 / 8) / 8192);
 
 export class EtcdServer {
   private readonly server: GrpcServer;
@@ -106,8 +108,7 @@ export class EtcdServer {
       maxMessageBytes: maxRequestBytes + MESSAGE_OVERHEAD,
       turn,
       warnings,
-      // As in etcd, only the process's limit of open files applies.
-      port: { connections: Number.POSITIVE_INFINITY },
+      port: { connections: MOST_CONNECTIONS, connectionsPerAddress: MOST_CONNECTIONS },
       onError,
       observer: counts,
     };
@@ -142,6 +143,7 @@ export class EtcdServer {
       group,
       memberList,
       change: options.change ?? changeGroup(group),
+      maxLearners: member?.maxLearners,
       token,
       tokens: this.tokens,
       passwords: this.passwords,
