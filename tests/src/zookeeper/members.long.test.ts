@@ -232,9 +232,15 @@ test("one reconfig replaces all servers, also the one that has received it", asy
   const { op, record } = create("/kept");
   assert.equal((await client.request(op, record)).code, 0);
   const joining = [4, 5].map((id) => `server.${id}=${ensemble.member(id)}`).join();
-  // The server may stop before its reply.
-  const [code] = await reconfigure(client, { joining, leaving: "1,2,3" }).catch(() => [0]);
-  assert.equal(code, 0);
+  const reply = await reconfigure(client, { joining, leaving: "1,2,3" }).catch(() => undefined);
+  // The server may stop or lose its leader before its reply. Only the reply allows to stop the removed servers at once.
+  if (reply !== undefined) assert.equal(reply[0], 0);
+  else {
+    await until("only 4 and 5 are members", async () => {
+      const known = await Promise.all([4, 5].map((id) => membersAt(ensemble, id)));
+      return known.every((members) => Object.keys(members).join() === "4,5");
+    });
+  }
   await client.closed;
   await Promise.all(FOUNDERS.map((id) => ensemble.kill(id)));
   await holds(t, ensemble, 5, "/kept");
