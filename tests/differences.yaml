@@ -82,10 +82,10 @@ etcd:
     quorate: votes when it has caught up, so it can be added while a member is down
   - case: learners
     original: limited in number and requests
-    quorate: any number, all requests
+    quorate: any number without `--max-learners`, all requests
   - case: peer URLs of a member
     original: several; in 3.4 a learner does not stay one when they change
-    quorate: the first is used, `member add` takes one; a learner stays one
+    quorate: one, and further ones are refused; a learner stays one
   - case: TLS between members
     original: each URL has its scheme
     quorate: all have the same; it changes with a restart of all members
@@ -102,11 +102,11 @@ etcd:
     original: trusts those of the system
     quorate: is refused
   - case: "`--strict-reconfig-check=false`"
-    original: allows a removal that loses the quorum
-    quorate: has no effect
+    original: a removal that loses the quorum succeeds
+    quorate: it times out, and completes when a majority of the remaining members runs
   - case: "`--max-request-bytes`"
     original: any
-    quorate: at most 48 MiB
+    quorate: more than 48 MiB is refused at the start
   - case: the name of a removed member
     original: is reused
     quorate: likewise, shown as `n1+2` by `quorate members`
@@ -194,7 +194,7 @@ zookeeper:
   - case: "`extendedTypesEnabled` is not set"
     original: nodes with a time to live are refused (-6)
     source: "3.8.0, measured"
-    quorate: they can be created
+    quorate: they can be created; `false` is rejected at the start
   - case: a user of the AdminServer downloads or replaces the tree
     original: allowed with all permissions for `/`, which by default everyone has; a snapshot replaces the tree of one server
     source: "3.9.5, `Commands.java`"
@@ -211,14 +211,6 @@ zookeeper:
     original: rejected (-8)
     source: "3.9.6, measured"
     quorate: rejected only if the present line of that server has one
-  - case: "`reconfig` with all members and also with joining or leaving ones"
-    original: accepted
-    source: "3.9.6, measured"
-    quorate: rejected (-8)
-  - case: "`reconfig` gives a server another port for clients"
-    original: opens the new port and closes the old one
-    source: "3.9.6, measured"
-    quorate: opens the new port; the port that it started with stays open until its restart
   - case: "`reconfig` leaves a single server"
     original: "rejected (-8), unless `standaloneEnabled=false`"
     source: "3.9.5, `PrepRequestProcessor.java`"
