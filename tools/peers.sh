@@ -73,7 +73,7 @@ from_project() {
 # Prisma would download its engine for migrations, which the client does not need.
 orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
-  from_npm --ignore-scripts
+  from_npm --ignore-scripts --legacy-peer-deps
   CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints >/dev/null
 }
 
@@ -162,12 +162,14 @@ install_peer() (
 )
 
 if [ $# = 0 ]; then
-  # Side by side: what comes from Debian's mirror, and all others.
-  for peer in etcd "${on_request[@]}"; do unset "recipes[$peer]"; done
+  # Side by side: what comes from Debian's mirror, the largest project, and all others.
+  for peer in etcd orms "${on_request[@]}"; do unset "recipes[$peer]"; done
   status=0
   tools/peers.sh debian etcd &
+  debian=$!
+  tools/peers.sh orms &
   tools/peers.sh "${!recipes[@]}" || status=$?
-  wait $! || status=$?
+  for job in "$debian" $!; do wait "$job" || status=$?; done
   exit "$status"
 fi
 for peer in "$@"; do

@@ -4,6 +4,8 @@
  */
 
 import { EntitySchema as MikroSchema } from "@mikro-orm/core";
+import { int4Column, timestamptzJsDateColumn } from "@prisma/orm-postgres/adapter/column-types";
+import { defineContract, postgres15, postgresDriver } from "@prisma/orm-postgres/contract-builder";
 import * as mysqlCore from "drizzle-orm/mysql-core";
 import * as pgCore from "drizzle-orm/pg-core";
 import { DataTypes } from "sequelize";
@@ -28,10 +30,31 @@ const mikroItem = new MikroSchema({
     at: { type: "datetime", nullable: true },
   },
 });
+const contract = defineContract(
+  { requiredCapabilities: [...postgres15, ...postgresDriver] },
+  ({ field, model }) => {
+    const fields = {
+      id: field.column(int4Column).id(),
+      at: field.column(timestamptzJsDateColumn).optional(),
+    };
+    return { models: { Item: model("Item", { fields }).sql({ table: "items" }) } };
+  },
+);
 let savepoints = 0;
 
 export const ORMS = {
-  Prisma: {
+  "Prisma 8": {
+    scope: { contract },
+    use: (db) => ({
+      root: () => db,
+      insert: (handle, item) => handle.orm.public.Item.create(item),
+      all: (handle) => handle.orm.public.Item.all(),
+      transaction: (handle, work) => handle.transaction(work),
+      serializable: (work) => db.transaction(work, { isolationLevel: "Serializable" }),
+      close: () => db.close(),
+    }),
+  },
+  "Prisma 7": {
     use: (db) => ({
       root: () => db,
       insert: (handle, item) => handle.item.create({ data: item }),

@@ -10,6 +10,8 @@ import { ORMS } from "./orms.js";
 
 const FAILURE = new Error("the application has failed");
 const OPTIONS = { timeoutMs: 60_000 };
+/** The suite with MariaDB has covered PostgreSQL. */
+const NAMES = process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
 const setUps = {};
 
 for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
@@ -18,7 +20,7 @@ for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
 }
 
 for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
-  for (const name of title === "Prisma" ? ["orders"] : ["orders", "stock"]) {
+  for (const name of NAMES.filter((each) => each in handles)) {
     describe(`${title} on ${name}`, () => {
       const orm = ORMS[title].use(handles[name], name);
       const run = (work) => transactions.run(work, OPTIONS);
@@ -32,7 +34,7 @@ for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
 }
 
 test("Prisma's batches of two runs stay in their runs", async () => {
-  const { transactions, orders } = setUps.Prisma;
+  const { transactions, orders } = setUps["Prisma 7"];
   const both = Promise.withResolvers();
   let count = 0;
   const run = (id) =>
@@ -152,7 +154,14 @@ function nesting({ orm, name, run, insert, transaction }) {
 }
 
 function conflicts({ orm, name, run, insert, transaction }) {
-  test("the victim of a deadlock runs again, whatever error the application throws", async () => {
+  test("the victim of a deadlock runs again, whatever the application throws", () =>
+    deadlock(fail));
+  if (name === "stock") {
+    // The server has rolled back the whole branch, not only the savepoint.
+    test("it also does if the application ignores the error", () => deadlock(() => {}));
+  }
+
+  async function deadlock(onError) {
     const rival = await connect(name);
     // MariaDB chooses the smaller transaction, PostgreSQL the one that looks for the deadlock.
     await rival.query(name === "orders" ? "BEGIN; SET LOCAL deadlock_timeout = '1h'" : "BEGIN");
@@ -171,11 +180,11 @@ function conflicts({ orm, name, run, insert, transaction }) {
           (await rows(name, "SELECT FROM pg_locks WHERE NOT granted")).length === 0
         );
       }
-      await transaction((trx) => insert(2, trx)).catch(fail);
+      await transaction((trx) => insert(2, trx)).catch(onError);
     });
     rival.release();
     assert.deepEqual([attempts, await ids(name)], [2, [1, 2]]);
-  });
+  }
 
   test("more waiting runs than the pool has connections leave room for the holder of the lock", async () => {
     const start = Promise.withResolvers();

@@ -189,6 +189,7 @@ test("a whole transaction in one query joins the run, and half of one is refused
     await orders.query(`BEGIN; ${insert(1)}; COMMIT;`);
     await assert.rejects(orders.query(`BEGIN; ${insert(2)}`), /a query of its own/);
     await assert.rejects(orders.query(`${insert(3)}; COMMIT`));
+    await assert.rejects(orders.query("RESET ALL"), /by its name/);
     await assert.rejects(stock.promise().query("SET autocommit = 0"), /a query of its own/);
     assert.deepEqual(await ids("orders"), []);
   });

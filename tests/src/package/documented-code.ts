@@ -6,9 +6,9 @@ import path from "node:path";
 import { ROOT } from "./installed-package.ts";
 
 const { exports } = JSON.parse(fs.readFileSync(path.join(ROOT, "package/package.json"), "utf8"));
-/** What programs import: `quorate`, `quorate/clocks` and so on. */
+/** What programs import: `quorate`, `quorate/clocks` and so on, without those that need a driver. */
 export const ENTRY_POINTS: readonly string[] = Object.keys(exports)
-  .filter((subpath) => subpath !== "./package.json")
+  .filter((subpath) => !["./package.json", "./pg", "./mysql2"].includes(subpath))
   .map((subpath) => `quorate${subpath.slice(1)}`);
 
 export const LIBRARIES: readonly string[] = [

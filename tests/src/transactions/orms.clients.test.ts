@@ -28,13 +28,14 @@ after(async () => {
 });
 
 for (const [file, title] of Object.entries(FILES)) {
-  test(title, async () => {
+  test(title, async (t) => {
     const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
       ORDERS_URL: addressOf(postgres),
       STOCK_URL: addressOf(mariadb),
       // Values of time must not depend on the options that only one of two connections has.
       TZ: "America/New_York",
     });
+    t.after(() => program.kill());
     const { status, stdout, stderr } = await program.complete("", DEADLINE_MS);
     assert.equal(status, 0, stdout + stderr);
   });

@@ -70,7 +70,11 @@ export class Transaction {
   private readonly needs: Needs;
   /** The savepoints of the databases that the work has used through pools. */
   private readonly savepoints = new Map<string, Savepoints>();
-  private hasSeenConflict = false;
+  /**
+   * For the client: the database at which a query has met a conflict or a lost connection.
+   * @internal
+   */
+  failedAt: string | undefined;
   private hasReturned = false;
 
   /** @internal */
@@ -185,7 +189,7 @@ export class Transaction {
    */
   get hasTemporaryFailure(): boolean {
     return (
-      this.hasSeenConflict ||
+      this.failedAt !== undefined ||
       [...this.savepoints.values()].some((each) => each.reported instanceof Restart)
     );
   }
@@ -266,7 +270,7 @@ export class Transaction {
     try {
       return await query;
     } catch (error) {
-      this.hasSeenConflict ||= isTemporary(error);
+      if (isTemporary(error)) this.failedAt ??= name;
       throw error;
     } finally {
       if (this.queries.get(name) === query) this.queries.delete(name);

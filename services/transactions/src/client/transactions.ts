@@ -234,7 +234,9 @@ export class Transactions {
         const other = tx && (await committedWith(coordination, key, endMs).catch(() => undefined));
         if (other !== undefined) return other;
         const participant =
-          error instanceof ParticipantError ? error.participant : commit?.failedAt;
+          error instanceof ParticipantError
+            ? error.participant
+            : (commit?.failedAt ?? (isTemporary(error) ? tx?.failedAt : undefined));
         const isFree = tx !== undefined && plan.decidedBy === undefined;
         const decider = isFree ? coordination.betterDecider(tx, error, plan) : undefined;
         if (decider !== undefined) [plan, obstacle] = [{ ...plan, decidedBy: decider }, error];

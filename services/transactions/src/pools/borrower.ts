@@ -83,6 +83,8 @@ export class Borrower<Connection extends object> {
       if (!applied.has(connection)) applied.set(connection, new Map());
       await settings.apply(applied.get(connection)!, (sql) => lender.execute(connection, sql));
       const result = await send(connection);
+      // The statement may have reset other settings.
+      if (type === "setting") applied.delete(connection);
       // MariaDB applies the modes to the next transaction of the same connection.
       this.held = type === "modes" || lender.isInTransaction(connection) ? connection : undefined;
       if (this.held === undefined) lender.release(connection, false);

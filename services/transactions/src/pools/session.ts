@@ -69,7 +69,8 @@ export class Session {
   route(statement: Statement, isInTransaction: boolean): Transaction | undefined {
     if (this.open !== undefined) return this.open.tx;
     if (isInTransaction) return undefined;
-    if (statement.type !== "setting") return this.owner ?? this.database.transactions.current;
+    const tx = this.owner ?? this.database.transactions.current;
+    if (statement.type !== "setting" || (tx !== undefined && statement.name === "ALL")) return tx;
     // A connection outlasts the run in which an ORM has opened and configured it.
     this.settings.record(statement.name, statement.sql);
     return this.owner;
@@ -83,6 +84,12 @@ export class Session {
   ): Promise<Result | Command> {
     const { name, type } = this.database;
     const savepoint = this.open?.savepoint;
+    if (statement.type === "setting" && statement.name === "ALL") {
+      throw new ParticipantError(
+        name,
+        "a branch cannot reset all settings: reset each by its name",
+      );
+    }
     // It is sent with the next query. A pool's hooks do not await their settings, so these must not fail.
     if (statement.type === "setting" && savepoint === undefined) return "SET";
     if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);

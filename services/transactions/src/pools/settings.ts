@@ -5,11 +5,9 @@ export class Settings {
   private readonly statements = new Map<string, string>();
 
   record(name: string, sql: string): void {
-    if (name === "ALL") this.statements.clear();
-    // `RESET ALL` would also reset the settings of a branch.
-    if (name === "ALL" || name === "PLANS" || name.startsWith("TEMP")) return;
     this.statements.delete(name);
-    this.statements.set(name, sql);
+    if (name === "ALL") this.statements.clear();
+    else this.statements.set(name, sql);
   }
 
   /**

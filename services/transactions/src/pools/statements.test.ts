@@ -19,7 +19,7 @@ const TYPES = {
     "COMMIT AND CHAIN",
     "COMMIT PREPARED 'a'",
     "SET LOCAL a = 1",
-    "SET a = 1; DELETE FROM items",
+    "SET a = '--'; DELETE FROM items",
     "SELECT 'a; BEGIN'",
     "DO $$ BEGIN NULL; END $$",
   ],

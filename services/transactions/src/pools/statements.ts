@@ -28,20 +28,20 @@ export type Statement =
   | { readonly type: "unsupported" }
   | { readonly type: "query"; readonly sql: string };
 
-const COMMENTS = /--.*|\/\*(?!M?!)[^]*?\*\//g;
+/** Strings and comments. */
+const QUOTED = /'(?:[^'\\]|\\.)*'|--.*|\/\*(?!M?!)[^]*?\*\//g;
 const FIRST_WORDS = /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SET|RESET|DISCARD)$/;
 const MODE = `(?:ISOLATION LEVEL (?:${LEVELS.join("|")})|READ ONLY|READ WRITE|(?:NOT )?DEFERRABLE|WITH CONSISTENT SNAPSHOT)`;
 const BEGIN = new RegExp(`^(BEGIN( WORK| TRANSACTION)?|START TRANSACTION)( ${MODE})*$`);
 const MODES = new RegExp(`^SET TRANSACTION( ${MODE})+$`);
 const SETTING =
-  /^(?:(?:RE)?SET|DISCARD) (?:SESSION |@@SESSION\.|@@)?(?!(?:LOCAL|CONSTRAINTS|STATEMENT|GLOBAL|PERSIST|PASSWORD|TRANSACTION SNAPSHOT)\b)([\w."]+)/;
+  /^(?:(?:RE)?SET|DISCARD(?= ALL)) (?:SESSION |@@SESSION\.|@@)?(?!(?:LOCAL|CONSTRAINTS|STATEMENT|GLOBAL|PERSIST|PASSWORD|TRANSACTION SNAPSHOT)\b)([\w."]+)/;
 
 export function classify(type: DatabaseType, sql: string): Statement {
-  // Long texts without a semicolon are not scanned.
   const isControl = FIRST_WORDS.test(mariaDbKeyword(sql));
   if (isControl) {
     const words = sql
-      .replace(COMMENTS, " ")
+      .replace(QUOTED, " ")
       .replace(/[\s,]+/g, " ")
       .toUpperCase();
     const parts = words.split(";").flatMap((part) => part.trim() || []);
