@@ -49,16 +49,16 @@ export class Borrower<Connection extends object> {
   }
 
   get isInTransaction(): boolean {
-    return this.held !== undefined;
+    return this.held !== undefined && this.lender.isInTransaction(this.held);
   }
 
   /** Runs a statement after the earlier ones. */
   run<Result>(
-    { type }: Statement,
+    statement: Statement,
     settings: Settings,
     send: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
-    const result = this.last.then(() => this.send(type, settings, send));
+    const result = this.last.then(() => this.send(statement, settings, send));
     this.last = result.catch(() => {});
     return result;
   }
@@ -73,18 +73,18 @@ export class Borrower<Connection extends object> {
   }
 
   private async send<Result>(
-    type: Statement["type"],
+    statement: Statement,
     settings: Settings,
     send: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
     const { lender, held } = this;
+    const { type } = statement;
     const connection = held ?? (await lender.acquire());
     try {
       if (!applied.has(connection)) applied.set(connection, new Map());
       await settings.apply(applied.get(connection)!, (sql) => lender.execute(connection, sql));
       const result = await send(connection);
-      // The statement may have reset other settings.
-      if (type === "setting") applied.delete(connection);
+      if (type === "setting" && statement.name === "ALL") applied.delete(connection);
       // MariaDB applies the modes to the next transaction of the same connection.
       this.held = type === "modes" || lender.isInTransaction(connection) ? connection : undefined;
       if (this.held === undefined) lender.release(connection, false);
