@@ -9,7 +9,7 @@ import { pause } from "@quorate/calls";
 import { type Group, type GroupOptions, Node, type NodeGroup } from "@quorate/host";
 import { type Address, formatAddress, parseAddress, RenewableTls } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
-import type { PreparedService, Service } from "@quorate/service";
+import type { PreparedService, Service, ServiceModule } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import type { Disk } from "@quorate/storage";
 
@@ -60,6 +60,8 @@ export interface RunningNodeOptions {
   readonly disk?: Disk;
   /** Default: one for standard error. */
   readonly logger?: Logger | undefined;
+  /** Replaces `prepare` of services, by their names. These run in the thread of the program. */
+  readonly ownServices?: Readonly<Record<string, ServiceModule["prepare"]>> | undefined;
   /** Called before each TLS handshake with a client. It may call {@link RunningNode.renewCertificates}. */
   readonly beforeHandshake?: () => void;
   readonly onLeader?: (leadership: Leadership) => void;
@@ -352,9 +354,10 @@ export class RunningNode {
     const { electionMs, heartbeatMs, checkpointBytes, host, portOf } = settings;
     const byName = new Map([...NODE_PORTS, ...ports].map((port) => [port.name, port]));
     const prepare =
-      definition.hasThread === true
+      this.options.ownServices?.[name] ??
+      (definition.hasThread === true
         ? prepareThread.bind(undefined, definition)
-        : (await load(definition)).prepare;
+        : (await load(definition)).prepare);
     return prepare(
       {
         ...supervision,

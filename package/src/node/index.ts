@@ -1,2 +1,11 @@
 export { type Machine } from "./machine.ts";
 export { Node, type NodeOptions, type Replicated } from "./node.ts";
+export { Documents, type DocumentsOptions } from "./documents.ts";
+export {
+  type AuthenticateRequest,
+  type DocumentChange,
+  type Grant,
+  hookHandler,
+  type Hooks,
+  type LoadRequest,
+} from "@quorate/documents/hooks";

@@ -2,16 +2,10 @@
 
 import { createHash } from "node:crypto";
 
-import { createLogger } from "@quorate/net/logging";
-import {
-  type CompleteSettings,
-  findPlace,
-  nodeSettings,
-  RunningNode,
-  withoutLostData,
-} from "@quorate/server";
+import type { RunningNode } from "@quorate/server";
 
-import { connect, type Quorate, QuorateError } from "../index.ts";
+import { connect, type Quorate } from "../index.ts";
+import { Embedded, notStarted } from "./embedded.ts";
 import { JsonMachine } from "./json-machine.ts";
 import { checkedMachine, type Machine } from "./machine.ts";
 import { Proposer } from "./proposer.ts";
@@ -55,36 +49,17 @@ const FIRST_ID = 100;
 const IDS = 900;
 
 export class Node {
-  private readonly settings: CompleteSettings;
-  private readonly onFatal: (error: unknown) => void;
+  private readonly node: Embedded;
   /** Functions that add a machine to the node, by the id of its group. */
   private readonly machines = new Map<number, (node: RunningNode) => void>();
-  private readonly stopping = new AbortController();
-  private started: Promise<void> | undefined;
-  /** Undefined until the cluster has accepted the node. */
-  private node: RunningNode | undefined;
-  private addresses: Readonly<Record<string, string>> = {};
 
   /**
    * @throws Error that names the wrong option
    * @example
    * const node = new Node({ name: "n1", dataDir: "data/n1" });
    */
-  constructor({ name, dataDir, cluster, services = ["etcd"], flags, onFatal }: NodeOptions) {
-    const members = Object.entries(cluster ?? {}).map((member) => member.join("="));
-    this.settings = nodeSettings({
-      flags: {
-        name,
-        dataDir,
-        services: services.join(","),
-        logLevel: "warn",
-        ...(cluster !== undefined && { cluster: members.join(",") }),
-        // Alone, a node needs no known ports.
-        ...(cluster === undefined && !flags?.["cluster"] && !flags?.["join"] && { portBase: 0 }),
-        ...flags,
-      },
-    });
-    this.onFatal = onFatal ?? ((error) => queueMicrotask(() => raise(error)));
+  constructor(options: NodeOptions) {
+    this.node = new Embedded(options);
   }
 
   /**
@@ -103,14 +78,15 @@ export class Node {
   ): Replicated<State, Command, Result> {
     const checked = checkedMachine(machine);
     const id = idOf(name);
-    if (this.started !== undefined) throw new RangeError("replicate must be called before start");
+    if (this.node.started !== undefined)
+      throw new RangeError("replicate must be called before start");
     if (this.machines.has(id))
       throw new RangeError(`${name} collides with another machine: choose another name`);
     let proposer: Proposer<State, Command, Result> | undefined;
     this.machines.set(id, (node) => {
       const replica = new JsonMachine();
       const group = node.replicate({ id, name, machine: replica });
-      proposer = new Proposer(this.settings.name, group, replica, checked);
+      proposer = new Proposer(this.node.settings.name, group, replica, checked);
     });
     return {
       execute: (command) => proposer?.execute(command) ?? notStarted(),
@@ -125,8 +101,10 @@ export class Node {
    * await node.start();
    */
   start(): Promise<void> {
-    this.started ??= this.run();
-    return this.started;
+    const beforeStart = (node: RunningNode): void => {
+      for (const add of this.machines.values()) add(node);
+    };
+    return this.node.start({ beforeStart });
   }
 
   /**
@@ -135,10 +113,7 @@ export class Node {
    * await fetch(`http://${node.address("http")}/health`);
    */
   address(port: string): string {
-    const address = this.addresses[port];
-    if (address === undefined)
-      throw new RangeError(`the node has no port ${port}, or has not started`);
-    return address;
+    return this.node.address(port);
   }
 
   /**
@@ -157,42 +132,11 @@ export class Node {
    * process.once("SIGTERM", () => void node.stop());
    */
   async stop(graceMs: number = 1000): Promise<void> {
-    this.stopping.abort();
-    await this.node?.stop(graceMs);
+    await this.node.stop(graceMs);
   }
-
-  private async run(): Promise<void> {
-    const { signal } = this.stopping;
-    const logger = createLogger(this.settings.name, this.settings.logLevel);
-    const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
-    const settings = await findPlace(this.settings, { onWait, signal });
-    if (settings === undefined || signal.aborted) return notStarted();
-    const node = new RunningNode({ settings, onFatal: (error) => void this.fail(settings, error) });
-    this.node = node;
-    for (const add of this.machines.values()) add(node);
-    this.addresses = await node
-      .start()
-      .catch((error: unknown) => raise(withoutLostData(settings, error)));
-  }
-
-  /** Closes the ports, so that clients go to other nodes. A start that fails reports its error itself. */
-  private async fail(settings: CompleteSettings, error: unknown): Promise<void> {
-    const [start] = await Promise.allSettled([this.started]);
-    if (start.status === "rejected") return;
-    await Promise.allSettled([this.stop(0)]);
-    this.onFatal(withoutLostData(settings, error));
-  }
-}
-
-function notStarted(): Promise<never> {
-  return Promise.reject(new QuorateError("unavailable", "the node has not started", "never"));
 }
 
 /** The same on every node and in every release. */
 function idOf(name: string): number {
   return FIRST_ID + (createHash("sha256").update(name).digest().readUInt32BE() % IDS);
-}
-
-function raise(error: unknown): never {
-  throw error;
 }

@@ -23,7 +23,7 @@ export const access: AccessTable = (_t, file) => ({
         port: "http",
         rules: {
           operator:
-            "/documents/list /documents/versions /documents/keep /documents/restore /documents/delete",
+            "/documents/list /documents/versions /documents/keep /documents/restore /documents/delete /documents/revoke",
         },
         admits: byStatus(http, { user: `Bearer ${signed}` }),
       },

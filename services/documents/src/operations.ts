@@ -32,6 +32,13 @@ export function documentOperations(documents: Administration): readonly Operatio
     operation("/documents/restore", v.strictObject({ name, timeMs: whole }), async (body) => {
       return outcomeOf(await documents.restore(body.name, body.timeMs), () => ({}));
     }),
+    operation(
+      "/documents/revoke",
+      v.strictObject({ user: v.pipe(name, v.nonEmpty()) }),
+      async ({ user }) => {
+        return outcomeOf(await documents.revoke(user), () => ({}));
+      },
+    ),
     operation("/documents/delete", v.strictObject({ name }), async (body) => {
       return outcomeOf(await documents.delete(body.name), () => ({}));
     }),

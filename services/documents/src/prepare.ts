@@ -1,14 +1,13 @@
 /** Shared documents on a node: the replicated store, and WebSocket clients at the node's HTTP port. */
 
-import { readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 
 import { REPLICA_DEFAULTS } from "@quorate/consensus";
-import type { ThreadHost, ThreadService } from "@quorate/service";
-import { reasonOf, ServerError } from "@quorate/service/settings";
+import { guardedClock, type ThreadHost, type ThreadService } from "@quorate/service";
 
-import { type Access, tokenAccess } from "./gateway/access.ts";
+import { applicationOf } from "./application.ts";
 import { DocumentServer, LIST_BYTES } from "./gateway/server.ts";
+import type { Hooks } from "./hooks/hooks.ts";
 import { documentOperations } from "./operations.ts";
 import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
@@ -19,26 +18,49 @@ const OPEN_SHARE = 1 / 3;
 const LOG_SHARE = 1 / 16;
 
 export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadService {
+  return serviceOf(serverOf(host, settings, {}));
+}
+
+/** As {@link prepare}, for a program with hooks of its own. `onServer` is called at each start of the service. */
+export function prepareWith(
+  hooks: Hooks,
+  onServer: (server: DocumentServer) => void,
+): (host: ThreadHost, settings: object) => ThreadService {
+  return (host, settings) => {
+    // The node has resolved them with the table of this service.
+    const server = serverOf(host, settings as DocumentsSettings, hooks);
+    onServer(server);
+    return serviceOf(server);
+  };
+}
+
+function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): DocumentServer {
   const { node, logger } = host;
-  const { documentsKeyFile, documentsBytes } = settings;
+  const application = applicationOf(settings, hooks);
   const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE);
   const { checkpointBytes } = { ...REPLICA_DEFAULTS, ...host.group.replica };
   const group = node.replicate({
     ...host.group,
     replica: { checkpointBytes: Math.ceil(checkpointBytes * LOG_SHARE) },
     machine: documents,
-    quotaBytes: documentsBytes,
+    quotaBytes: settings.documentsBytes,
     memoryQuotaBytes: LIST_BYTES,
   });
-  const server = new DocumentServer({
+  return new DocumentServer({
     node,
     group,
     documents,
     presenceId: group.id + 1,
-    ...(documentsKeyFile !== "" && { access: accessWith(documentsKeyFile) }),
+    ...application,
+    clock: guardedClock(host.fail),
+    onHookFailure: (hook, error) =>
+      node.warnings.warn("application", `the hook ${hook} has failed and is called again`, error),
     settings,
     onError: (error) => logger.error({ err: error }, "a call has failed"),
   });
+}
+
+function serviceOf(server: DocumentServer): ThreadService {
   return {
     listen: () => Promise.resolve({}),
     close: (graceMs) => server.close(graceMs),
@@ -47,16 +69,6 @@ export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadSe
     upgrades: server.upgrades,
     operations: documentOperations(server.administration),
   };
-}
-
-/** @throws ServerError if the file cannot be used. */
-function accessWith(file: string): Access {
-  try {
-    return tokenAccess(Buffer.from(readFileSync(file, "utf8").trim()));
-  } catch (error) {
-    const reason = `--documents-key-file: ${file} cannot be used: ${reasonOf(error)}`;
-    throw new ServerError({ code: "settings", reason }, error);
-  }
 }
 
 export function machine(index: number): DocumentStore | undefined {

@@ -11,6 +11,7 @@ import { WebSocket } from "ws";
 import * as Y from "yjs";
 
 import { tokenAccess } from "./gateway/access.ts";
+import { tokenVerifier } from "./gateway/tokens.ts";
 import {
   beforeRenewal,
   type Editor,
@@ -95,7 +96,7 @@ test(
 
 test("a client that is refused does not try again", limits, async (t) => {
   const key = Buffer.alloc(32, 7);
-  const { url } = await startDocuments(t, { access: tokenAccess(key) });
+  const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key })) });
   const token = await new SignJWT({ documents: "mine" })
     .setProtectedHeader({ alg: "HS256" })
     .sign(key);
@@ -179,11 +180,15 @@ test("a client with an awareness state that is too long can edit", limits, async
 });
 
 test("a client without a token cannot name documents without end", limits, async (t) => {
-  const { url } = await startDocuments(t, { access: tokenAccess(Buffer.alloc(32, 7)) });
+  const { url } = await startDocuments(t, {
+    access: tokenAccess(tokenVerifier({ key: Buffer.alloc(32, 7) })),
+  });
   const socket = await connect(t, url);
   const closed = new Promise((resolve) => socket.once("close", resolve));
-  for (let i = 0; i <= 1000; i++) {
-    socket.send(Buffer.concat([addressOf(`document ${i}`), syncMessage(SYNC.step1, Buffer.of(0))]));
+  for (let i = 0; i <= 2000; i++) {
+    socket.send(
+      Buffer.concat([addressOf(`${i}`.padEnd(1000)), syncMessage(SYNC.step1, Buffer.of(0))]),
+    );
   }
   assert.equal(await closed, CLOSE.malformed);
 });
@@ -207,7 +212,7 @@ test(
   limits,
   async (t) => {
     const key = Buffer.alloc(32, 7);
-    const { url } = await startDocuments(t, { access: tokenAccess(key) });
+    const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key })) });
     const token = await new SignJWT({ documents: "a", access: "read" })
       .setProtectedHeader({ alg: "HS256" })
       .sign(key);
@@ -269,7 +274,9 @@ test(
   limits,
   async (t) => {
     const key = Buffer.alloc(32, 7);
-    const { url, documents } = await startDocuments(t, { access: tokenAccess(key) });
+    const { url, documents } = await startDocuments(t, {
+      access: tokenAccess(tokenVerifier({ key })),
+    });
     const tokenFor = (access: string): Promise<string> =>
       new SignJWT({ documents: "a", access }).setProtectedHeader({ alg: "HS256" }).sign(key);
     const writer = new Y.Doc();

@@ -4,6 +4,7 @@ import type { TestContext } from "node:test";
 
 import { type Group, type Node } from "@quorate/host";
 import { router, upgradeRouter } from "@quorate/http";
+import { systemClock } from "@quorate/service";
 import { defaultsOf } from "@quorate/service/settings";
 import { rethrow, startService } from "@quorate/testkit/service";
 import { WebSocket } from "ws";
@@ -11,6 +12,7 @@ import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 import { until } from "@quorate/testkit/wait";
 
+import { applicationOf } from "./application.ts";
 import { documents as service } from "./service.ts";
 import { DocumentServer, type DocumentServerOptions } from "./gateway/server.ts";
 import { type DocumentsSettings, settings } from "./settings.ts";
@@ -29,7 +31,8 @@ export interface RunningService {
 }
 
 export type ServiceOptions = Partial<
-  Pick<DocumentServerOptions, "access" | "partialBytes"> & DocumentsSettings
+  Pick<DocumentServerOptions, "access" | "hooks" | "onHookFailure" | "partialBytes"> &
+    DocumentsSettings
 >;
 
 /** Starts a cluster of one node. It is stopped after the test. */
@@ -43,14 +46,20 @@ export async function startDocuments(
     ({ node, group: own }) => {
       const documents = new DocumentStore();
       const group = node.replicate({ ...own, machine: documents });
+      const all = { ...defaultsOf(settings), ...options };
+      const { access, hooks } = applicationOf(all, options.hooks ?? {});
       const server = new DocumentServer({
         node,
         group,
         documents,
         presenceId: own.id + 1,
         onError: rethrow,
+        onHookFailure: (_hook, error) => rethrow(error),
+        clock: systemClock,
+        access,
         ...options,
-        settings: { ...defaultsOf(settings), ...options },
+        hooks,
+        settings: all,
       });
       const http = {
         handler: router({ routes: () => new Map() }),

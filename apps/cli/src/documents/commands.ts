@@ -1,4 +1,4 @@
-/** `quorate documents ls | export | import | versions | keep | restore | delete`. */
+/** `quorate documents ls | export | import | versions | keep | restore | delete | revoke`. */
 
 import { buffer, text as textOf } from "node:stream/consumers";
 
@@ -174,6 +174,17 @@ export async function remove(
 ): Promise<ExitStatus> {
   await ask(flags, "/documents/delete", { name }, v.unknown());
   terminal.write(`${name} is deleted\n`);
+  return EXIT.fine;
+}
+
+/** @throws CliError if no node answers. */
+export async function revoke(
+  user: string,
+  flags: ClusterFlags,
+  terminal: Terminal,
+): Promise<ExitStatus> {
+  await ask(flags, "/documents/revoke", { user }, v.unknown());
+  terminal.write(`the access of ${user} is revoked\n`);
   return EXIT.fine;
 }
 

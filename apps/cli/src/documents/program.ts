@@ -54,6 +54,11 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   ).action(async (name, time, flags) =>
     onEnd(await (await load()).restore(name, time, flags, terminal)),
   );
+  overHttp(
+    documents
+      .command("revoke <user>")
+      .description("end the connections and earlier tokens of a user on all nodes"),
+  ).action(async (user, flags) => onEnd(await (await load()).revoke(user, flags, terminal)));
   overHttp(documents.command("delete <name>").description("delete a document")).action(
     async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)),
   );

@@ -1,9 +1,21 @@
-/**
- * Which clients may read and write which documents: a token states it, signed with a key that the nodes and the
- * application have. It is a JSON Web Token (RFC 7519), so each language has a library that makes them.
- */
+/** Which clients may read and write which documents. The application decides: in a hook, or in the claims of a token. */
 
-import { errors, jwtVerify } from "jose";
+import type { IncomingHttpHeaders } from "node:http";
+
+import * as v from "valibot";
+
+import type { Hooks } from "../hooks/hooks.ts";
+import type { Author } from "../state/revocations.ts";
+import type { VerifyToken } from "./tokens.ts";
+
+/** What a client has sent. */
+export interface Credentials {
+  /** Empty if there is none. */
+  readonly token: string;
+  readonly headers: IncomingHttpHeaders;
+  /** Of the query in its address. */
+  readonly parameters: Readonly<Record<string, string>>;
+}
 
 export type Permission =
   | {
@@ -11,66 +23,100 @@ export type Permission =
       readonly canWrite: boolean;
       /** End of the permission, in milliseconds since 1970; Infinity without one. */
       readonly untilMs: number;
+      readonly user?: string | undefined;
+      /** When the application decided, if not just now. A later revocation of the user overrides it. */
+      readonly issuedMs?: number;
     }
   | { readonly type: "denied"; readonly reason: string };
 
-export type Granted = Extract<Permission, { type: "granted" }>;
+/** The permission of a session. */
+export type Granted = Extract<Permission, { type: "granted" }> & { readonly author?: Author };
 
 /**
- * @param token - Empty if the client sent none.
+ * Rejects if it cannot decide.
  * @param nowMs - Milliseconds since 1970.
  */
-export type Access = (document: string, token: string, nowMs: number) => Promise<Permission>;
+export type Access = (
+  document: string,
+  credentials: Credentials,
+  nowMs: number,
+) => Promise<Permission>;
+
+const userSchema = v.pipe(v.string(), v.minLength(1), v.maxLength(500));
+const grantSchema = v.object({ user: userSchema, access: v.picklist(["read", "write"]) });
 
 /** Everyone may read and write everything. */
 export const openAccess: Access = () => {
   return Promise.resolve({ type: "granted", canWrite: true, untilMs: Infinity });
 };
 
-/** Minimum length of a key for HMAC with SHA-256 (RFC 7518, §3.2). */
-const KEY_BYTES = 32;
-
 /**
  * Requires a token with the claim `documents`, a name or a list of names: `notes/*` stands for all that begin with
- * `notes/`. `access` is `read` or `write`, the default.
- *
- * @param key - Signs tokens, with HS256. At least 32 bytes.
- * @throws RangeError for a shorter key.
+ * `notes/`. `access` is `read` or `write`, the default. `sub` is the user.
  */
-export function tokenAccess(key: Uint8Array): Access {
-  if (key.length < KEY_BYTES) {
-    throw new RangeError(
-      `a key for tokens has at least ${KEY_BYTES} bytes, this one ${key.length}`,
-    );
-  }
-  return async (document, token, nowMs) => {
-    if (token === "") return denied("a token is needed");
-    try {
-      const { payload } = await jwtVerify(token, key, {
-        algorithms: ["HS256"],
-        currentDate: new Date(nowMs),
-      });
-      const { documents, access = "write", exp } = payload;
-      const names: readonly unknown[] = Array.isArray(documents) ? documents : [documents];
-      if (!names.some((name) => covers(name, document))) {
-        return denied("the token is for other documents");
-      }
-      if (access !== "read" && access !== "write") {
-        return denied('the token has an access other than "read" and "write"');
-      }
-      const untilMs = exp === undefined ? Infinity : exp * 1000;
-      return { type: "granted", canWrite: access === "write", untilMs };
-    } catch (error) {
-      if (error instanceof errors.JWTExpired) return denied("the token has expired");
-      if (error instanceof errors.JOSEError) return denied("the token is not valid");
-      throw error;
+export function tokenAccess(verify: VerifyToken): Access {
+  return async (document, { token }, nowMs) => {
+    const claims = await verify(token, nowMs);
+    if (typeof claims === "string") return denied(claims);
+    const { documents, access = "write", exp = Infinity, iat = 0, sub: user } = claims;
+    const names: readonly unknown[] = Array.isArray(documents) ? documents : [documents];
+    if (!names.some((name) => covers(name, document))) {
+      return denied("the token is for other documents");
     }
+    if (access !== "read" && access !== "write") {
+      return denied('the token has an access other than "read" and "write"');
+    }
+    if (!v.is(v.optional(userSchema), user)) {
+      return denied('the "sub" of the token is not a string of 1 to 500 characters');
+    }
+    const canWrite = access === "write";
+    return { type: "granted", canWrite, untilMs: exp * 1000, user, issuedMs: iat * 1000 };
+  };
+}
+
+/** Asks the application, which gets the claims of a valid token. The permission ends when that expires. */
+export function hookAccess(
+  authenticate: NonNullable<Hooks["authenticate"]>,
+  verify?: VerifyToken,
+): Access {
+  return async (document, { token, headers, parameters }, nowMs) => {
+    const verified = await verify?.(token, nowMs);
+    const claims = typeof verified === "object" ? verified : undefined;
+    const cookies = cookiesOf(headers.cookie ?? "");
+    const request = { document, token, claims, cookies, headers: joined(headers), parameters };
+    const grant = await authenticate(request);
+    if (!grant) return denied("the application has refused the access");
+    if (!v.is(grantSchema, grant)) {
+      throw new TypeError('its result must be { user: string, access: "read" | "write" } or none');
+    }
+    const untilMs = (claims?.exp ?? Infinity) * 1000;
+    return { type: "granted", canWrite: grant.access === "write", untilMs, user: grant.user };
   };
 }
 
 function covers(name: unknown, document: string): boolean {
   if (typeof name !== "string") return false;
   return name.endsWith("*") ? document.startsWith(name.slice(0, -1)) : name === document;
+}
+
+/** Of two cookies with one name the first counts: browsers send that with the longer path first (RFC 6265, §5.4). */
+function cookiesOf(header: string): Record<string, string> {
+  const pairs = Array.from(header.matchAll(/(?:^|;)([^;=]*)=([^;]*)/g), ([, name, value]) => {
+    return [name!.trim(), decoded(value!.trim().replace(/^"(.*)"$/, "$1"))] as const;
+  });
+  return Object.fromEntries(pairs.toReversed());
+}
+
+function decoded(value: string): string {
+  try {
+    return decodeURIComponent(value);
+  } catch {
+    return value;
+  }
+}
+
+function joined(headers: IncomingHttpHeaders): Record<string, string> {
+  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)]));
 }
 
 function denied(reason: string): Permission {

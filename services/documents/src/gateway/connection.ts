@@ -6,29 +6,31 @@
 import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
 
-import type { Granted, Permission } from "./access.ts";
-import type { StoreCalls } from "./store-calls.ts";
+import type { Credentials, Granted } from "./access.ts";
+import type { Admission, Admitted } from "./admission.ts";
+import { Inbox } from "./inbox.ts";
+import { retryMs } from "../hooks/hook-calls.ts";
 import type { Editing } from "../rooms/editing.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import { isInvalid, Session } from "../rooms/session.ts";
+import type { Revocations } from "../state/revocations.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
 import { Pace } from "../wire/pace.ts";
 
-export interface ConnectionOptions {
+/** What a client states when it connects. */
+export interface Handshake extends Omit<Credentials, "token"> {
+  /** Version of the editor's schema. */
+  readonly schema: number;
+  /** The document of a y-websocket client, and its token. */
+  readonly only?: { readonly name: string; readonly token: string } | undefined;
+}
+
+export interface ConnectionOptions extends Handshake {
   readonly socket: Channel;
   readonly rooms: Rooms;
   readonly editing: Editing;
-  readonly calls: StoreCalls;
-  /** Checks a token, and calls one of the two functions. */
-  readonly authorize: (
-    name: string,
-    token: string,
-    reply: (permission: Permission) => void,
-    fail: (error: unknown) => void,
-  ) => void;
-  /** Version of the editor's schema. */
-  readonly schema: number;
+  readonly admission: Admission;
   /** Messages in a second; see {@link Pace}. */
   readonly rate: number;
   readonly clock: Clock;
@@ -36,8 +38,16 @@ export interface ConnectionOptions {
 }
 
 const NAME_UNITS = 500;
+const ADDRESS_UNITS = 2 * NAME_UNITS;
 /** Documents that a connection may have open. */
-const DOCUMENTS = 1000;
+const DOCUMENTS = 100_000;
+/** Documents of a connection that are being opened at the same time. */
+const OPENINGS = 64;
+/** Memory for the addresses of a connection that have no valid token, and for each besides its characters. */
+const REFUSED_BYTES = 2 << 20;
+const ADDRESS_BYTES = 64;
+/** Delay before a client is disconnected because a hook has failed: it connects again at once. */
+const FAILED_MS = 1000;
 /** Encoding a part of a document costs as much as receiving a message with this fraction of its size. */
 const ASKED = 16;
 /** Time without a message after which a client gets an empty one. */
@@ -58,32 +68,43 @@ export class Connection {
   private readonly sessions = new Map<string, Session>();
   /** Addresses of which messages are ignored, since their token or an edit was refused. */
   private readonly refused = new Set<string>();
-  /** Messages that arrived while an earlier one is handled. */
-  private waiting: Uint8Array[] = [];
+  private refusedBytes = 0;
+  private readonly inbox: Inbox;
+  /** The functions that cancel the timers of addresses that are opened again. */
+  private readonly retries = new Map<string, () => void>();
   private readonly pace: Pace;
   /** Set while the client is not read because it sends too much. */
   private cancelPause: (() => void) | undefined;
-  private isBusy = false;
 
   constructor(options: ConnectionOptions) {
+    const { socket, only } = options;
     this.options = options;
     this.pace = new Pace(options.rate);
+    this.inbox = new Inbox(socket, only ? 1 : OPENINGS, (data) => this.handle(data));
   }
 
-  /** Opens the document of a y-websocket client. */
-  openOnly(name: string, token: string): void {
-    this.open(name, "", token);
+  start(): void {
+    const { only } = this.options;
+    if (only !== undefined) this.open(only.name, "", only.token);
   }
 
   onMessage(data: Uint8Array): void {
     this.limit(data.length);
-    this.dispatch(data);
+    this.inbox.receive(data);
   }
 
   onClose(): void {
     this.cancelPause?.();
-    this.waiting = [];
+    for (const cancel of this.retries.values()) cancel();
     for (const address of this.sessions.keys()) this.leave(address);
+  }
+
+  /** Closes the connection if its user was revoked. The client connects again, and the application decides anew. */
+  checkRevoked(revocations: Revocations): void {
+    for (const { permission } of this.sessions.values()) {
+      if (!revocations.isRevoked(permission.author)) continue;
+      return this.options.socket.close(CLOSE.tryLater, "the access was revoked");
+    }
   }
 
   /** Called every few seconds. */
@@ -94,13 +115,14 @@ export class Connection {
     const [session] = this.sessions.values();
     if (session !== undefined) session.keepAlive();
     // To none of the documents: a client closes a connection without messages, and would send all again.
-    else if (this.refused.size > 0) socket.send([QUERY_AWARENESS], addressOf(""));
+    else if (this.refused.size > 0 || this.retries.size > 0)
+      socket.send([QUERY_AWARENESS], addressOf(""));
   }
 
   /** Stops reading for a while if the client sends more than it may. */
   private limit(bytes: number): void {
     const { socket, clock } = this.options;
-    const pauseMs = this.pace.count(bytes, clock.now());
+    const pauseMs = this.pace.count(bytes, clock.now(), this.sessions.size);
     if (pauseMs === 0 || this.cancelPause !== undefined) return;
     socket.hold();
     this.cancelPause = clock.after(pauseMs, () => {
@@ -109,23 +131,20 @@ export class Connection {
     });
   }
 
-  private dispatch(data: Uint8Array): void {
-    if (!this.options.socket.isOpen) return;
-    if (this.isBusy) this.waiting.push(data);
-    else this.handle(data);
-  }
-
   private handle(data: Uint8Array): void {
+    const { socket, only } = this.options;
+    if (!socket.isOpen) return;
     try {
       const reader = new Reader(data);
-      const only = this.sessions.get("");
-      if (only !== undefined) return only.receive(reader);
+      if (only !== undefined) return this.sessions.get("")?.receive(reader);
       const address = text.read(reader);
+      if (address.length > ADDRESS_UNITS) throw new MalformedInput(nameFault(address));
+      if (this.inbox.defer(address, data)) return;
       const session = this.sessions.get(address);
       const type = data[reader.offset];
       if (type === MESSAGE.auth) this.onAuth(address, reader);
       else if (type === MESSAGE.close) {
-        this.refused.delete(address);
+        this.forget(address);
         this.leave(address);
       } else if (session === undefined) this.ignore(address);
       else session.receive(reader);
@@ -134,14 +153,20 @@ export class Connection {
     }
   }
 
-  /** Remembers that a message was ignored, of a client without permission: so the number is limited. */
+  /** Remembers that a message was ignored, of a client without permission: so the memory is limited. */
   private ignore(address: string): void {
-    if (this.refused.size >= DOCUMENTS) {
-      throw new MalformedInput(
-        `messages for more than ${DOCUMENTS} documents without a valid token`,
-      );
-    }
+    if (this.refused.has(address)) return;
     this.refused.add(address);
+    this.refusedBytes += ADDRESS_BYTES + address.length;
+    if (this.refusedBytes <= REFUSED_BYTES) return;
+    this.options.socket.close(CLOSE.malformed, "too many documents without a valid token");
+  }
+
+  /** Returns whether messages of the address were ignored. */
+  private forget(address: string): boolean {
+    const wasRefused = this.refused.delete(address);
+    if (wasRefused) this.refusedBytes -= ADDRESS_BYTES + address.length;
+    return wasRefused;
   }
 
   private onAuth(address: string, reader: Reader): void {
@@ -153,50 +178,49 @@ export class Connection {
     const [name = ""] = address.split("\0", 1);
     const fault = nameFault(name);
     if (fault !== "") throw new MalformedInput(fault);
-    if (this.sessions.size >= DOCUMENTS) {
-      throw new MalformedInput(`a connection has at most ${DOCUMENTS} documents`);
-    }
-    this.open(name, address, token);
+    if (this.sessions.size < DOCUMENTS || this.sessions.has(address))
+      this.open(name, address, token);
+    else this.refuse(address, `a connection has at most ${DOCUMENTS} documents`, CLOSE.malformed);
   }
 
-  /** Checks a token, and lets this node catch up with the log. Later messages wait meanwhile. */
+  /** Later messages of the address wait until the client is admitted or refused. */
   private open(name: string, address: string, token: string): void {
-    const { socket, authorize, calls } = this.options;
-    this.isBusy = true;
-    socket.hold();
-    const onPermission = (permission: Permission): void => {
-      if (permission.type === "denied") {
-        return this.resumeAfter(() => this.refuse(address, permission.reason, CLOSE.unauthorized));
+    const { socket, admission, headers, parameters, clock } = this.options;
+    let failures = 0;
+    const attempt = (): void => admission.admit(name, { token, headers, parameters }, onAdmitted);
+    const onAdmitted = (admitted: Admitted): void => {
+      // Also a socket that is closing must be read again.
+      if (!socket.isOpen) return this.inbox.resume(address);
+      if (admitted.type === "failed") {
+        // Others would wait, or the session would go on reading with its earlier token: then the client connects again.
+        const canWait = !this.inbox.isFull && !this.sessions.has(address);
+        const retry = canWait ? attempt : () => onAdmitted({ ...admitted, type: "unavailable" });
+        return void this.retries.set(
+          address,
+          clock.after(canWait ? retryMs(++failures) : FAILED_MS, retry),
+        );
       }
-      calls.catchUp((isCurrent) => {
-        this.resumeAfter(() => {
-          if (isCurrent) this.begin(name, address, permission);
-          else socket.close(CLOSE.tryLater, "this node does not reach a majority");
-        });
-      });
+      this.retries.delete(address);
+      try {
+        if (admitted.type === "granted") this.begin(name, address, admitted);
+        else if (admitted.type === "denied")
+          this.refuse(address, admitted.reason, CLOSE.unauthorized);
+        else socket.close(CLOSE.tryLater, admitted.reason);
+      } catch (error) {
+        this.fail(error);
+      }
+      this.inbox.resume(address);
     };
-    authorize(name, token, onPermission, (error) => this.resumeAfter(() => this.fail(error)));
-  }
-
-  /** Runs the last step of {@link open}, and handles the messages that have waited. */
-  private resumeAfter(step: () => void): void {
-    try {
-      step();
-    } catch (error) {
-      this.fail(error);
-    }
-    this.isBusy = false;
-    for (const data of this.waiting.splice(0)) this.dispatch(data);
-    this.options.socket.release();
+    this.inbox.pause(address);
+    attempt();
   }
 
   private begin(name: string, address: string, permission: Granted): void {
     const { socket, rooms, editing, schema, clock } = this.options;
-    if (!socket.isOpen) return;
     const prefix = address === "" ? new Uint8Array(0) : addressOf(address);
     const scope = permission.canWrite ? "read-write" : "readonly";
     if (address !== "") socket.send([authMessage(AUTH.granted, scope)], prefix);
-    const isLate = this.refused.delete(address);
+    const isLate = this.forget(address);
     const known = this.sessions.get(address);
     if (known !== undefined) {
       // The client has renewed its token. A new session would lack the edits that wait for the next write.
@@ -229,8 +253,8 @@ export class Connection {
   private refuse(address: string, reason: string, code: number): void {
     const { socket } = this.options;
     this.leave(address);
-    if (address === "" || this.refused.size >= DOCUMENTS) return socket.close(code, reason);
-    this.refused.add(address);
+    if (address === "") return socket.close(code, reason);
+    this.ignore(address);
     socket.send([authMessage(AUTH.denied, reason)], addressOf(address));
   }
 

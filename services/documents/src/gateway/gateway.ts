@@ -6,18 +6,27 @@
 import type { Group } from "@quorate/host";
 import { type CallableGroup, Quota } from "@quorate/service";
 
+import { ChangeFeed, type ChangeFeedOptions } from "../hooks/change-feed.ts";
+import { HookCalls, type HookCallsOptions } from "../hooks/hook-calls.ts";
 import { Editing, type EditOutcome } from "../rooms/editing.ts";
 import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { Administration } from "./administration.ts";
-import { Connection, type ConnectionOptions } from "./connection.ts";
+import { Admission, type AdmissionOptions } from "./admission.ts";
+import { Connection, type ConnectionOptions, type Handshake } from "./connection.ts";
 import type { DocumentStats } from "./metrics.ts";
 import { StoreCalls, type StoreCallsOptions } from "./store-calls.ts";
 
 export interface GatewayOptions
-  extends RoomsOptions, StoreCallsOptions, Pick<ConnectionOptions, "authorize" | "rate"> {
+  extends
+    RoomsOptions,
+    StoreCallsOptions,
+    HookCallsOptions,
+    AdmissionOptions,
+    ChangeFeedOptions,
+    Pick<ConnectionOptions, "rate"> {
   readonly group: CallableGroup<DocumentResult> &
     Pick<
       Group<DocumentResult>,
@@ -47,9 +56,12 @@ export class DocumentGateway {
   readonly administration: Administration;
   readonly rooms: Rooms;
   readonly editing: Editing;
+  readonly admission: Admission;
+  readonly feed: ChangeFeed;
   private readonly options: GatewayOptions;
   private readonly connections = new Map<Channel, Connection>();
   private readonly calls: StoreCalls;
+  private readonly hooks: HookCalls;
   private readonly stops: readonly (() => void)[];
   private nodes = 1;
   /** Number of successive ticks without a leader. */
@@ -66,10 +78,19 @@ export class DocumentGateway {
     const quota = new Quota(documents, group, options);
     this.editing = new Editing(documents, this.calls, quota, clock, options.onOutcome);
     this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
-    documents.onUpdate = (name, update) => this.rooms.onUpdate(name, update);
+    this.hooks = new HookCalls(options);
+    this.admission = new Admission(options, this.hooks, this.calls, this.editing);
+    this.feed = new ChangeFeed(options, this.hooks, this.calls);
+    documents.onUpdate = (name, update) => {
+      this.rooms.onUpdate(name, update);
+      this.feed.onChange(name);
+    };
+    documents.onRevoked = () => this.checkRevoked();
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
+      if (type === "role" || type === "restored") this.feed.lead(group.status().role === "leader");
       if (type !== "restored") return;
+      this.checkRevoked();
       this.checkpointedBytes = 0;
       this.rooms.resend((name) => documents.read(name).encode(), options.onError);
     });
@@ -81,15 +102,31 @@ export class DocumentGateway {
     const { rooms, connections, options } = this;
     const { size: documents, storedBytes: bytes, memoryBytes, openBytes } = options.documents;
     const memory = memoryBytes + openBytes;
-    return { documents, bytes, memory, open: rooms.size, connections: connections.size };
+    const undelivered = options.change === undefined ? 0 : options.documents.changes.pending.size;
+    return {
+      documents,
+      bytes,
+      memory,
+      open: rooms.size,
+      connections: connections.size,
+      undelivered,
+    };
   }
 
   /** Serves a client until {@link onClose}. The caller passes its messages to the result. */
-  accept(socket: Channel, schema: number): Connection {
-    const { rooms, editing, calls } = this;
-    const connection = new Connection({ ...this.options, socket, rooms, editing, calls, schema });
+  accept(socket: Channel, handshake: Handshake): Connection {
+    const { rooms, editing, admission, options } = this;
+    const connection = new Connection({
+      ...options,
+      ...handshake,
+      socket,
+      rooms,
+      editing,
+      admission,
+    });
     this.connections.set(socket, connection);
-    if (this.options.group.fault !== "") socket.close(CLOSE.tryLater, this.options.group.fault);
+    if (options.group.fault === "") connection.start();
+    else socket.close(CLOSE.tryLater, options.group.fault);
     return connection;
   }
 
@@ -104,6 +141,8 @@ export class DocumentGateway {
       socket.close(CLOSE.restart, "this node is stopping");
     for (const stop of this.stops) stop();
     this.cancelUnloading?.();
+    this.feed.lead(false);
+    this.hooks.close();
     this.calls.close();
     this.rooms.close();
   }
@@ -120,6 +159,11 @@ export class DocumentGateway {
   private checkLeader(): void {
     this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
     if (this.leaderless >= LEADERLESS_TICKS) this.sendAway("this node has no leader");
+  }
+
+  private checkRevoked(): void {
+    const { revocations } = this.options.documents;
+    for (const connection of this.connections.values()) connection.checkRevoked(revocations);
   }
 
   private sendAway(reason: string): void {

@@ -12,6 +12,7 @@ import * as Y from "yjs";
 
 import { beforeRenewal, openWithYWebsocket, startDocuments } from "../service.fixture.ts";
 import { tokenAccess } from "./access.ts";
+import { tokenVerifier } from "./tokens.ts";
 
 const limits = { timeout: 20_000 };
 const KEY = Buffer.from("a key that only tests have, 32 bytes");
@@ -114,7 +115,7 @@ test(
   "a client that sends a good token after a bad one gets the document, and its edits arrive",
   limits,
   async (t) => {
-    const { url } = await startDocuments(t, { access: tokenAccess(KEY) });
+    const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: KEY })) });
     const token = await tokenFor("*");
     const bob = openWithYWebsocket(t, url, "a", { token });
     bob.text.insert(0, "there before");
@@ -134,7 +135,7 @@ test(
   "a client that renews its token keeps its session, and the edits that wait for the next write",
   limits,
   async (t) => {
-    const { url } = await startDocuments(t, { access: tokenAccess(KEY) });
+    const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: KEY })) });
     const bob = openWithYWebsocket(t, url, "a", { token: await tokenFor("a") });
     let access: "read" | "write" = "read";
     const ann = open(t, url, { name: "a", token: () => tokenFor("a", access) });
@@ -160,7 +161,7 @@ test(
 );
 
 test("a client neither writes nor reads after its renewed token was refused", limits, async (t) => {
-  const { url } = await startDocuments(t, { access: tokenAccess(KEY) });
+  const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key: KEY })) });
   const good = await tokenFor("a");
   let token = good;
   const both = { name: "a", sessionAwareness: true, socket: socketTo(t, url) };
@@ -190,7 +191,7 @@ test(
     const lasting = { type: "granted" as const, canWrite: true, untilMs: Infinity };
     const expiring = { ...lasting };
     const { url, documents } = await startDocuments(t, {
-      access: (_name, token) => Promise.resolve(token === "" ? expiring : lasting),
+      access: (_name, { token }) => Promise.resolve(token === "" ? expiring : lasting),
     });
     const [writer, reader] = [openWithYWebsocket(t, url, "a"), openWithYWebsocket(t, url, "b")];
     const other = openWithYWebsocket(t, url, "b", { token: "lasting" });
@@ -250,7 +251,9 @@ test(
 );
 
 test("a client that may only read learns that its edits are not stored", limits, async (t) => {
-  const { url, documents } = await startDocuments(t, { access: tokenAccess(KEY) });
+  const { url, documents } = await startDocuments(t, {
+    access: tokenAccess(tokenVerifier({ key: KEY })),
+  });
   const bob = openWithYWebsocket(t, url, "a", { token: await tokenFor("a") });
   bob.text.insert(0, "text");
   await until(() => documents.documents.get("a")?.edits === 1);

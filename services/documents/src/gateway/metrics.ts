@@ -9,6 +9,7 @@ const HELP = {
   memory: "Estimated bytes in memory: the list of documents and versions, and the open documents.",
   open: "Documents that clients of this node have open.",
   connections: "Open WebSocket connections.",
+  undelivered: "Documents with changes that the hook has not confirmed.",
 } as const;
 
 export type DocumentStats = { readonly [figure in keyof typeof HELP]: number };

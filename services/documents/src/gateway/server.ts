@@ -5,34 +5,36 @@
 
 import { randomInt } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
 import { getHeapStatistics } from "node:v8";
 
 import type { Driver, Group, ServiceNode } from "@quorate/host";
 import type { AcceptUpgrade } from "@quorate/http";
 import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
-import { drain, type StateSize, systemClock } from "@quorate/service";
+import { type Clock, drain, type StateSize } from "@quorate/service";
 
+import type { Application } from "../application.ts";
+import { hookCall } from "../hooks/hook-calls.ts";
 import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { CLOSE } from "../wire/channel.ts";
-import { type Access, openAccess } from "./access.ts";
+import type { Credentials } from "./access.ts";
 import type { Administration } from "./administration.ts";
-import { nameFault } from "./connection.ts";
-import { DocumentGateway } from "./gateway.ts";
+import { type Handshake, nameFault } from "./connection.ts";
+import { DocumentGateway, type GatewayOptions } from "./gateway.ts";
 import { DocumentMetrics, type DocumentStats } from "./metrics.ts";
 
-export interface DocumentServerOptions {
+export interface DocumentServerOptions extends Application, Pick<GatewayOptions, "onHookFailure"> {
   readonly settings: DocumentsSettings;
   readonly node: ServiceNode;
   readonly group: Group<DocumentResult>;
   readonly documents: DocumentStore;
   /** Id of a process on the node, for awareness states. */
   readonly presenceId: number;
-  /** Default: everyone may read and write. */
-  readonly access?: Access;
+  readonly clock: Clock;
   /** Memory for messages of all clients that have arrived in part. Default: 256 MiB. */
   readonly partialBytes?: number;
   readonly onError: (error: unknown) => void;
@@ -61,6 +63,9 @@ export class DocumentServer {
   readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
   /** For operators. */
   readonly administration: Administration;
+  private readonly sockets: WebSocketPort;
+  /** The address of each request, after the path at which it was accepted. */
+  private readonly targets = new WeakMap<IncomingMessage, string>();
   private readonly clients = new Set<ClientSocket>();
   private readonly gateway: DocumentGateway;
   private readonly link: Driver<PresenceVocabulary>;
@@ -69,9 +74,8 @@ export class DocumentServer {
   private isClosing = false;
 
   constructor(options: DocumentServerOptions) {
-    const { node, group, documents, onError, settings } = options;
-    const { access = openAccess } = options;
-    const sockets = new WebSocketPort({
+    const { node, group, documents, onError, settings, clock } = options;
+    this.sockets = new WebSocketPort({
       pages: {
         origins: settings.documentsOrigins,
         ofOwnHost: true,
@@ -82,17 +86,18 @@ export class DocumentServer {
       partialBytes: options.partialBytes,
       onConnection: (client, request) => this.accept(client, request),
     });
-    this.upgrades = new Map([[PATH, sockets.accept]]);
+    const accept: AcceptUpgrade = (request, ...rest) =>
+      this.upgrade(request.url!.slice(PATH.length), request, ...rest);
+    this.upgrades = new Map([[PATH, accept]]);
     this.gateway = new DocumentGateway({
       group,
       documents,
       quotaBytes: settings.documentsBytes,
       memoryQuotaBytes: LIST_BYTES,
       rate: settings.documentsRate,
-      clock: { ...systemClock, wallMs: node.clock.wallMs },
+      clock: { ...clock, wallMs: node.clock.wallMs },
       randomId: () => randomInt(1, 2 ** 32),
-      authorize: (name, token, reply, fail) =>
-        void access(name, token, node.clock.wallMs()).then(reply, fail),
+      ...hooksOf(options),
       onOutcome: (outcome) => this.metrics.count(outcome),
       onError,
       atEnd: (write) => node.turn.atEnd(write),
@@ -113,7 +118,7 @@ export class DocumentServer {
       onError,
       stopped: "done",
     });
-    this.stopPinging = systemClock.every(PING_MS, () => {
+    this.stopPinging = clock.every(PING_MS, () => {
       for (const client of this.clients) client.ping();
     });
     this.metrics = new DocumentMetrics(node.metrics.registry, () => this.stats());
@@ -129,8 +134,17 @@ export class DocumentServer {
     return this.gateway.editing.quota.size();
   }
 
+  /**
+   * Takes over a connection.
+   * @param target - The address of the request, without the path of the service.
+   */
+  upgrade(target: string, request: IncomingMessage, socket: Socket, head: Buffer): void {
+    this.targets.set(request, target);
+    this.sockets.accept(request, socket, head);
+  }
+
   private accept(client: ClientSocket, request: IncomingMessage): void {
-    const { pathname, searchParams } = new URL(request.url ?? "/", "http://node");
+    const { pathname, searchParams } = new URL(PATH + this.targets.get(request)!, "http://node");
     const name = decoded(pathname.slice(PATH.length + 1));
     if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
     const fault = name === "" ? "" : nameFault(name);
@@ -139,20 +153,24 @@ export class DocumentServer {
     if (!Number.isSafeInteger(schema) || schema < 0) {
       return client.close(CLOSE.malformed, "schema must be a whole number");
     }
-    this.serve(client, schema, name, searchParams.get("token") ?? "");
+    const only = name === "" ? undefined : { name, token: searchParams.get("token") ?? "" };
+    const parameters = Object.fromEntries(searchParams);
+    this.serve(client, { schema, only, parameters, headers: request.headers });
   }
 
-  /** Waits for edits that are being stored, then sends the clients to other nodes. */
+  /** Waits for edits that are being stored and for pending changes, then sends the clients to other nodes. */
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;
-    await drain(() => this.gateway.editing.isBusy, graceMs);
+    const { editing, feed } = this.gateway;
+    feed.flush();
+    await drain(() => editing.isBusy || feed.isBusy, graceMs);
     this.gateway.close();
     this.stopPinging();
     this.metrics.close();
   }
 
-  private serve(client: ClientSocket, schema: number, name: string, token: string): void {
-    const connection = this.gateway.accept(client, schema);
+  private serve(client: ClientSocket, handshake: Handshake): void {
+    const connection = this.gateway.accept(client, handshake);
     this.clients.add(client);
     // Binary messages arrive as a Buffer by default.
     client.connection.on("message", (data: Buffer) => connection.onMessage(data));
@@ -160,8 +178,22 @@ export class DocumentServer {
       this.clients.delete(client);
       this.gateway.onClose(client);
     });
-    if (name !== "") connection.openOnly(name, token);
   }
+}
+
+/** The hooks as the gateway calls them. */
+function hooksOf(options: DocumentServerOptions) {
+  const { access, hooks, settings, node, onHookFailure } = options;
+  return {
+    authorize: hookCall((request: Credentials & { readonly document: string }) =>
+      access(request.document, request, node.clock.wallMs()),
+    ),
+    load: hooks.load && hookCall(hooks.load),
+    change: hooks.change && hookCall(hooks.change),
+    hookMs: settings.documentsHookMs,
+    changeMs: settings.documentsChangeMs,
+    onHookFailure,
+  };
 }
 
 /** The name in a path; control characters in it are refused later. */

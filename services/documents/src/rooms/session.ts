@@ -194,7 +194,8 @@ export class Session implements Member {
     const { schema } = this.options;
     const isFirst = !this.hasEdited;
     this.hasEdited = true;
-    this.edits.store({ name: this.room.name, schema, isFirst, update }, (outcome) => {
+    const { author } = this.permission;
+    this.edits.store({ name: this.room.name, schema, isFirst, update, author }, (outcome) => {
       if (this.hasEnded) return;
       // The answer to step 1 is complete: the client lacks what is still missing, too.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();

@@ -11,6 +11,7 @@ import {
 } from "@quorate/simulation";
 
 import type { Permission } from "../gateway/access.ts";
+import type { Connection, Handshake } from "../gateway/connection.ts";
 import { DocumentGateway } from "../gateway/gateway.ts";
 import { commandCodec } from "../state/commands.ts";
 import { DocumentStore } from "../state/document-store.ts";
@@ -79,7 +80,10 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
       rate: 500,
       partBytes: this.run.settings["partBytes"]!,
       randomId: () => FIRST_RANDOM_ID + random.below(2 ** 30),
-      authorize: (_name, token, reply) =>
+      hookMs: 10_000,
+      changeMs: 2000,
+      onHookFailure: () => {},
+      authorize: ({ token }, reply) =>
         void clock.soon(() => reply(token === VALID_TOKEN ? GRANTED : DENIED)),
       atEnd: (task) => turn.atEnd(task),
       nodes: () => this.run.nodes.length,
@@ -172,12 +176,17 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
 
   private accept(host: Host, gateway: DocumentGateway, link: Link<Down>): LinkHandler<Up> {
     const channel = new LinkChannel(link, host.clock, () => gateway.onClose(channel));
-    const connection = gateway.accept(channel, 0);
-    this.bug?.inConnection?.(connection);
+    let connection: Connection | undefined;
+    const connect = (only?: Handshake["only"]): Connection => {
+      connection = gateway.accept(channel, { schema: 0, headers: {}, parameters: {}, only });
+      this.bug?.inConnection?.(connection);
+      return connection;
+    };
     return {
       onMessage: (up) => {
-        if (up instanceof Uint8Array) channel.receive(() => connection.onMessage(up));
-        else if (up.type === "open") connection.openOnly(up.name, up.token);
+        if (up instanceof Uint8Array)
+          channel.receive(() => (connection ?? connect()).onMessage(up));
+        else if (up.type === "open") connect(up);
         // The command is submitted within the call; nothing depends on its answer.
         else if (up.type === "keep") void gateway.administration.keep(NAME, "kept");
         else this.restore(host, gateway, up.choice);

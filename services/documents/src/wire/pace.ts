@@ -18,9 +18,12 @@ export class Pace {
     this.perSecond = perSecond;
   }
 
-  /** Counts a message. Returns the time in milliseconds for which no other should be read. */
-  count(bytes: number, nowMs: number): number {
-    const { perSecond } = this;
+  /**
+   * Counts a message. Returns the time in milliseconds for which no other should be read.
+   * @param documents - Open ones. Each further one adds a message in a second, since a client renews its presence in each.
+   */
+  count(bytes: number, nowMs: number, documents: number = 1): number {
+    const perSecond = this.perSecond + Math.max(0, documents - 1);
     const allowed = ((nowMs - this.countedMs) * perSecond) / 1000;
     this.countedMs = nowMs;
     this.surplus = Math.max(0, this.surplus - allowed) + 1 + Math.floor(bytes / MESSAGE_BYTES);

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer, get, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { Doc, SharedText } from "../crdt.ts";
+import { SharedDocument } from "../documents.ts";
+import { type DocumentChange, Documents } from "./index.ts";
+
+test("documents are served at a path of the application's server, with its hooks", async (t) => {
+  const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-documents-"));
+  const template = new Doc({ client: 1 });
+  template.root("text", SharedText).insert(0, "Dear ");
+  const users = new Set(["ann"]);
+  const changes: DocumentChange[] = [];
+  const documents = await Documents.start({
+    dataDir,
+    authenticate: ({ token }) => (users.has(token) ? { user: token, access: "write" } : undefined),
+    load: () => template.encode(),
+    change: (change) => changes.push(change),
+    flags: { documentsChangeMs: 10 },
+  });
+  const server = createServer().listen(0, "127.0.0.1");
+  documents.mount(server, "/app/documents");
+  t.after(async () => {
+    await documents.stop();
+    server.close();
+    await rm(dataDir, { recursive: true });
+  });
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/app`;
+  const doc = new Doc({ client: 2 });
+  const letter = new SharedDocument({ endpoints: [url], name: "letter", doc, token: "ann" });
+  t.after(() => letter.close());
+  const text = doc.root("text", SharedText);
+  await until(() => text.toString() === "Dear ");
+  text.insert(5, "Bob");
+  await until(() => changes.length > 0);
+  assert.deepEqual([changes[0]!.document, changes[0]!.users], ["letter", ["ann"]]);
+
+  users.clear();
+  await documents.revoke("ann");
+  await until(() => letter.status === "refused");
+
+  const other = get(`${url}/documents2`, {
+    headers: { connection: "upgrade", upgrade: "websocket" },
+  });
+  const [response] = (await once(other, "response")) as [IncomingMessage];
+  assert.equal(response.resume().statusCode, 404);
+});
+
+test("a misspelled or doubled hook is an error", async () => {
+  const dataDir = path.join(os.tmpdir(), "quorate-never-created");
+  const misspelled = { dataDir, onAuthenticate: () => {} };
+  await assert.rejects(Documents.start(misspelled), /onAuthenticate is none of the options/);
+  const flags = { documentsLoadUrl: "http://127.0.0.1:1/" };
+  await assert.rejects(Documents.start({ dataDir, flags }), /needs --documents-hook-key-file/);
+  await assert.rejects(Documents.start({ dataDir, flags, load: () => null }), /has that hook/);
+});

@@ -1,0 +1,125 @@
+/** Shared documents within the application's own HTTP server, on a node that runs in its thread. */
+
+import type { IncomingMessage, Server } from "node:http";
+import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
+
+import type { Hooks } from "@quorate/documents/hooks";
+import type { Answer, DocumentServer } from "@quorate/documents/server";
+
+import { QuorateError } from "../index.ts";
+import { Embedded } from "./embedded.ts";
+import type { NodeOptions } from "./node.ts";
+
+export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services"> {
+  /** The name of this copy, one of those in `cluster`. Default `n1`. */
+  readonly name?: string;
+}
+
+const OPTIONS = ["name", "dataDir", "cluster", "flags", "onFatal"];
+const HOOKS = ["authenticate", "load", "change"];
+
+export class Documents {
+  private readonly node: Embedded;
+  /** Set by the start, and again when the service restarts after a failure. */
+  private server!: DocumentServer;
+  /** The functions that undo each {@link mount}. */
+  private readonly unmounts: (() => void)[] = [];
+
+  /**
+   * Starts a node that serves documents: by default a cluster of its own.
+   * @throws Error that names the wrong option
+   * @example
+   * const documents = await Documents.start({ dataDir: "data", authenticate, load, change });
+   */
+  static async start(options: DocumentsOptions): Promise<Documents> {
+    checkOptions(options);
+    const { prepareWith } = await import("@quorate/documents/server");
+    const documents = new Documents(options);
+    const prepare = prepareWith(options, (server) => (documents.server = server));
+    await documents.node.start({ ownServices: { documents: prepare } });
+    return documents;
+  }
+
+  private constructor({ name = "n1", ...options }: DocumentsOptions) {
+    this.node = new Embedded({ ...options, name, services: ["documents"] });
+  }
+
+  /**
+   * Serves WebSocket clients at a path of a server: hocuspocus at `path`, y-websocket at `path/NAME`. Other paths are left to
+   * the server's other listeners.
+   * @example
+   * documents.mount(app.listen(3000));
+   */
+  mount(server: Pick<Server, "on" | "off" | "listenerCount">, path: string = "/documents"): void {
+    if (!path.startsWith("/")) throw new RangeError(`a path begins with a slash, unlike ${path}`);
+    const start = path.replace(/\/+$/, "");
+    const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
+      const { url = "/" } = request;
+      const rest = url.slice(start.length);
+      if (url.startsWith(start) && /^($|[/?])/.test(rest)) {
+        // An HTTP server passes a `Socket`.
+        this.server.upgrade(rest, request, socket as Socket, head);
+      } else if (server.listenerCount("upgrade") === 1) {
+        socket.on("error", () => {}).end(NOT_FOUND, () => socket.destroy());
+      }
+    };
+    server.on("upgrade", onUpgrade);
+    this.unmounts.push(() => server.off("upgrade", onUpgrade));
+  }
+
+  /**
+   * Ends the connections of a user on all nodes. Once it has resolved, no edit of them is stored. Clients connect again,
+   * and `authenticate` decides anew; without that hook, the user's earlier tokens are refused.
+   * @throws QuorateError; it is safe to call again
+   * @example
+   * banned.add("ann");
+   * await documents.revoke("ann");
+   */
+  async revoke(user: string): Promise<void> {
+    if (typeof user !== "string" || user === "")
+      throw new TypeError("a user is a non-empty string");
+    valueOf(await this.server.administration.revoke(user));
+  }
+
+  /**
+   * `host:port` of the node's own `http` port, for `quorate status` and `quorate documents`, or of its `peer` port.
+   * @example
+   * console.log(`quorate status --endpoints ${documents.address("http")}`);
+   */
+  address(port: string): string {
+    return this.node.address(port);
+  }
+
+  /**
+   * Stores running edits and delivers pending changes within `graceMs`, disconnects the clients, and stops the node.
+   * @example
+   * process.once("SIGTERM", () => void documents.stop());
+   */
+  async stop(graceMs: number = 3000): Promise<void> {
+    for (const unmount of this.unmounts.splice(0)) unmount();
+    await this.node.stop(graceMs);
+  }
+}
+
+const NOT_FOUND = "HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n";
+
+/** A misspelled `authenticate` would open all documents to every client. */
+function checkOptions(options: DocumentsOptions): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (OPTIONS.includes(name)) continue;
+    if (!HOOKS.includes(name)) {
+      throw new TypeError(`${name} is none of the options: ${[...OPTIONS, ...HOOKS].join(", ")}`);
+    }
+    if (value !== undefined && typeof value !== "function") {
+      throw new TypeError(`${name} must be a function`);
+    }
+  }
+}
+
+function valueOf<T>(answer: Answer<T>): T {
+  if (answer.type === "done") return answer.value;
+  if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
+  const outcome = answer.type === "unknown" ? "unknown" : "never";
+  throw new QuorateError("unavailable", "this node does not reach a majority", outcome);
+}

@@ -1,0 +1,97 @@
+/** Starts and stops a node within a program. */
+
+import { createLogger } from "@quorate/net/logging";
+import {
+  type CompleteSettings,
+  findPlace,
+  nodeSettings,
+  RunningNode,
+  type RunningNodeOptions,
+  withoutLostData,
+} from "@quorate/server";
+
+import { QuorateError } from "../index.ts";
+import type { NodeOptions } from "./node.ts";
+
+/** What the program adds to the node. */
+interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
+  readonly beforeStart?: (node: RunningNode) => void;
+}
+
+export class Embedded {
+  readonly settings: CompleteSettings;
+  /** Empty before the node serves. */
+  private addresses: Readonly<Record<string, string>> = {};
+  started: Promise<void> | undefined;
+  private readonly onFatal: (error: unknown) => void;
+  private readonly stopping = new AbortController();
+  /** Undefined until the cluster has accepted the node. */
+  private node: RunningNode | undefined;
+
+  /** @throws Error that names the wrong option */
+  constructor({ name, dataDir, cluster, services = ["etcd"], flags, onFatal }: NodeOptions) {
+    const members = Object.entries(cluster ?? {}).map((member) => member.join("="));
+    this.settings = nodeSettings({
+      flags: {
+        name,
+        dataDir,
+        services: services.join(","),
+        logLevel: "warn",
+        ...(cluster !== undefined && { cluster: members.join(",") }),
+        // Alone, a node needs no known ports.
+        ...(cluster === undefined && !flags?.["cluster"] && !flags?.["join"] && { portBase: 0 }),
+        ...flags,
+      },
+    });
+    this.onFatal = onFatal ?? ((error) => queueMicrotask(() => raise(error)));
+  }
+
+  start(additions: Additions): Promise<void> {
+    this.started ??= this.run(additions);
+    return this.started;
+  }
+
+  /** @throws RangeError */
+  address(port: string): string {
+    const address = this.addresses[port];
+    if (address === undefined)
+      throw new RangeError(`the node has no port ${port}, or has not started`);
+    return address;
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    this.stopping.abort();
+    await this.node?.stop(graceMs);
+  }
+
+  private async run({ beforeStart, ownServices }: Additions): Promise<void> {
+    const { signal } = this.stopping;
+    const logger = createLogger(this.settings.name, this.settings.logLevel);
+    const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
+    const settings = await findPlace(this.settings, { onWait, signal });
+    if (settings === undefined || signal.aborted) return notStarted();
+    const onFatal = (error: unknown): void => void this.fail(settings, error);
+    const node = new RunningNode({ settings, ownServices, onFatal });
+    this.node = node;
+    beforeStart?.(node);
+    this.addresses = await node
+      .start()
+      .catch((error: unknown) => raise(withoutLostData(settings, error)));
+  }
+
+  /** Closes the ports, so that clients go to other nodes. A start that fails reports its error itself. */
+  private async fail(settings: CompleteSettings, error: unknown): Promise<void> {
+    const [start] = await Promise.allSettled([this.started]);
+    if (start.status === "rejected") return;
+    await Promise.allSettled([this.stop(0)]);
+    this.onFatal(withoutLostData(settings, error));
+  }
+}
+
+export function notStarted(): Promise<never> {
+  return Promise.reject(new QuorateError("unavailable", "the node has not started", "never"));
+}
+
+function raise(error: unknown): never {
+  throw error;
+}

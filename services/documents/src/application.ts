@@ -1,0 +1,66 @@
+/** The application as a node sees it: its hooks and the keys of its tokens, from the settings and from the program. */
+
+import { readFileSync } from "node:fs";
+
+import { reasonOf, ServerError } from "@quorate/service/settings";
+
+import { type Access, hookAccess, openAccess, tokenAccess } from "./gateway/access.ts";
+import { tokenVerifier, type VerifyToken } from "./gateway/tokens.ts";
+import type { Hooks } from "./hooks/hooks.ts";
+import { httpHooks } from "./hooks/http-hooks.ts";
+import { hookKey } from "./hooks/signature.ts";
+import type { DocumentsSettings } from "./settings.ts";
+
+export interface Application {
+  readonly access: Access;
+  readonly hooks: Hooks;
+}
+
+/** @param own - The functions of the program. @throws ServerError for unusable settings */
+export function applicationOf(settings: DocumentsSettings, own: Hooks): Application {
+  const hooks = hooksOf(settings, own);
+  const verify = verifierOf(settings);
+  if (hooks.authenticate) return { hooks, access: hookAccess(hooks.authenticate, verify) };
+  return { hooks, access: verify ? tokenAccess(verify) : openAccess };
+}
+
+function hooksOf(settings: DocumentsSettings, own: Hooks): Hooks {
+  const { documentsHookKeyFile: file, documentsHookMs: timeoutMs } = settings;
+  const urls = {
+    authenticate: settings.documentsAuthenticateUrl,
+    load: settings.documentsLoadUrl,
+    change: settings.documentsChangeUrl,
+  };
+  const names = Object.entries(urls).flatMap(([name, url]) => (url === "" ? [] : [name]));
+  if (names.length === 0) return own;
+  const twice = names.find((name) => Reflect.get(own, name) !== undefined);
+  if (twice !== undefined) throw unusable(`--documents-${twice}-url: the program has that hook`);
+  if (file === "") throw unusable(`--documents-${names[0]}-url needs --documents-hook-key-file`);
+  const key = fromFile("--documents-hook-key-file", file, hookKey);
+  return { ...own, ...httpHooks({ urls, key, timeoutMs }) };
+}
+
+function verifierOf(settings: DocumentsSettings): VerifyToken | undefined {
+  const { documentsKeyFile: file, documentsJwksUrl: jwksUrl } = settings;
+  const { documentsTokenIssuer: issuer, documentsTokenAudience: audience } = settings;
+  const rules = { jwksUrl, issuer, audience };
+  if (file !== "") {
+    const verifier = (key: string) => tokenVerifier({ ...rules, key: Buffer.from(key) });
+    return fromFile("--documents-key-file", file, verifier);
+  }
+  if (jwksUrl !== "") return tokenVerifier(rules);
+  if (issuer + audience === "") return undefined;
+  throw unusable("an issuer or audience needs --documents-key-file or --documents-jwks-url");
+}
+
+function fromFile<T>(flag: string, file: string, parse: (text: string) => T): T {
+  try {
+    return parse(readFileSync(file, "utf8").trim());
+  } catch (error) {
+    throw unusable(`${flag}: ${file} cannot be used: ${reasonOf(error)}`, error);
+  }
+}
+
+function unusable(reason: string, cause?: unknown): ServerError {
+  return new ServerError({ code: "settings", reason }, cause);
+}

@@ -1,0 +1,120 @@
+/** What precedes each use of a document: the client is authenticated, this node catches up, and a new document is loaded. */
+
+import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
+import type { LoadRequest } from "../hooks/hooks.ts";
+import type { Editing } from "../rooms/editing.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import type { Author } from "../state/revocations.ts";
+import type { Credentials, Granted, Permission } from "./access.ts";
+import type { StoreCalls } from "./store-calls.ts";
+
+export interface AdmissionOptions extends Pick<HookCallsOptions, "onHookFailure"> {
+  readonly documents: DocumentStore;
+  readonly authorize: HookCall<Credentials & { readonly document: string }, Permission>;
+  readonly load?: HookCall<LoadRequest, unknown> | undefined;
+}
+
+/** Why a document cannot be used now. `failed`: because of a hook. `unavailable`: another node may serve it. */
+export interface Hindrance {
+  readonly type: "failed" | "unavailable";
+  readonly reason: string;
+}
+
+export type Admitted = Granted | Extract<Permission, { type: "denied" }> | Hindrance;
+
+type OnLoaded = (hindrance: Hindrance | undefined) => void;
+
+const UNAVAILABLE: Hindrance = {
+  type: "unavailable",
+  reason: "this node does not reach a majority",
+};
+const NOT_AUTHENTICATED: Hindrance = { type: "failed", reason: "the access could not be checked" };
+const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };
+
+export class Admission {
+  private readonly options: AdmissionOptions;
+  private readonly hooks: HookCalls;
+  private readonly calls: StoreCalls;
+  private readonly editing: Editing;
+  /** The callers that wait for each running load. */
+  private readonly loading = new Map<string, OnLoaded[]>();
+
+  constructor(options: AdmissionOptions, hooks: HookCalls, calls: StoreCalls, editing: Editing) {
+    this.options = options;
+    this.hooks = hooks;
+    this.calls = calls;
+    this.editing = editing;
+  }
+
+  /** Authenticates a client, then does what {@link load} does. */
+  admit(document: string, credentials: Credentials, reply: (admitted: Admitted) => void): void {
+    const { documents, authorize } = this.options;
+    // Read before the application decides, so that no revocation falls between the two.
+    const { epoch } = documents.revocations;
+    const grant = (permission: Granted): void => {
+      const { user, issuedMs = Infinity } = permission;
+      if (user === undefined) return reply(permission);
+      const revocation = documents.revocations.byUser.get(user);
+      if (revocation !== undefined && issuedMs <= revocation.timeMs) {
+        return reply({ type: "denied", reason: "the token was revoked" });
+      }
+      const author = { user, epoch };
+      if (documents.revocations.isRevoked(author)) this.admit(document, credentials, reply);
+      else reply({ ...permission, author });
+    };
+    const onPermission = (permission: Permission): void => {
+      if (permission.type === "denied") return reply(permission);
+      this.load(document, (hindrance) => (hindrance ? reply(hindrance) : grant(permission)));
+    };
+    const handlers = { reply: onPermission, onFailure: () => reply(NOT_AUTHENTICATED) };
+    this.hooks.call("authenticate", authorize, { ...credentials, document }, handlers);
+  }
+
+  /** Replies with undefined when this node has all edits that were stored before the call, and the first content. */
+  load(name: string, reply: OnLoaded): void {
+    const { documents, load } = this.options;
+    this.calls.catchUp((isCurrent) => {
+      if (!isCurrent) return reply(UNAVAILABLE);
+      if (load === undefined || documents.documents.has(name)) return reply(undefined);
+      const waiting = this.loading.get(name);
+      if (waiting !== undefined) return void waiting.push(reply);
+      const all = [reply];
+      this.loading.set(name, all);
+      const end: OnLoaded = (hindrance) => {
+        this.loading.delete(name);
+        for (const each of all.splice(0)) each(hindrance);
+      };
+      const handlers = {
+        reply: (content: unknown) => this.storeFirst(name, content, end),
+        onFailure: () => end(NOT_LOADED),
+      };
+      this.hooks.call("load", load, { document: name }, handlers);
+    });
+  }
+
+  /** For an edit that the application itself makes in the name of a user. */
+  authorOf(user: string): Author {
+    return { user, epoch: Number.MAX_SAFE_INTEGER };
+  }
+
+  /** The state machine applies only the first content that reaches the log. */
+  private storeFirst(name: string, content: unknown, end: OnLoaded): void {
+    const { documents, onHookFailure } = this.options;
+    const fail = (reason: string): void => {
+      onHookFailure("load", new Error(`the content of ${name} cannot be stored: ${reason}`));
+      end(NOT_LOADED);
+    };
+    if (documents.documents.has(name)) return end(undefined);
+    if (content === undefined || content === null) {
+      // Another node may have loaded and edited the document while the hook ran.
+      return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
+    }
+    if (!(content instanceof Uint8Array)) return fail("it is not a Uint8Array");
+    const edit = { name, schema: 0, isFirst: false, isLoad: true, update: content };
+    this.editing.store(edit, (outcome) => {
+      if (outcome.type === "stored") end(undefined);
+      else if (outcome.type === "unknown") end(UNAVAILABLE);
+      else fail(outcome.type === "full" ? "the storage is full" : outcome.reason);
+    });
+  }
+}

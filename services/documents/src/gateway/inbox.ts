@@ -1,0 +1,74 @@
+/**
+ * The messages of a connection that wait while their documents are being opened. Other documents go on meanwhile, until too
+ * much waits: then the socket is not read.
+ */
+
+import type { Channel } from "../wire/channel.ts";
+
+const WAITING_BYTES = 1 << 20;
+/** Approximate memory of a message, besides its bytes. */
+const MESSAGE_BYTES = 200;
+
+export class Inbox {
+  private readonly socket: Channel;
+  private readonly handle: (message: Uint8Array) => void;
+  /** The messages of each address that is being opened. */
+  private readonly byAddress = new Map<string, Uint8Array[]>();
+  private bytes = 0;
+  /** Messages that were read from the socket before it was held. */
+  private backlog: Uint8Array[] = [];
+  private isHeld = false;
+  private readonly openings: number;
+
+  /** @param openings - Maximum number of addresses that are opened at the same time. */
+  constructor(socket: Channel, openings: number, handle: (message: Uint8Array) => void) {
+    this.socket = socket;
+    this.openings = openings;
+    this.handle = handle;
+  }
+
+  /** Whether the messages of all addresses wait. */
+  get isFull(): boolean {
+    return this.byAddress.size >= this.openings || this.bytes > WAITING_BYTES;
+  }
+
+  receive(message: Uint8Array): void {
+    this.backlog.push(message);
+    this.drain();
+  }
+
+  /** Keeps a message if its address is being opened. Returns whether it did. */
+  defer(address: string, message: Uint8Array): boolean {
+    const waiting = this.byAddress.get(address);
+    if (waiting === undefined) return false;
+    waiting.push(message);
+    this.bytes += message.length + MESSAGE_BYTES;
+    return true;
+  }
+
+  pause(address: string): void {
+    this.byAddress.set(address, []);
+    this.holdIfFull();
+  }
+
+  /** Handles the messages of the address, in their order. */
+  resume(address: string): void {
+    const waiting = this.byAddress.get(address) ?? [];
+    this.byAddress.delete(address);
+    for (const { length } of waiting) this.bytes -= length + MESSAGE_BYTES;
+    this.backlog = waiting.concat(this.backlog);
+    this.drain();
+  }
+
+  private drain(): void {
+    while (this.backlog.length > 0 && !this.isFull) this.handle(this.backlog.shift()!);
+    this.holdIfFull();
+  }
+
+  private holdIfFull(): void {
+    if (this.isHeld === this.isFull) return;
+    this.isHeld = !this.isHeld;
+    if (this.isHeld) this.socket.hold();
+    else this.socket.release();
+  }
+}

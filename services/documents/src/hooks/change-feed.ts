@@ -1,0 +1,179 @@
+/**
+ * Delivers changes to the application, on the leader. The replicated state has what is unconfirmed (`state/changes.ts`); this
+ * class has only timers. A document goes through four steps: it waits for a pause in its edits, waits for a free call,
+ * is delivered, and its receipt is written to the log. A leader that fails before the last step leaves it to the next one.
+ */
+
+import type { StoreCalls } from "../gateway/store-calls.ts";
+import type { Receipt } from "../state/changes.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from "./hook-calls.ts";
+import type { DocumentChange } from "./hooks.ts";
+
+export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onError"> {
+  readonly documents: DocumentStore;
+  readonly change?: HookCall<DocumentChange, unknown> | undefined;
+  /** Time without an edit after which a change is delivered. */
+  readonly changeMs: number;
+}
+
+/** A document in one of the steps. */
+interface Delivery {
+  readonly name: string;
+  /** Times of the first and the last edit that no call contains. */
+  firstMs: number | undefined;
+  lastMs: number;
+  failures: number;
+  /** Set while it waits for a timer. */
+  cancel: (() => void) | undefined;
+}
+
+/** A document that keeps changing is delivered after this multiple of `changeMs`. */
+const MOST_DELAY = 5;
+/** Calls at the same time. */
+const CALLS = 8;
+/** A failed call counts as running for this long: a receiver that is down gets few calls, however many documents wait. */
+const FAILED_MS = 250;
+/** Time for which receipts are gathered for one entry of the log. */
+const RECEIPT_MS = 100;
+
+export class ChangeFeed {
+  private readonly options: ChangeFeedOptions;
+  private readonly hooks: HookCalls;
+  private readonly calls: StoreCalls;
+  private readonly deliveries = new Map<string, Delivery>();
+  /** Those that wait for a free call, oldest first. */
+  private readonly due = new Set<Delivery>();
+  private readonly receipts: Receipt[] = [];
+  private running = 0;
+  private isLeading = false;
+  private isFlushing = false;
+
+  constructor(options: ChangeFeedOptions, hooks: HookCalls, calls: StoreCalls) {
+    this.options = options;
+    this.hooks = hooks;
+    this.calls = calls;
+  }
+
+  /** Whether changes are on their way to the application. */
+  get isBusy(): boolean {
+    return this.isLeading && this.deliveries.size > 0;
+  }
+
+  /** Called when the role of this node has changed, or a snapshot has replaced the state. */
+  lead(isLeader: boolean): void {
+    this.isLeading = isLeader && this.options.change !== undefined;
+    if (this.isLeading) {
+      for (const name of this.options.documents.changes.pending.keys()) this.onChange(name);
+    } else this.skipWaiting();
+  }
+
+  onChange(name: string): void {
+    if (!this.isLeading) return;
+    const nowMs = this.options.clock.now();
+    const known = this.deliveries.get(name);
+    if (known !== undefined) {
+      known.firstMs ??= nowMs;
+      known.lastMs = nowMs;
+      return;
+    }
+    const delivery = { name, firstMs: nowMs, lastMs: nowMs, failures: 0, cancel: undefined };
+    this.deliveries.set(name, delivery);
+    this.wait(delivery, this.delayOf(delivery));
+  }
+
+  /** Delivers without delay from now on, since the node stops. */
+  flush(): void {
+    this.isFlushing = true;
+    this.skipWaiting();
+  }
+
+  private skipWaiting(): void {
+    for (const delivery of this.deliveries.values()) {
+      if (delivery.cancel === undefined) continue;
+      delivery.cancel();
+      delivery.cancel = undefined;
+      this.due.add(delivery);
+    }
+    this.startCalls();
+  }
+
+  private delayOf({ firstMs, lastMs }: Delivery): number {
+    const { clock, changeMs } = this.options;
+    if (firstMs === undefined || this.isFlushing) return 0;
+    return Math.max(0, Math.min(lastMs + changeMs, firstMs + MOST_DELAY * changeMs) - clock.now());
+  }
+
+  private wait(delivery: Delivery, ms: number): void {
+    if (!this.isLeading) return void this.deliveries.delete(delivery.name);
+    delivery.cancel = this.options.clock.after(Math.ceil(ms), () => {
+      delivery.cancel = undefined;
+      const leftMs = this.delayOf(delivery);
+      if (leftMs > 0) return this.wait(delivery, leftMs);
+      this.due.add(delivery);
+      this.startCalls();
+    });
+  }
+
+  private startCalls(): void {
+    for (const delivery of this.due) {
+      if (this.isLeading && this.running === CALLS) return;
+      this.due.delete(delivery);
+      const isPending = this.options.documents.changes.pending.has(delivery.name);
+      if (this.isLeading && isPending) this.deliver(delivery);
+      else this.deliveries.delete(delivery.name);
+    }
+  }
+
+  private deliver(delivery: Delivery): void {
+    const { clock, change: hook, onError } = this.options;
+    const endCall = (): void => {
+      this.running--;
+      this.startCalls();
+    };
+    const onFailure = (): void => {
+      this.wait(delivery, retryMs(++delivery.failures));
+      clock.after(FAILED_MS, endCall);
+    };
+    this.running++;
+    delivery.firstMs = undefined;
+    let change: DocumentChange;
+    try {
+      change = this.changeOf(delivery.name);
+    } catch (error) {
+      onFailure();
+      return onError(error);
+    }
+    const receipt = { name: delivery.name, version: change.version };
+    const reply = (): void => {
+      delivery.failures = 0;
+      if (this.receipts.push(receipt) === 1) clock.after(RECEIPT_MS, () => this.confirm());
+      endCall();
+    };
+    this.hooks.call("change", hook!, change, { reply, onFailure });
+  }
+
+  /** @throws ValueLost */
+  private changeOf(name: string): DocumentChange {
+    const { documents } = this.options;
+    const { version, users } = documents.changes.pending.get(name)!;
+    return {
+      document: name,
+      users: users.map(({ user }) => user),
+      version,
+      update: documents.read(name).encode(),
+      isDeleted: !documents.documents.get(name)!.exists,
+    };
+  }
+
+  private confirm(): void {
+    const receipts = this.receipts.splice(0);
+    this.calls.execute({ type: "delivered", receipts }, ({ type }) => {
+      for (const { name } of receipts) {
+        const delivery = this.deliveries.get(name)!;
+        if (!this.options.documents.changes.pending.has(name)) this.deliveries.delete(name);
+        else this.wait(delivery, type === "done" ? this.delayOf(delivery) : retryMs(1));
+      }
+    });
+  }
+}

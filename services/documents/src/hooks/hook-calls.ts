@@ -1,0 +1,76 @@
+/** Calls of hooks, each of which ends once and within a time limit, whatever the application does. */
+
+import type { Clock } from "@quorate/service";
+
+/** A hook as the gateway calls it: without promises, so that the simulator can supply one. */
+export type HookCall<Request, Answer> = (
+  request: Request,
+  reply: (answer: Answer) => void,
+  fail: (error: unknown) => void,
+) => void;
+
+export interface HookCallsOptions {
+  readonly clock: Clock;
+  /** Time limit of a call. */
+  readonly hookMs: number;
+  readonly onHookFailure: (hook: string, error: unknown) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class HookCalls {
+  private readonly options: HookCallsOptions;
+  /** The functions that cancel the timers of running calls. */
+  private readonly running = new Set<() => void>();
+
+  constructor(options: HookCallsOptions) {
+    this.options = options;
+  }
+
+  /** Calls either `reply` or `onFailure`, unless {@link close} comes first. */
+  call<Request, Answer>(
+    name: string,
+    hook: HookCall<Request, Answer>,
+    request: Request,
+    handlers: { readonly reply: (answer: Answer) => void; readonly onFailure: () => void },
+  ): void {
+    const { clock, hookMs, onHookFailure, onError } = this.options;
+    const end = (handler: () => void): void => {
+      if (!this.running.delete(cancel)) return;
+      cancel();
+      try {
+        handler();
+      } catch (error) {
+        onError(error);
+      }
+    };
+    const fail = (error: unknown): void =>
+      end(() => {
+        onHookFailure(name, error);
+        handlers.onFailure();
+      });
+    const cancel = clock.after(hookMs, () => fail(new Error(`no answer within ${hookMs} ms`)));
+    this.running.add(cancel);
+    hook(request, (answer) => end(() => handlers.reply(answer)), fail);
+  }
+
+  close(): void {
+    for (const cancel of this.running) cancel();
+    this.running.clear();
+  }
+}
+
+/** A function of the application as a {@link HookCall}. */
+export function hookCall<Request, Answer>(
+  hook: (request: Request) => Answer | PromiseLike<Answer>,
+): HookCall<Request, Answer> {
+  // Not within the step of the gateway, which the function may call.
+  return (request, reply, fail) => void Promise.resolve(request).then(hook).then(reply, fail);
+}
+
+const FIRST_RETRY_MS = 250;
+const MOST_RETRY_MS = 10_000;
+
+/** The pause before a hook is called again, after this number of failures. */
+export function retryMs(failures: number): number {
+  return Math.min(MOST_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
+}

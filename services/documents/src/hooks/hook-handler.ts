@@ -1,0 +1,67 @@
+/** Serves the hooks of an application to nodes that call them by HTTP. `http-hooks.ts` is the other end. */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+
+import { type HttpResponse, json, readText, send } from "@quorate/http";
+
+import type { AuthenticateRequest, DocumentChange, Hooks, LoadRequest } from "./hooks.ts";
+import { hookKey, isSigned } from "./signature.ts";
+
+type Call =
+  | ({ readonly type: "authenticate" } & AuthenticateRequest)
+  | ({ readonly type: "load" } & LoadRequest)
+  | ({ readonly type: "change"; readonly update: string } & Omit<DocumentChange, "update">);
+
+const BODY_BYTES = 256 << 20;
+const BYTES = "application/octet-stream";
+const NOTHING: HttpResponse = { status: 204, type: BYTES, body: "" };
+
+/**
+ * A handler of HTTP requests that checks their signature and calls the hooks. It must come before any parser of bodies. A
+ * hook's error becomes status 500, with its message for the log of the node.
+ *
+ * @param key - The text of `--documents-hook-key-file`.
+ * @throws RangeError if the key has less than 24 bytes
+ * @example
+ * const change = ({ document }) => console.log(`${document} has changed`);
+ * createServer(hookHandler({ change }, process.env.HOOK_KEY)).listen(3000);
+ */
+export function hookHandler(
+  hooks: Hooks,
+  key: string,
+): (request: IncomingMessage, response: ServerResponse) => void {
+  const bytes = hookKey(key);
+  const answer = async (request: IncomingMessage): Promise<HttpResponse> => {
+    if (request.readableEnded) throw new Error("the body was read before hookHandler");
+    const body = await readText(request, BODY_BYTES);
+    if (typeof body !== "string") return json(body.status, { error: body.error });
+    // Not 401 or 403, which would refuse the user for good.
+    if (!isSigned(bytes, body, request.headers, Date.now())) {
+      return json(400, { error: "the signature is wrong, or the clocks differ by five minutes" });
+    }
+    // A node has signed it.
+    return run(hooks, JSON.parse(body) as Call);
+  };
+  return (request, response) => {
+    void answer(request)
+      .catch((error: unknown) => json(500, { error: String(error) }))
+      .then((result) => send(request, response, result))
+      .catch(() => response.destroy());
+  };
+}
+
+async function run({ authenticate, load, change }: Hooks, call: Call): Promise<HttpResponse> {
+  if (call.type === "authenticate" && authenticate !== undefined) {
+    const grant = await authenticate(call);
+    return grant ? json(200, grant) : json(403, { error: "refused" });
+  }
+  if (call.type === "load" && load !== undefined) {
+    const body = await load(call);
+    return body === null || body === undefined ? NOTHING : { status: 200, type: BYTES, body };
+  }
+  if (call.type === "change" && change !== undefined) {
+    await change({ ...call, update: Buffer.from(call.update, "base64") });
+    return NOTHING;
+  }
+  return json(404, { error: `there is no hook ${call.type}` });
+}
