@@ -42,7 +42,7 @@ on_request=(etcd-tests flink spark)
 debian_packages=(
   chromium-headless-shell clickhouse-server openssl procps serf
   patroni python3-etcd python3-etcd3 python3-etcd3gw
-  mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server postgresql
+  mariadb-plugin-rocksdb mariadb-plugin-spider mariadb-server pgbouncer postgresql
   default-jdk-headless libcurator-discovery-java libcurator-recipes-java zookeeper
   python3-eventlet python3-gevent python3-kazoo python3-mock python3-objgraph python3-pytest
 )
