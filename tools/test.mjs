@@ -73,6 +73,7 @@ const SUITES = {
     only: [
       "/mariadb.",
       "/mariadb-refusals.",
+      "/participants/contention.",
       "/participants/identity.",
       "/participants/isolation.",
       "/bank.",

@@ -64,8 +64,10 @@ async function databases(cluster: Cluster, clients: number): Promise<readonly Ro
     const open = await Promise.all(registrations.map((each) => openParticipant(each, 20)));
     const [orders, stock] = open;
     if (orders?.type !== "postgres" || stock?.type !== "mariadb") throw new Error("wrong types");
-    // Each branch writes its marker row, which is enough.
-    const query = "SELECT 1";
+    const table = "CREATE TABLE items (amount int)";
+    await Promise.all([orders.rows(table), stock.rows(table)]);
+    // A branch that only read would not prepare.
+    const query = "INSERT INTO items VALUES (1)";
     const work = async (tx: Transaction): Promise<void> => {
       await Promise.all([tx.postgres("orders").query(query), tx.mariadb("stock").query(query)]);
     };

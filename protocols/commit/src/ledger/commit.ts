@@ -154,9 +154,10 @@ export class Commit {
   }
 
   private *decideAtLedger(): Task<Ending> {
-    const { id: tx, branches, hasKeys, deadlineMs } = this.attempt;
+    const { id: tx, key, branches, hasKeys, deadlineMs } = this.attempt;
     const { driver } = this;
-    if (branches.size === 0 && !hasKeys) return { type: "committed", tx, pending: [] };
+    if (branches.size === 0 && !hasKeys && key === "")
+      return { type: "committed", tx, pending: [] };
     let answer: DecidedAnswer | undefined;
     let cause: unknown;
     try {

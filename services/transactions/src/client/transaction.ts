@@ -17,6 +17,7 @@ import type { DatabaseType } from "../pools/statements.ts";
 import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
+import type { Waits } from "./waits.ts";
 
 type BranchOf<T extends OpenParticipant["type"]> = Awaited<
   ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>
@@ -49,6 +50,7 @@ export interface TransactionOptions {
   readonly limits: BranchLimits;
   readonly readKeys: ReadKeys;
   readonly needs: Needs;
+  readonly waits: Waits;
 }
 
 export class Transaction {
@@ -57,6 +59,7 @@ export class Transaction {
   private readonly participants: Connections;
   private readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
+  private readonly waits: Waits;
   /** For the client: the branches by participant. */
   readonly branches: Map<string, Promise<Branch>> = new Map();
   /** Work in key spaces of this cluster, and in those of others. */
@@ -78,12 +81,13 @@ export class Transaction {
   private hasReturned = false;
 
   /** @internal */
-  constructor({ name, participants, limits, readKeys, needs }: TransactionOptions) {
+  constructor({ name, participants, limits, readKeys, needs, waits }: TransactionOptions) {
     this.name = name;
     this.participants = participants;
     this.limits = limits;
     this.readKeys = readKeys;
     this.needs = needs;
+    this.waits = waits;
   }
 
   /** The name of this attempt. That of the result begins with it, unless the transaction has a single database. */
@@ -251,6 +255,7 @@ export class Transaction {
    */
   close(): void {
     this.isClosed = true;
+    this.waits.stop();
     for (const work of this.spaces.values()) work.close();
     for (const work of this.remoteSpaces.values()) work.close();
   }
@@ -265,7 +270,10 @@ export class Transaction {
     send: (branch: BranchOf<T>) => Promise<Result>,
   ): Promise<Result> {
     const ready = Promise.allSettled([this.branch(name, type), this.queries.get(name)]);
-    const query = ready.then(async () => send(await this.branch(name, type)));
+    const query = ready.then(async () => {
+      const branch = await this.branch(name, type);
+      return this.waits.statement(name, branch, () => send(branch));
+    });
     this.queries.set(name, query);
     try {
       return await query;
@@ -289,7 +297,11 @@ export class Transaction {
     return this.savepoints.get(name)?.query(undefined, text, query) ?? query();
   }
 
-  private branch<T extends OpenParticipant["type"]>(name: string, type: T): Promise<BranchOf<T>> {
+  /**
+   * For the client: the branch at a participant, which begins with the first call.
+   * @internal
+   */
+  branch<T extends OpenParticipant["type"]>(name: string, type?: T): Promise<BranchOf<T>> {
     if (this.isClosed) return Promise.reject(new Error("the transaction has ended"));
     const known = this.branches.get(name) ?? this.begin(name, type);
     this.branches.set(name, known);
@@ -324,8 +336,10 @@ export class Transaction {
       );
     }
     const { id, decider } = (this.naming ??= this.name(name));
-    const limits = { ...this.limits, level: this.needs.levels.get(name) };
-    return participant.begin(nameAt(name, id, decider), limits);
+    const limits = { level: this.needs.levels.get(name), ...this.limits };
+    const begun = participant.begin(nameAt(name, id, decider), limits);
+    const isDatabase = participant.type === "postgres" || participant.type === "mariadb";
+    return isDatabase ? this.waits.connection(name, begun) : begun;
   }
 }
 

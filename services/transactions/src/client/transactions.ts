@@ -18,7 +18,7 @@ import {
 } from "@quorate/commit/ledger";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
-import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import type { Needs } from "../pools/savepoints.ts";
 import { perform, systemTimers } from "../tasks.ts";
@@ -26,7 +26,9 @@ import { within } from "../time.ts";
 import { explained, TransactionAborted } from "./aborted.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
+import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import { Transaction } from "./transaction.ts";
+import { Contender, type Contention, Waits } from "./waits.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
 
@@ -59,6 +61,11 @@ export interface RunOptions {
    * cluster. Excludes key spaces, and with `endpoints` also `key`. Default: the cluster, or else a suitable database.
    */
   readonly decidedBy?: string;
+  /**
+   * Runs with `serializable` are serializable across databases, phantoms included. They take turns in each PostgreSQL
+   * database, and lock all that they read in MariaDB and MySQL. Default: each database isolates only its own branch.
+   */
+  readonly isolation?: "serializable";
 }
 
 export type RunResult<T> =
@@ -92,6 +99,7 @@ export class Transactions {
   private readonly running = new AsyncLocalStorage<Transaction | undefined>();
   /** Calls that have not ended. */
   private readonly calls = new Set<Promise<unknown>>();
+  private readonly contention: Contention = { yieldedMs: -Infinity };
   private isClosed = false;
 
   /**
@@ -217,6 +225,7 @@ export class Transactions {
       throw new RangeError(`timeoutMs is ${timeoutMs}, but must be between 1 and an hour`);
     }
     const coordination = this.coordinationFor(options);
+    const contender = new Contender(this.contention, options.isolation);
     const deadlineMs = performance.now() + timeoutMs;
     let plan: Plan = { key, decidedBy, deadlineMs };
     /** The error that has led to another decider. */
@@ -226,7 +235,9 @@ export class Transactions {
       const progress: Progress = {};
       try {
         const earlier = await committedWith(coordination, key, deadlineMs);
-        return earlier ?? (await this.attempt(work, coordination, plan, progress, needs));
+        return (
+          earlier ?? (await this.attempt(work, coordination, plan, progress, needs, contender))
+        );
       } catch (error) {
         const { tx, commit } = progress;
         // The changes of another run with the key may have caused the error.
@@ -264,13 +275,16 @@ export class Transactions {
     plan: Plan,
     progress: Progress,
     needs: Needs,
+    contender: Contender,
   ): Promise<RunResult<T>> {
     const { key, deadlineMs } = plan;
     const { participants } = coordination;
     const begun = await coordination.begin(plan);
     const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs };
-    const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs }));
+    const level = contender.isSerializable && { level: "SERIALIZABLE" };
+    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs, ...level };
+    const waits = new Waits(contender);
+    const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs, waits }));
     const newCommit = (): Commit => {
       const { id, decider: decidedBy, branches, hasKeys } = tx;
       const begin = (name: string) => tx.begin(name);
@@ -280,22 +294,32 @@ export class Transactions {
       );
     };
     const allWork = async (): Promise<T> => {
+      for (const name of contender.inAdvance) await tx.branch(name);
       const result = await this.running.run(tx, () => tx.perform(work));
       await coordination.afterWork(tx, plan);
       return result;
     };
     let value: T;
+    let readOnly: readonly Branch[] = [];
     try {
-      value = await within(deadlineMs, allWork());
+      value = await within(deadlineMs, Promise.race([allWork(), waits.yielded]));
       tx.endWork();
+      readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
       const preparing = (progress.commit = newCommit()).prepare();
       await coordination.prepare(() => perform(preparing));
     } catch (error) {
       tx.close();
+      endReadOnly(readOnly, "aborted");
       await perform((progress.commit ?? newCommit()).abort());
       throw error;
     }
-    return resultOf(await perform(progress.commit.decide()), value);
+    let ending: Ending | undefined;
+    try {
+      ending = await perform(progress.commit.decide());
+      return resultOf(ending, value);
+    } finally {
+      endReadOnly(readOnly, ending?.type === "committed" ? "committed" : "aborted");
+    }
   }
 }
 

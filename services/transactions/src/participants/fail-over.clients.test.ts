@@ -46,7 +46,8 @@ after(async () => {
 async function order(options: RunOptions = {}): Promise<string> {
   const { tx } = await transactions.run(async (tx) => {
     await tx.http("alice").add(-1);
-    await tx.postgres("orders").query("SELECT 1");
+    // With an id, the branch counts as written.
+    await tx.postgres("orders").query("SELECT txid_current()");
   }, options);
   await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
   return tx;

@@ -4,11 +4,15 @@
  */
 
 import assert from "node:assert/strict";
-import { beforeEach, test } from "node:test";
+import { beforeEach, test, type TestContext } from "node:test";
 
-import type { Transaction } from "../client/index.ts";
-import { query, transactions } from "./databases.fixture.ts";
+import { judgeIsolation } from "@quorate/lab/judge";
+
+import { type RunOptions, type Transaction, Transactions } from "../client/index.ts";
+import { addresses, query, SERVERS, transactions, urlOf } from "./databases.fixture.ts";
+import { appendToLists, createLists } from "./lists.fixture.ts";
 import { codeOf } from "./participant.ts";
+import { type Cluster, startCluster } from "./remote-keyspace.fixture.ts";
 
 const SELECT = "SELECT amount FROM items";
 const CHANGE = "UPDATE items SET amount = amount - 1";
@@ -17,11 +21,14 @@ const PATIENT = { timeoutMs: 60_000 };
 
 /** The statements of a read in PostgreSQL. */
 const READS = {
+  "the option serializable": [SELECT],
   SERIALIZABLE: ["SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", SELECT],
   "FOR SHARE": [`${SELECT} FOR SHARE`],
   "LOCK TABLE": ["LOCK TABLE items IN SHARE MODE", SELECT],
 };
 type Mode = keyof typeof READS;
+const OPTION = "the option serializable";
+const SERIALIZABLE = { ...PATIENT, isolation: "serializable" } as const;
 
 beforeEach(async () => {
   await transactions.run(async (tx) => {
@@ -32,11 +39,12 @@ beforeEach(async () => {
   }, PATIENT);
 });
 
-/** The sum of the amounts in the databases. In MariaDB the read is the one that its level SERIALIZABLE makes. */
+/** The sum of the amounts in the databases. Without the option, MariaDB gets the read that its level SERIALIZABLE makes. */
 async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Promise<number> {
   let total = 0;
   for (const name of names) {
-    for (const text of name === "m" ? [`${SELECT} LOCK IN SHARE MODE`] : READS[mode]) {
+    const isLocking = name === "m" && mode !== OPTION;
+    for (const text of isLocking ? [`${SELECT} LOCK IN SHARE MODE`] : READS[mode]) {
       for (const row of await query(tx, name, text)) total += Number(row["amount"]);
     }
   }
@@ -46,23 +54,29 @@ async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Pr
 /** Runs the second transaction. It gives up if it has to wait for a lock in the database `name`. */
 async function interfere(name: string, work: (tx: Transaction) => Promise<unknown>): Promise<void> {
   const blocked = new Error("blocked");
+  let isBlocked = false;
   const run = transactions.run(async (tx) => {
+    if (isBlocked) throw blocked;
     await query(
       tx,
       name,
       name === "m" ? "SET innodb_lock_wait_timeout = 1" : "SET LOCAL lock_timeout = 200",
     );
     await work(tx).catch((error: unknown) => {
-      throw ["55P03", "ER_LOCK_WAIT_TIMEOUT"].includes(codeOf(error)) ? blocked : error;
+      isBlocked = ["55P03", "ER_LOCK_WAIT_TIMEOUT"].includes(codeOf(error));
+      throw error;
     });
   }, PATIENT);
   await run.catch((error: unknown) => assert.equal(error, blocked));
 }
 
-async function resultOf(work: (tx: Transaction) => Promise<number>): Promise<number | undefined> {
-  const result = await transactions.run(work, PATIENT);
+async function resultOf<T>(
+  work: (tx: Transaction) => Promise<T>,
+  options: RunOptions = PATIENT,
+): Promise<T> {
+  const result = await transactions.run(work, options);
   assert.ok(result.outcome === "committed");
-  return result.value;
+  return result.value!;
 }
 
 for (const [mode, other, write, isSerializable] of [
@@ -101,5 +115,80 @@ for (const [mode, other, write, isSerializable] of [
       return before + (await sum(first, mode, to));
     });
     assert.equal(seen, isSerializable ? 2 : 3);
+  });
+}
+
+for (const [other, write] of [
+  ["b", CHANGE],
+  ["b", INSERT],
+  ["m", CHANGE],
+  ["m", INSERT],
+] as const) {
+  test(`the option serializable prevents write skew across a and ${other}, with ${write}`, async () => {
+    // Each transaction takes 1 if the sum is 2. Unless one of them has to wait, both read before either writes.
+    const take = (from: string, ...order: readonly string[]) =>
+      transactions.run(async (tx) => {
+        const seen = await sum(tx, OPTION, ...order);
+        await query(tx, "a", "SELECT pg_sleep(0.1)");
+        if (seen === 2) await query(tx, from, write);
+      }, SERIALIZABLE);
+    await Promise.all([take("a", "a", other), take(other, other, "a")]);
+    assert.equal(await resultOf((tx) => sum(tx, OPTION, "a", other), SERIALIZABLE), 1);
+  });
+}
+
+test("the option serializable keeps its level in MariaDB, and no other value is accepted", async () => {
+  const [level] = await resultOf(async (tx) => {
+    await query(tx, "m", "SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY");
+    return query(tx, "m", "SHOW VARIABLES LIKE 't%\\_isolation'");
+  }, SERIALIZABLE);
+  assert.equal(level?.["Value"], "SERIALIZABLE");
+  await assert.rejects(
+    transactions.run(async () => {}, { isolation: "snapshot" as never }),
+    /isolation is snapshot/,
+  );
+});
+
+/** Two clients, which share nothing. */
+function clientsOf(t: TestContext, endpoints?: readonly string[]): readonly Transactions[] {
+  return Array.from({ length: 2 }, () => {
+    const client = new Transactions({ participants: addresses, ...(endpoints && { endpoints }) });
+    t.after(() => client.close());
+    return client;
+  });
+}
+
+/** A cluster with a key space and the databases. */
+async function clusterOf(t: TestContext): Promise<Cluster> {
+  const cluster = await startCluster(t);
+  for (const name of ["a", "b", "m"]) {
+    const type = name === "m" ? "mariadb" : "postgres";
+    const registration = { name, type, url: urlOf(type, name) } as const;
+    assert.equal(await cluster.register(registration, SERVERS[type].password), "");
+  }
+  return cluster;
+}
+
+test("the checker finds anomalies with the default isolation", async (t) => {
+  await createLists();
+  const history = await appendToLists(clientsOf(t), ["a", "b", "m"], PATIENT);
+  assert.match(
+    judgeIsolation(history)
+      .anomalies.map(({ type }) => type)
+      .join(),
+    /G-single|G2/,
+  );
+});
+
+for (const mode of ["without a cluster", "with a cluster and its key space"]) {
+  test(`${mode}, the checker finds runs with the option strictly serializable`, async (t) => {
+    await createLists();
+    const cluster = mode === "without a cluster" ? undefined : await clusterOf(t);
+    const clients = clientsOf(t, cluster && [cluster.endpoint]);
+    const places = ["a", "b", "m", ...(cluster ? ["etcd"] : [])];
+    const { verdict, anomalies } = judgeIsolation(
+      await appendToLists(clients, places, SERIALIZABLE),
+    );
+    assert.deepEqual([verdict, anomalies], ["strict-serializable", []]);
   });
 }

@@ -6,8 +6,17 @@ import type { Outcome, TxId } from "@quorate/commit";
 import { branchId } from "@quorate/commit/ledger";
 import type { PoolConnection, QueryOptions, QueryResult, RowDataPacket } from "mysql2/promise";
 
+import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mariaDbKeyword } from "./keywords.ts";
-import { type Branch, codeOf, destroyAfter } from "./participant.ts";
+import { blockedStatements } from "./mariadb-locks.ts";
+import { codeOf, destroyAfter } from "./participant.ts";
+import { isTemporary } from "./temporary.ts";
+import { mariaDbVote } from "./votes.ts";
+
+/** At this level InnoDB locks all rows and gaps that a branch reads until its end, so the branch needs no ticket. */
+const SERIALIZABLE = "SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE";
+/** Its group is the isolation level and the access mode. */
+const SET_TRANSACTION = /^\s*SET\s+TRANSACTION\s([\w\s,]+);?\s*$/i;
 
 /** Errors after which the transaction may have committed. */
 const INTERRUPTED = new Set([
@@ -20,12 +29,20 @@ const INTERRUPTED = new Set([
 ]);
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
-export class MariaDbBranch implements Branch {
+export class MariaDbBranch implements DatabaseBranch {
+  label = "";
   /** Undefined once the connection was released or destroyed. */
   private held: PoolConnection | undefined;
   private isPrepared = false;
   /** Whether the server has refused a write. It may be a former primary, so the connection is not reused. */
   private isReadOnly = false;
+  /** Whether the application has sent no statement but `SET TRANSACTION`. */
+  private isEmpty = true;
+  /** Whether the application has made it `READ ONLY`. */
+  private isUnwritable = false;
+  /** Whether a result has shown a write, or an error after which the server may have rolled back. A prepare finds out. */
+  private mustPrepare = false;
+  private readonly isSerializable: boolean;
   private readonly tx: TxId;
   private readonly participant: string;
   private readonly resetMs: number;
@@ -38,11 +55,13 @@ export class MariaDbBranch implements Branch {
     participant: string,
     resetMs: number,
     explain: (error: unknown) => Error,
+    isSerializable = false,
   ) {
     this.held = connection;
     this.tx = tx;
     this.participant = participant;
     this.resetMs = resetMs;
+    this.isSerializable = isSerializable;
     this.explain = explain;
   }
 
@@ -58,17 +77,21 @@ export class MariaDbBranch implements Branch {
     values?: readonly unknown[],
   ): Promise<[Result, unknown]> {
     const options = typeof query === "string" ? { sql: query } : query;
+    const modes = this.isEmpty ? SET_TRANSACTION.exec(options.sql)?.[1] : undefined;
+    if (modes !== undefined) return this.restart(modes);
     const copy = values === undefined ? undefined : [...values];
-    return this.lend(options.sql, (connection) => connection.query<Result>(options, copy));
+    return this.lend(options.sql, (connection, sql) =>
+      connection.query<Result>({ ...options, sql }, copy),
+    );
   }
 
   /**
-   * For the pools: calls `send` with the connection, for this statement.
+   * For the pools: calls `send` with the connection and the labelled statement. Its first result is the rows or their number.
    * @internal
    */
-  async lend<Result>(
+  async lend<Result extends readonly unknown[]>(
     sql: string,
-    send: (connection: PoolConnection) => Promise<Result>,
+    send: (connection: PoolConnection, labelled: string) => Promise<Result>,
   ): Promise<Result> {
     const keyword = mariaDbKeyword(sql);
     if (keyword === "XA") {
@@ -78,13 +101,49 @@ export class MariaDbBranch implements Branch {
       // The reset of a connection keeps its database, so later branches would write there.
       throw this.explain(new Error("USE is refused: name tables as DATABASE.TABLE"));
     }
+    this.isEmpty = false;
     try {
-      return await send(this.connection());
+      const result = await send(this.connection(), this.label + sql);
+      const { affectedRows = 0 } = Object(result[0]) as { readonly affectedRows?: number };
+      this.mustPrepare ||= affectedRows > 0;
+      return result;
     } catch (error) {
       // The stack trace leads to the application's query.
       if (error instanceof Error) Error.captureStackTrace(error);
       this.isReadOnly ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
+      this.mustPrepare ||= isTemporary(error);
       throw error;
+    }
+  }
+
+  /** The server accepts the modes of a transaction only before its start, so the empty branch begins again. */
+  private async restart<Result extends QueryResult>(modes: string): Promise<[Result, unknown]> {
+    const name = xid(this.tx, this.participant);
+    try {
+      await this.connection().query(`XA END ${name}`);
+      await this.connection().query(`XA ROLLBACK ${name}`);
+      const result = await this.connection().query<Result>(`SET SESSION TRANSACTION ${modes}`);
+      if (this.isSerializable) await this.connection().query(SERIALIZABLE);
+      await this.connection().query(`XA START ${name}`);
+      if (/READ\s+(ONLY|WRITE)/i.test(modes)) this.isUnwritable = /ONLY/i.test(modes);
+      return result;
+    } catch (error) {
+      // Outside a transaction, the next statement would commit alone.
+      this.abandon();
+      throw error;
+    }
+  }
+
+  async blocked(): Promise<readonly BlockedStatement[]> {
+    return blockedStatements(this.connection());
+  }
+
+  async vote(): Promise<Vote> {
+    if (this.mustPrepare) return "written";
+    try {
+      return await mariaDbVote(this.connection(), this.isUnwritable);
+    } catch (error) {
+      throw this.explain(error);
     }
   }
 
@@ -139,8 +198,9 @@ export class MariaDbBranch implements Branch {
     try {
       // Fails if the server has chosen the branch as the victim of a deadlock, which then only needs its rollback.
       if (!this.isPrepared) await connection.query(`XA END ${name}`).catch(() => {});
-      await connection.query(`${endOf(outcome)} ${name}`);
-      if (outcome === "committed") await this.verify(connection);
+      const isOnePhase = outcome === "committed" && !this.isPrepared;
+      await connection.query(`${endOf(outcome)} ${name}${isOnePhase ? " ONE PHASE" : ""}`);
+      if (outcome === "committed" && this.isPrepared) await this.verify(connection);
     } catch (error) {
       this.abandon();
       throw this.explain(error);

@@ -319,8 +319,14 @@ export class MariaDbParticipant implements Participant {
     } finally {
       clearTimeout(timer);
     }
-    return new MariaDbBranch(connection, tx, this.name, this.queryMs, (error) =>
-      this.explain(error),
+    const explain = (error: unknown): Error => this.explain(error);
+    return new MariaDbBranch(
+      connection,
+      tx,
+      this.name,
+      this.queryMs,
+      explain,
+      level === "SERIALIZABLE",
     );
   }
 

@@ -4,8 +4,12 @@ import type { Outcome, TxId } from "@quorate/commit";
 import { branchId, parseBranchId } from "@quorate/commit/ledger";
 import pg from "pg";
 
+import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
-import { type Branch, destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
+import { destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
+import { afterRollback, blockedStatements, TAKE_TICKET } from "./postgres-locks.ts";
+import { lacksPreparedSlot } from "./temporary.ts";
+import { postgresVote, showsWrite } from "./votes.ts";
 
 /**
  * Resets the session settings, cursors, temporary tables and advisory locks of a branch. Returns a row unless the server
@@ -23,13 +27,18 @@ const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
   WHERE current_setting('synchronous_commit') = 'off'`;
 /** Statements that would make a branch durable without the others. */
 const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
+const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLLBACK"]);
 const ENDED = "the application has ended the transaction";
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
-export class PostgresBranch implements Branch {
+export class PostgresBranch implements DatabaseBranch {
+  label = "";
   /** Undefined once the connection was released or destroyed. */
   private client: pg.PoolClient | undefined;
   private isPrepared = false;
+  /** Whether a result has shown a write. */
+  private hasWritten = false;
+  private mayHoldLocks = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
   private readonly branch: string;
@@ -55,7 +64,7 @@ export class PostgresBranch implements Branch {
    * @example
    * await tx.postgres("orders").query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]);
    */
-  query<Row extends pg.QueryResultRow>(
+  async query<Row extends pg.QueryResultRow>(
     query: string | pg.QueryConfig | pg.QueryArrayConfig,
     values?: readonly unknown[],
   ): Promise<pg.QueryResult<Row>> {
@@ -70,7 +79,32 @@ export class PostgresBranch implements Branch {
     }
     // In the extended protocol the server refuses several statements, so the check above is complete.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
-    return client.query<Row>(checked, values === undefined ? undefined : [...values]);
+    // A named statement cannot change its text.
+    const labelled =
+      this.label === "" ? checked : { ...checked, name: "", text: this.label + text };
+    const result = await client.query<Row>(
+      labelled,
+      values === undefined ? undefined : [...values],
+    );
+    // For several statements the driver returns an array, which its types do not declare.
+    for (const each of [result].flat()) {
+      this.hasWritten ||= showsWrite(each);
+      this.mayHoldLocks ||= !LOCK_FREE.has(each.command);
+    }
+    return result;
+  }
+
+  async takeTicket(): Promise<void> {
+    await this.explained(this.query(TAKE_TICKET));
+  }
+
+  async blocked(): Promise<readonly BlockedStatement[]> {
+    // The probe takes a snapshot, after which the application could not set the isolation level.
+    return this.mayHoldLocks ? blockedStatements(this.connection()) : [];
+  }
+
+  async vote(): Promise<Vote> {
+    return this.hasWritten ? "written" : this.explained(postgresVote(this.connection()));
   }
 
   /**
@@ -82,14 +116,19 @@ export class PostgresBranch implements Branch {
     if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
     if (mayEndTransaction(text))
       throw this.explain(new Error("a cursor must not end the transaction"));
+    this.mayHoldLocks = true;
     client.query(query);
   }
 
   async prepare(): Promise<void> {
+    // The empty transaction keeps the connection that a pooler has assigned. Otherwise sessions that wait for the locks
+    // of this branch could take all connections, and leave none for its commit.
+    const keep = `BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${this.resetMs}`;
     try {
-      await this.end("follows", `PREPARE TRANSACTION '${this.branch}'`, [this.branch]);
+      await this.end("follows", `PREPARE TRANSACTION '${this.branch}'; ${keep}`, [this.branch]);
     } catch (error) {
-      throw obstacleToPrepare(error) === undefined ? error : this.explain(error);
+      const hasRemedy = obstacleToPrepare(error) !== undefined || lacksPreparedSlot(error);
+      throw hasRemedy ? this.explain(error) : error;
     }
     this.isPrepared = true;
     if (this.isOnlyLocal) throw this.explain(new Error("the wait for the standby was cancelled"));
@@ -130,9 +169,9 @@ export class PostgresBranch implements Branch {
     const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
       this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
     };
-    let result: pg.QueryResult;
+    let results: readonly pg.QueryResult[];
     try {
-      result = await lastResult(client.on("notice", onNotice), text);
+      results = await allResults(client.on("notice", onNotice), text);
     } catch (error) {
       const isEnded =
         error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
@@ -141,14 +180,15 @@ export class PostgresBranch implements Branch {
       client.off("notice", onNotice);
     }
     // If the transaction has failed, PostgreSQL reports no error here, only the command ROLLBACK.
-    if (result.command !== statement.split(" ")[0])
+    if (results.some(({ command }) => command === "ROLLBACK"))
       throw this.explain(new Error("the transaction has failed before"));
   }
 
   async settle(outcome: Outcome): Promise<void> {
     const client = this.connection();
     try {
-      await client.query(this.isPrepared ? endOf(outcome, this.branch) : "ROLLBACK");
+      if (this.isPrepared) await afterRollback(client, endOf(outcome, this.branch));
+      else await client.query(outcome === "committed" ? "COMMIT" : "ROLLBACK");
     } catch (error) {
       this.abandon();
       throw this.explain(error);
@@ -160,6 +200,10 @@ export class PostgresBranch implements Branch {
   abandon(): void {
     this.client?.release(true);
     this.client = undefined;
+  }
+
+  private explained<T>(call: Promise<T>): Promise<T> {
+    return call.catch((error: unknown) => Promise.reject(this.explain(error)));
   }
 
   private connection(): pg.PoolClient {
@@ -196,19 +240,19 @@ export async function resultWithin<Row extends pg.QueryResultRow>(
 ): Promise<pg.QueryResult<Row>> {
   const timer = destroyAfter(client.connection.stream, limitMs);
   try {
-    return await lastResult(client, statements);
+    return (await allResults<Row>(client, statements)).at(-1)!;
   } finally {
     clearTimeout(timer);
   }
 }
 
 /** Runs one or several statements in one round trip. */
-async function lastResult<Row extends pg.QueryResultRow>(
+async function allResults<Row extends pg.QueryResultRow>(
   client: pg.PoolClient,
   statements: string,
-): Promise<pg.QueryResult<Row>> {
+): Promise<readonly pg.QueryResult<Row>[]> {
   // For several statements the driver returns an array, which its types do not declare.
-  return [await client.query<Row>(statements)].flat().at(-1)!;
+  return [await client.query<Row>(statements)].flat();
 }
 
 /** The name of a prepared transaction cannot be a parameter. It has no character that needs quoting. */

@@ -25,6 +25,7 @@ import {
   withPassword,
 } from "./participant.ts";
 import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
+import { lacksPreparedSlot } from "./temporary.ts";
 
 /** `state`: `follows` a decision, `decides` for all branches, or `refused` to a branch that has not committed. */
 const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches (
@@ -59,6 +60,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "55000": "the prepared transaction is busy, as while it waits for a synchronous standby",
   "25006": "the server is a standby: register the address of the primary",
 };
+
+const NO_SLOT =
+  "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
 
 /** A setting that the server reports at the login. */
 interface Parameter {
@@ -308,7 +312,7 @@ export class PostgresParticipant implements Participant {
     if (error instanceof ParticipantError) return error;
     const obstacle = obstacleToPrepare(error);
     if (obstacle !== undefined) return new CannotPrepare(this.name, obstacle, error);
-    const remedy = REMEDIES[codeOf(error)];
+    const remedy = lacksPreparedSlot(error) ? NO_SLOT : REMEDIES[codeOf(error)];
     const reason = messageOf(error);
     return this.error(remedy === undefined ? reason : `${remedy} (${reason})`, error);
   }

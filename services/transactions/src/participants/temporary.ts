@@ -2,20 +2,27 @@
 
 import { messageOf } from "@quorate/commit/ledger";
 
-import { codeOf } from "./participant.ts";
+import { codeOf, ParticipantError } from "./participant.ts";
+
+/** The end of an attempt that may be part of a deadlock across databases. */
+export class Yielded extends ParticipantError {}
 
 const CODES = new Set([
-  // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start.
+  // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start, too many connections.
   "40001",
   "40P01",
   "55P03",
   "57P01",
   "57P02",
   "57P03",
+  "53300",
   "ER_LOCK_DEADLOCK",
   "ER_LOCK_WAIT_TIMEOUT",
   "ER_XA_RBDEADLOCK",
   "ER_XA_RBTIMEOUT",
+  "ER_CON_COUNT_ERROR",
+  "ER_TOO_MANY_USER_CONNECTIONS",
+  "ER_USER_LIMIT_REACHED",
   "ER_SERVER_SHUTDOWN",
   "ER_CONNECTION_KILLED",
   "PROTOCOL_CONNECTION_LOST",
@@ -33,5 +40,12 @@ const LOST =
 export function isTemporary(error: unknown): boolean {
   const code = codeOf(error);
   if (CODES.has(code) || code.startsWith("08") || LOST.test(messageOf(error))) return true;
+  if (error instanceof Yielded || lacksPreparedSlot(error)) return true;
   return error instanceof Error && error.cause !== undefined && isTemporary(error.cause);
+}
+
+/** Whether PostgreSQL has reached `max_prepared_transactions`. Its code also stands for a lack of memory. */
+export function lacksPreparedSlot(error: unknown): boolean {
+  // Only the driver's errors have this code.
+  return codeOf(error) === "53200" && (error as { routine?: string }).routine === "MarkAsPreparing";
 }

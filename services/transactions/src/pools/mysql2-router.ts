@@ -109,11 +109,13 @@ export class Router {
     const { sql, values } = query;
     const statement = classify("mariadb", /^\s*SET\b/i.test(sql) ? pool.format(sql, values) : sql);
     const tx = session.route(statement, isInOwnTransaction);
-    const send = (core: Core) => this.sendOn(core, method, query);
+    const send = (core: Core, text = sql) => this.sendOn(core, method, query, text);
     if (tx !== undefined) {
       const inBranch = () =>
         tx.query(database.name, "mariadb", (branch) =>
-          branch.lend(sql, ({ connection }) => send(connection as unknown as Core)),
+          branch.lend(sql, ({ connection }, labelled) =>
+            send(connection as unknown as Core, labelled),
+          ),
         );
       return answer(query, session.run(tx, statement, inBranch));
     }
@@ -126,7 +128,7 @@ export class Router {
   }
 
   /** Runs a query on another connection, with the options of this one. Resolves to the results for its callback. */
-  private async sendOn(core: Core, method: Method, query: Query): Promise<unknown[]> {
+  private async sendOn(core: Core, method: Method, query: Query, sql: string): Promise<unknown[]> {
     const { config } = core;
     let onLoss: (error: unknown) => void = () => {};
     core.config = Object.assign(
@@ -136,7 +138,7 @@ export class Router {
     );
     try {
       return await new Promise((resolve, reject) => {
-        const options = { ...query._queryOptions };
+        const options = { ...query._queryOptions, sql };
         if (query.onResult !== undefined) {
           core[method](options, (error: unknown, ...results: unknown[]) =>
             error ? reject(error) : resolve(results),

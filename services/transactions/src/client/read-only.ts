@@ -1,0 +1,53 @@
+/**
+ * The read-only vote (Mohan, Lindsay and Obermarck, _Transaction management in the R* distributed database management
+ * system_, 1986): a branch that has written nothing takes no part in the commit. It still ends after the others, since its
+ * locks must last until key spaces are validated, and its notifications must follow the outcome.
+ */
+
+import type { Outcome } from "@quorate/commit";
+
+import { isDatabaseBranch } from "../participants/database-branch.ts";
+import type { Branch } from "../participants/participant.ts";
+import { within } from "../time.ts";
+
+/** Time for the end of such a branch, after which its connection is closed. */
+const END_MS = 5000;
+
+/**
+ * Asks the databases for their votes, and removes from `branches` those that the commit does not need.
+ *
+ * @param decider - The database that stores the decision if other participants must prepare.
+ * @returns The removed branches, for {@link endReadOnly}.
+ * @throws the error of a branch, or TimeLimit
+ */
+export async function removeReadOnly(
+  branches: Map<string, Promise<Branch>>,
+  decider: string | undefined,
+  deadlineMs: number,
+): Promise<readonly Branch[]> {
+  const asked = Array.from(branches, async ([name, begun]) => {
+    const branch = await begun;
+    return { name, branch, vote: isDatabaseBranch(branch) ? await branch.vote() : "written" };
+  });
+  const votes = await within(deadlineMs, Promise.all(asked));
+  const writers = votes.filter(({ vote }) => vote === "written");
+  const needsDecider =
+    writers.length > 1 || writers.some(({ branch }) => !isDatabaseBranch(branch));
+  const removed: Branch[] = [];
+  for (const { name, branch, vote } of votes) {
+    const decides = needsDecider && name === decider;
+    if (vote === "written" || (decides && vote === "unwritten")) continue;
+    branches.delete(name);
+    // The commit begins another branch for the decision, which may need this connection.
+    if (decides) endReadOnly([branch], "aborted");
+    else removed.push(branch);
+  }
+  return removed;
+}
+
+/** Does not wait, since the outcome no longer depends on these branches. */
+export function endReadOnly(branches: readonly Branch[], outcome: Outcome): void {
+  for (const branch of branches) {
+    within(performance.now() + END_MS, branch.settle(outcome)).catch(() => branch.abandon());
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * Ends deadlocks across databases, of which each database sees only a part. An attempt _yields_: it rolls back, and runs
+ * again. The processes of an application exchange nothing for this but labels on their statements.
+ *
+ * **Locks.** While a statement runs long in one database, the attempt probes its idle branches in the others, and yields
+ * if one of them blocks an older transaction. This is wound-wait (Rosenkrantz, Stearns and Lewis, _System level
+ * concurrency control for distributed database systems_, 1978), except that a transaction is only wounded while it waits.
+ * In a deadlock, the oldest transaction waits for a chain of others in one database. The last of the chain is idle there,
+ * waits elsewhere and is younger, so it yields. A run keeps its timestamp, so it becomes the oldest and does not starve.
+ *
+ * **Connections.** A wait for a connection, in our pool or in PgBouncer, is visible in no database. An attempt with other
+ * branches yields after a while, and its next one begins them all before the work, in the order of their names.
+ *
+ * The lock timeout remains for waits without a label, such as those of a deferred constraint.
+ */
+
+import { type DatabaseBranch, isDatabaseBranch } from "../participants/database-branch.ts";
+import { LABEL, labelOf, newTimestamp } from "../participants/labels.ts";
+import type { Branch } from "../participants/participant.ts";
+import { Yielded } from "../participants/temporary.ts";
+
+/** The first probe comes after `probeMs`, and the interval doubles. Deadlocks come in series, so one makes both shorter. */
+const PATIENCE = {
+  usual: { probeMs: 20, connectionMs: 1000 },
+  afterYield: { probeMs: 2, connectionMs: 100 },
+} as const;
+/** Time for which the shorter waits apply. */
+const AFTER_YIELD_MS = 2000;
+const LONGEST_PROBE_MS = 250;
+
+/** What the runs of a client share. */
+export interface Contention {
+  /** Time of the last yield, by `performance.now`. */
+  yieldedMs: number;
+}
+
+/** A statement in the database `name`. */
+interface Wait {
+  readonly name: string;
+  readonly isOver: boolean;
+}
+
+/** What the attempts of a run share. */
+export class Contender {
+  readonly contention: Contention;
+  readonly isSerializable: boolean;
+  readonly timestamp: string = newTimestamp();
+  attempts = 0;
+  /** The databases at which an attempt begins its branches before the work, in this order. */
+  inAdvance: readonly string[] = [];
+  /** Statements to which the run has yielded on a guess. If one still waits afterwards, it waits for another session. */
+  readonly guesses: Set<string> = new Set();
+
+  /** @throws RangeError for an unknown `isolation` */
+  constructor(contention: Contention, isolation: string | undefined) {
+    if (isolation !== undefined && isolation !== "serializable") {
+      throw new RangeError(`isolation is ${isolation}, but must be "serializable" or left out`);
+    }
+    this.contention = contention;
+    this.isSerializable = isolation !== undefined;
+  }
+}
+
+/** The waits of one attempt. */
+export class Waits {
+  /** Rejects when the attempt yields, and never resolves. */
+  readonly yielded: Promise<never>;
+  private reject!: (error: Yielded) => void;
+  private readonly run: Contender;
+  private readonly label: string;
+  /** The databases with a branch, also with one that is not begun yet. */
+  private readonly databases = new Set<string>();
+  /** Branches that have run a statement and run none now. */
+  private readonly idle = new Set<DatabaseBranch>();
+  /** Branches that have been given a statement. */
+  private readonly used = new Set<DatabaseBranch>();
+  private readonly probes = new Map<DatabaseBranch, Promise<unknown>>();
+  /** Number of branches in databases that have their connection. */
+  private connections = 0;
+  /** Whether the work has ended. From then on the commit or the rollback uses the connections. */
+  private isStopped = false;
+
+  constructor(run: Contender) {
+    this.run = run;
+    this.label = labelOf(run.timestamp, ++run.attempts);
+    this.yielded = new Promise((_, reject) => (this.reject = reject));
+    this.yielded.catch(() => {});
+  }
+
+  /** Waits until a branch in a database has begun. @throws Yielded */
+  async connection(name: string, begun: Promise<Branch>): Promise<Branch> {
+    const { run, databases } = this;
+    // A branch after the work is that of a deciding database, and the next attempt may choose another.
+    if (!this.isStopped) databases.add(name);
+    const check = (): void => {
+      if (this.connections === 0 || run.inAdvance.includes(name)) return;
+      run.inAdvance = [...databases].toSorted();
+      this.yield(name, "no connection was free");
+    };
+    const timer = setInterval(check, this.patience.connectionMs);
+    try {
+      const branch = await Promise.race([begun, this.yielded]);
+      this.connections++;
+      return branch;
+    } catch (error) {
+      begun.then((branch) => branch.settle("aborted")).catch(() => {});
+      throw error;
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  /** Runs a statement of the application. Call it for one statement of a branch at a time. */
+  async statement<T>(name: string, branch: Branch, send: () => Promise<T>): Promise<T> {
+    if (!isDatabaseBranch(branch)) return send();
+    this.idle.delete(branch);
+    // A transaction in a single database closes no cycle, so others need not yield to it.
+    if (this.databases.size > 1) branch.label = this.label;
+    const wait = { name, isOver: false };
+    const stop = repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait));
+    try {
+      await this.probes.get(branch);
+      if (this.run.isSerializable && !this.used.has(branch)) {
+        await this.unlessStopped(async () => branch.takeTicket?.());
+      }
+      this.used.add(branch);
+      return await this.unlessStopped(send);
+    } finally {
+      stop();
+      wait.isOver = true;
+      if (this.used.has(branch)) this.idle.add(branch);
+    }
+  }
+
+  /** Sends no further statement or probe. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  /** A statement that followed the rollback would commit alone. */
+  private unlessStopped<T>(send: () => Promise<T>): Promise<T> {
+    return this.isStopped ? Promise.reject(new Error("the transaction has ended")) : send();
+  }
+
+  private get patience(): (typeof PATIENCE)[keyof typeof PATIENCE] {
+    const isRecent = performance.now() < this.run.contention.yieldedMs + AFTER_YIELD_MS;
+    return isRecent ? PATIENCE.afterYield : PATIENCE.usual;
+  }
+
+  private probeIdleBranches(wait: Wait): void {
+    if (this.isStopped) return;
+    for (const branch of this.idle) {
+      if (!this.probes.has(branch)) this.probes.set(branch, this.probe(branch, wait));
+    }
+  }
+
+  private async probe(branch: DatabaseBranch, wait: Wait): Promise<void> {
+    // The next statement reports a lost connection.
+    const blocked = await branch.blocked().catch(() => []);
+    this.probes.delete(branch);
+    const { timestamp, guesses } = this.run;
+    const older = blocked.filter(
+      ({ text }) => (LABEL.exec(text)?.[1] ?? timestamp) < timestamp && !guesses.has(text),
+    );
+    if (older.length === 0 || wait.isOver) return;
+    for (const { text, isCertain } of older) if (!isCertain) guesses.add(text);
+    this.yield(
+      wait.name,
+      "the transaction has waited here while it blocked an older one elsewhere",
+    );
+  }
+
+  private yield(name: string, reason: string): void {
+    this.run.contention.yieldedMs = performance.now();
+    this.reject(new Yielded(name, reason));
+  }
+}
+
+/** Returns the function that stops the calls. */
+function repeatWithBackoff(firstMs: number, call: () => void): () => void {
+  const schedule = (ms: number): NodeJS.Timeout =>
+    setTimeout(() => {
+      timer = schedule(Math.min(LONGEST_PROBE_MS, 2 * ms));
+      call();
+    }, ms);
+  let timer = schedule(firstMs);
+  return () => clearTimeout(timer);
+}

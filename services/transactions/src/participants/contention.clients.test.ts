@@ -1,0 +1,291 @@
+/** Deadlocks, shortages of connections and of prepared slots, and branches that only read, with and without a cluster. */
+
+import assert from "node:assert/strict";
+import { beforeEach, test, type TestContext } from "node:test";
+
+import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
+import { until } from "@quorate/testkit/wait";
+
+import { type Transaction, Transactions, type TransactionsOptions } from "../client/index.ts";
+import { mysqlPool } from "../pools/mysql2.ts";
+import { pgPool } from "../pools/pg.ts";
+import {
+  addresses,
+  administer,
+  manager,
+  query,
+  SERVERS,
+  transactions,
+  urlOf,
+} from "./databases.fixture.ts";
+import { withPassword } from "./participant.ts";
+
+/** The lock timeout is half of this, so a test that relied on it would reach its own timeout. */
+const PATIENT = { timeoutMs: 600_000 };
+const BOUNDED = { timeout: 120_000 };
+const NAMES = ["a", "b", "m"];
+const ADD = "UPDATE items SET amount = amount + 1 WHERE id = 1";
+const READ = "SELECT amount FROM items WHERE id = 1";
+
+function outside(name: string, text: string): ReturnType<typeof administer> {
+  return administer(name === "m" ? "mariadb" : "postgres", name, text);
+}
+
+async function amounts(...names: readonly string[]): Promise<readonly unknown[]> {
+  return Promise.all(names.map(async (name) => (await outside(name, READ))[0]?.["amount"]));
+}
+
+async function markerRows(name: string): Promise<number> {
+  return (await outside(name, "SELECT branch FROM quorate_branches WHERE state <> 'refused'"))
+    .length;
+}
+
+/** Adds 1 in each of the databases, in this order. */
+function adding(...names: readonly string[]): (tx: Transaction) => Promise<void> {
+  return async (tx) => {
+    for (const name of names) await query(tx, name, ADD);
+  };
+}
+
+/** Returns a function that resolves once it was called `count` times. */
+function barrier(count: number): () => Promise<void> {
+  let open: () => void;
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return () => {
+    if (--count === 0) open();
+    return opened;
+  };
+}
+
+/** Clients share nothing, like processes. */
+function openClient(t: TestContext, options: TransactionsOptions = {}): Transactions {
+  const client = new Transactions({ participants: addresses, ...options });
+  t.after(() => client.close());
+  return client;
+}
+
+beforeEach(async () => {
+  for (const name of NAMES) {
+    await outside(name, "DELETE FROM items");
+    await outside(name, "INSERT INTO items VALUES (1, 0)");
+  }
+});
+
+for (const mode of ["without a cluster", "with a cluster"]) {
+  const newClient = (t: TestContext, options: TransactionsOptions = {}): Transactions =>
+    openClient(
+      t,
+      mode === "with a cluster" ? { endpoints: [manager.endpoint], ...options } : options,
+    );
+
+  for (const cycle of [
+    ["a", "m"],
+    ["m", "a"],
+    ["a", "b"],
+    ["a", "m", "b"],
+  ]) {
+    test(
+      `${mode}, the oldest transaction wins a deadlock across ${cycle.join(", ")}, and the others run again`,
+      BOUNDED,
+      async (t) => {
+        const allHoldLocks = barrier(cycle.length);
+        const attempts = cycle.map(() => 0);
+        const runs = [];
+        for (const [i, name] of cycle.entries()) {
+          const holdsLock = barrier(2);
+          const work = async (tx: Transaction): Promise<void> => {
+            attempts[i]!++;
+            await query(tx, name, ADD);
+            await Promise.all([holdsLock(), allHoldLocks()]);
+            await query(tx, cycle[(i + 1) % cycle.length]!, ADD);
+          };
+          // With its connections open, a run does not yield for lack of one.
+          const client = newClient(t);
+          await client.run(
+            (tx) => Promise.all(cycle.map((each) => query(tx, each, READ))),
+            PATIENT,
+          );
+          runs.push(client.run(work, PATIENT));
+          await holdsLock();
+        }
+        await Promise.all(runs);
+        assert.deepEqual(
+          await amounts(...cycle),
+          cycle.map(() => 2),
+        );
+        assert.ok(attempts[0] === 1 && Math.max(...attempts) > 1, `attempts: ${attempts.join()}`);
+      },
+    );
+  }
+
+  for (const connections of [20, 2]) {
+    test(
+      `${mode}, callers with opposite lock orders all commit on ${connections} connections`,
+      BOUNDED,
+      async (t) => {
+        const clients = [newClient(t, { connections }), newClient(t, { connections })];
+        const callers = Array.from({ length: 12 }, async (_, i) => {
+          const work = i < 6 ? adding("a", "m") : adding("m", "a");
+          for (let run = 0; run < 4; run++) await clients[i % 2]!.run(work, PATIENT);
+        });
+        await Promise.all(callers);
+        assert.deepEqual(await amounts("a", "m"), [48, 48]);
+      },
+    );
+  }
+
+  test(
+    `${mode}, a prepared branch commits while transactions that wait for it fill PgBouncer`,
+    BOUNDED,
+    async (t) => {
+      const bouncer = new PgBouncer(SERVERS.postgres);
+      await bouncer.start(2);
+      const a = withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
+      const client = newClient(t, { participants: { ...addresses, a } });
+      t.after(() => bouncer.remove());
+      const options = mode === "with a cluster" ? PATIENT : { ...PATIENT, decidedBy: "m" };
+      const works = [adding("a", "m"), adding("a", "m"), adding("m", "a")];
+      await Promise.all(Array.from({ length: 15 }, (_, i) => client.run(works[i % 3]!, options)));
+      assert.deepEqual(await amounts("a", "m"), [15, 15]);
+    },
+  );
+
+  for (const reader of ["a", "m"]) {
+    test(`${mode}, a branch in ${reader} that writes nothing takes no part in the commit`, async (t) => {
+      const client = newClient(t);
+      const others = NAMES.filter((name) => name !== reader);
+      const before = await markerRows(reader);
+      for (const first of ["SET TRANSACTION READ ONLY", `${ADD} AND amount < 0`]) {
+        for (const writers of [[], others.slice(1), others]) {
+          const work = async (tx: Transaction): Promise<void> => {
+            await query(tx, reader, first);
+            await query(tx, reader, READ);
+            await adding(...writers)(tx);
+          };
+          const decider = mode === "with a cluster" ? {} : { decidedBy: "b" };
+          assert.equal((await client.run(work, decider)).outcome, "committed");
+        }
+      }
+      assert.equal(await markerRows(reader), before);
+      assert.deepEqual(await amounts(...others), [2, 4]);
+    });
+
+    test(`${mode}, ${reader} decides although its branch is READ ONLY, which refuses writes`, async (t) => {
+      const client = newClient(t, { connections: 1 });
+      const others = NAMES.filter((name) => name !== reader);
+      const writing = (names: readonly string[]) => async (tx: Transaction) => {
+        await query(tx, reader, "SET TRANSACTION READ ONLY");
+        await adding(...names)(tx);
+      };
+      await client.run(writing(others), { decidedBy: reader });
+      await assert.rejects(client.run(writing(NAMES)), /read.only/i);
+      await client.run(adding(reader));
+      assert.deepEqual(await amounts(...NAMES), [1, 1, 1]);
+    });
+  }
+
+  test(`${mode}, a run that only reads uses up its idempotency key`, async (t) => {
+    const client = newClient(t);
+    await client.run((tx) => query(tx, "m", READ), { key: mode });
+    await client.run(adding("m"), { key: mode });
+    assert.deepEqual(await amounts("m"), [0]);
+  });
+}
+
+for (const older of ["a", "m"] as const) {
+  test(
+    `a deadlock ends also if prepared statements of the pools wait, and the older holds ${older}`,
+    BOUNDED,
+    async (t) => {
+      const client = openClient(t);
+      const [a, m] = [pgPool(client, "a"), mysqlPool(client, "m").promise()];
+      t.after(() => Promise.all([a.end(), m.end()]));
+      const add = { a: () => a.query({ name: "add", text: ADD }), m: () => m.execute(ADD) };
+      const [isLocked, bothHoldLocks] = [barrier(2), barrier(2)];
+      const run = (first: "a" | "m") =>
+        client.run(async () => {
+          await add[first]();
+          await Promise.all([isLocked(), bothHoldLocks()]);
+          await add[first === "a" ? "m" : "a"]();
+        }, PATIENT);
+      await Promise.all([run(older), isLocked().then(() => run(older === "a" ? "m" : "a"))]);
+      assert.deepEqual(await amounts("a", "m"), [2, 2]);
+    },
+  );
+}
+
+test("a write within a SELECT is prepared", async (t) => {
+  await outside("a", `CREATE FUNCTION adds() RETURNS int LANGUAGE sql AS '${ADD}; SELECT 1'`);
+  await outside(
+    "m",
+    `CREATE FUNCTION adds() RETURNS int DETERMINISTIC BEGIN ${ADD}; RETURN 1; END`,
+  );
+  const before = [await markerRows("a"), await markerRows("m")];
+  const work = (tx: Transaction) =>
+    Promise.all(["a", "m"].map((name) => query(tx, name, "SELECT adds()")));
+  await openClient(t).run(work, { decidedBy: "b" });
+  assert.deepEqual([(await markerRows("a")) - 1, (await markerRows("m")) - 1], before);
+});
+
+test("a transaction runs again if a branch that only read has lost its locks", async (t) => {
+  let attempts = 0;
+  await openClient(t).run(async (tx) => {
+    const [row] = await query(
+      tx,
+      "m",
+      "SELECT connection_id() AS id FROM items LOCK IN SHARE MODE",
+    );
+    if (++attempts === 1) await outside("m", `KILL ${String(row?.["id"])}`);
+    await query(tx, "a", ADD);
+  });
+  assert.deepEqual([attempts, await amounts("a")], [2, [1]]);
+});
+
+test(
+  "a slow statement runs once although an older transaction waits for another",
+  BOUNDED,
+  async (t) => {
+    const client = openClient(t);
+    const [isLocked, isDone] = [barrier(2), barrier(2)];
+    const holder = client.run(async (tx) => {
+      await query(tx, "a", ADD);
+      await Promise.all([isLocked(), isDone()]);
+    }, PATIENT);
+    await isLocked();
+    const older = client.run(adding("b", "a"), PATIENT);
+    const waiting = "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock'";
+    await until("the older one waits", async () => (await outside("a", waiting)).length > 0);
+    let statements = 0;
+    await client.run(async (tx) => {
+      await query(tx, "a", "INSERT INTO items VALUES (2, 0)");
+      await query(tx, "m", READ);
+      statements++;
+      await query(tx, "m", "SELECT sleep(0.2)");
+    }, PATIENT);
+    await Promise.all([isDone(), holder, older]);
+    assert.equal(statements, 1);
+  },
+);
+
+test("the isolation level of a branch can be set after a slow statement in another", async (t) => {
+  await openClient(t).run(async (tx) => {
+    await query(tx, "a", "SET LOCAL work_mem = '1MB'");
+    await query(tx, "m", "SELECT sleep(0.1)");
+    await query(tx, "a", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
+  });
+});
+
+test("more callers than PostgreSQL has prepared slots all commit", BOUNDED, async (t) => {
+  await SERVERS.postgres.stop();
+  await SERVERS.postgres.start(["max_prepared_transactions=2"]);
+  let id = 1;
+  const insert = (tx: Transaction) =>
+    Promise.all(["a", "m"].map((name) => query(tx, name, `INSERT INTO items VALUES (${++id}, 0)`)));
+  for (const [client, options] of [
+    [openClient(t), { ...PATIENT, decidedBy: "m" }],
+    [transactions, PATIENT],
+  ] as const) {
+    await Promise.all(Array.from({ length: 20 }, () => client.run(insert, options)));
+  }
+  assert.equal((await outside("a", "SELECT id FROM items")).length, 41);
+});

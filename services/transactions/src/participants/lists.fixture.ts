@@ -1,0 +1,105 @@
+/** The list-append workload for the isolation checker. Each element is a new row, so each missed append is a phantom. */
+
+import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
+
+import type { MicroOperation, Transaction as Recorded } from "@quorate/lab/judge";
+
+import type { RunOptions, Transaction, Transactions } from "../client/index.ts";
+import { administer, query } from "./databases.fixture.ts";
+import { codeOf } from "./participant.ts";
+
+const CALLERS = 6;
+const RUNS = Number(process.env["QUORATE_LIST_RUNS"] ?? 25);
+const LISTS = 2;
+/** Without isolation, two transactions may append at the same position. */
+const DUPLICATE = new Set(["23505", "ER_DUP_ENTRY"]);
+
+/** Creates empty lists in the databases. */
+export async function createLists(): Promise<void> {
+  for (const name of ["a", "b", "m"]) {
+    const type = name === "m" ? "mariadb" : "postgres";
+    await administer(type, name, "DROP TABLE IF EXISTS lists");
+    await administer(
+      type,
+      name,
+      "CREATE TABLE lists (list int, place int, element int, PRIMARY KEY (list, place))",
+    );
+  }
+}
+
+/**
+ * Runs transactions that read lists in a random order, and append to some. Resolves to the history of their commits.
+ * @param stores - Databases, and `etcd` for the key space.
+ */
+export async function appendToLists(
+  clients: readonly Transactions[],
+  stores: readonly string[],
+  options: RunOptions,
+): Promise<readonly Recorded[]> {
+  const history: Recorded[] = [];
+  let elements = 0;
+  const runOne = async (client: Transactions): Promise<void> => {
+    const [call, element, unused] = [now(), elements++, [...stores]];
+    const steps = Array.from({ length: 1 + randomInt(stores.length) }, () => {
+      return {
+        store: unused.splice(randomInt(unused.length), 1)[0]!,
+        list: randomInt(LISTS),
+        appends: randomInt(3) === 0,
+      };
+    });
+    const result = await client.run(async (tx) => {
+      const operations: MicroOperation[] = [];
+      for (const { store, list, appends } of steps) {
+        const seen = await read(tx, store, list);
+        operations.push(["r", `${store}/${list}`, seen]);
+        if (!appends) continue;
+        await append(tx, store, list, seen.length, element);
+        operations.push(["append", `${store}/${list}`, element]);
+      }
+      return operations;
+    }, options);
+    assert.ok(result.outcome === "committed");
+    history.push({ type: "txn", value: result.value!, call, ret: now() });
+  };
+  const callers = Array.from({ length: CALLERS }, async (_, caller) => {
+    for (let run = 0; run < RUNS; run++) {
+      await runOne(clients[caller % clients.length]!).catch((error: unknown) => {
+        if (options.isolation !== undefined || !DUPLICATE.has(codeOf(error))) throw error;
+      });
+    }
+  });
+  await Promise.all(callers);
+  return history;
+}
+
+async function read(tx: Transaction, store: string, list: number): Promise<readonly number[]> {
+  if (store === "etcd") {
+    return Array.from((await tx.keyspace(store).list(`${list}/`)).values(), (value) =>
+      Number(String(value)),
+    );
+  }
+  const rows = await query(
+    tx,
+    store,
+    `SELECT element FROM lists WHERE list = ${list} ORDER BY place`,
+  );
+  return rows.map((row) => Number(row["element"]));
+}
+
+function append(
+  tx: Transaction,
+  store: string,
+  list: number,
+  place: number,
+  element: number,
+): Promise<unknown> {
+  return store === "etcd"
+    ? tx.keyspace(store).put(`${list}/${String(place).padStart(9, "0")}`, String(element))
+    : query(tx, store, `INSERT INTO lists VALUES (${list}, ${place}, ${element})`);
+}
+
+/** In microseconds. */
+function now(): number {
+  return Math.round(performance.now() * 1000);
+}
