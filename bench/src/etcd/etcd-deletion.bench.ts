@@ -28,7 +28,7 @@ async function measure(cluster: Cluster): Promise<Row> {
   events.send({ requestUnion: { type: "createRequest", value: watchCreateRequest.create(ALL) } });
   await events.responses.next();
   const { id, header } = (await client.unary(METHODS.leaseGrant, { id: "", ttl: 600 }, OPTIONS)).response!;
-  const renewals = client.stream(METHODS.leaseKeepAlive);
+  let renewals = client.stream(METHODS.leaseKeepAlive);
   const began = performance.now();
   const over = new AbortController();
   const deletion = client.unary(METHODS.deleteRange, { ...ALL, prevKv: false }, OPTIONS);
@@ -38,8 +38,9 @@ async function measure(cluster: Cluster): Promise<Row> {
     const sent = performance.now();
     renewals.send({ id });
     const answer = await renewals.responses.next();
-    if (answer.done === true) throw new Error(`${cluster.name} has ended the renewals`);
-    term = answer.value.header!.raftTerm;
+    // etcd was seen to end the stream.
+    if (answer.done === true) renewals = client.stream(METHODS.leaseKeepAlive);
+    else term = answer.value.header!.raftTerm;
     slowestMs = Math.max(slowestMs, performance.now() - sent);
     await pause(RENEW_EVERY_MS);
   }

@@ -40,6 +40,8 @@ export class FlushQueue {
   /** An output buffer of at least `bytes`. */
   take(bytes: number): Buffer {
     if (bytes > outputBufferBytes) return Buffer.allocUnsafeSlow(bytes);
+    // One event for 10,000 connections would allocate 650 MB.
+    if (this.waiting.length >= maxPooledBuffers) return Buffer.allocUnsafe(bytes);
     return this.pool.pop() ?? Buffer.allocUnsafeSlow(outputBufferBytes);
   }
 
