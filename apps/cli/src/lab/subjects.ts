@@ -8,6 +8,7 @@ const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
   ["zookeeper", () => import("@quorate/zookeeper/simulation")],
   ["etcd", () => import("@quorate/etcd/simulation")],
   ["documents", () => import("@quorate/documents/simulation")],
+  ["document-hooks", () => import("@quorate/documents/simulation/hooks")],
 ]);
 
 export const SUBJECT_NAMES: readonly string[] = [

@@ -19,23 +19,25 @@ export interface HookCallsOptions {
 
 export class HookCalls {
   private readonly options: HookCallsOptions;
-  /** The functions that cancel the timers of running calls. */
+  /** The functions that end the running calls. */
   private readonly running = new Set<() => void>();
+  private isClosed = false;
 
   constructor(options: HookCallsOptions) {
     this.options = options;
   }
 
-  /** Calls either `reply` or `onFailure`, unless {@link close} comes first. */
+  /** Calls either `reply` or `onFailure`. */
   call<Request, Answer>(
     name: string,
     hook: HookCall<Request, Answer>,
     request: Request,
     handlers: { readonly reply: (answer: Answer) => void; readonly onFailure: () => void },
   ): void {
+    if (this.isClosed) return handlers.onFailure();
     const { clock, hookMs, onHookFailure, onError } = this.options;
     const end = (handler: () => void): void => {
-      if (!this.running.delete(cancel)) return;
+      if (!this.running.delete(abort)) return;
       cancel();
       try {
         handler();
@@ -49,13 +51,15 @@ export class HookCalls {
         handlers.onFailure();
       });
     const cancel = clock.after(hookMs, () => fail(new Error(`no answer within ${hookMs} ms`)));
-    this.running.add(cancel);
+    const abort = (): void => end(handlers.onFailure);
+    this.running.add(abort);
     hook(request, (answer) => end(() => handlers.reply(answer)), fail);
   }
 
+  /** Lets running and later calls fail. */
   close(): void {
-    for (const cancel of this.running) cancel();
-    this.running.clear();
+    this.isClosed = true;
+    for (const abort of this.running) abort();
   }
 }
 

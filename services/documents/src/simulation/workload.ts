@@ -2,24 +2,17 @@
 
 import { type Doc, load } from "@quorate/crdt/document";
 import { encode, invariant, type NodeId, Random } from "@quorate/kernel";
-import {
-  type GatewayHost,
-  type Link,
-  type LinkHandler,
-  rethrow,
-  type ServiceWorkload,
-} from "@quorate/simulation";
+import type { GatewayHost, Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
 
 import type { Permission } from "../gateway/access.ts";
-import type { Connection, Handshake } from "../gateway/connection.ts";
-import { DocumentGateway } from "../gateway/gateway.ts";
+import type { DocumentGateway } from "../gateway/gateway.ts";
 import { commandCodec } from "../state/commands.ts";
 import { DocumentStore } from "../state/document-store.ts";
-import { CLOSE } from "../wire/channel.ts";
 import { BUGS, type PlantedBug } from "./bugs.ts";
 import { Checker, idsOf } from "./checker.ts";
 import { Editor, VALID_TOKEN } from "./editor.ts";
-import { type Down, LinkChannel, type Run, type Up } from "./link-channel.ts";
+import type { Down, Run, Up } from "./link-channel.ts";
+import { acceptLink, simulatedGateway, unlessLost } from "./node.ts";
 import { emptyNotes, FIRST_CLIENT, lettersOf, NAME } from "./notes.ts";
 import { PROVIDERS } from "./providers.ts";
 
@@ -27,8 +20,6 @@ type Host = GatewayHost<DocumentStore>;
 
 const GRANTED: Permission = { type: "granted", canWrite: true, untilMs: Infinity };
 const DENIED: Permission = { type: "denied", reason: "the token is not valid" };
-/** Ids of restores and of long commands are above those of the editors. */
-const FIRST_RANDOM_ID = 1000;
 /** Maximum time between two actions of a burst. */
 const BURST_MS = 60;
 /** One in this many operations closes the document on a node, as a pause or a lack of memory would. */
@@ -71,26 +62,11 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   }
 
   gateway(host: Host): (link: Link<Down>) => LinkHandler<Up> {
-    const { group, machine, clock, turn, random } = host;
-    const gateway = new DocumentGateway({
-      group,
-      documents: machine,
-      clock,
-      quotaBytes: Infinity,
-      rate: 500,
+    const { machine, clock } = host;
+    const gateway = simulatedGateway(host, this.run, {
       partBytes: this.run.settings["partBytes"]!,
-      randomId: () => FIRST_RANDOM_ID + random.below(2 ** 30),
-      hookMs: 10_000,
-      changeMs: 2000,
-      onHookFailure: () => {},
       authorize: ({ token }, reply) =>
         void clock.soon(() => reply(token === VALID_TOKEN ? GRANTED : DENIED)),
-      atEnd: (task) => turn.atEnd(task),
-      nodes: () => this.run.nodes.length,
-      // The clients have no awareness states.
-      tell: () => {},
-      onOutcome: () => {},
-      onError: rethrow,
     });
     this.bug?.inGateway?.(gateway);
     const { onUpdate } = machine;
@@ -175,23 +151,15 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   }
 
   private accept(host: Host, gateway: DocumentGateway, link: Link<Down>): LinkHandler<Up> {
-    const channel = new LinkChannel(link, host.clock, () => gateway.onClose(channel));
-    let connection: Connection | undefined;
-    const connect = (only?: Handshake["only"]): Connection => {
-      connection = gateway.accept(channel, { schema: 0, headers: {}, parameters: {}, only });
-      this.bug?.inConnection?.(connection);
-      return connection;
-    };
+    const handler = acceptLink(host, gateway, link, this.bug?.inConnection);
     return {
       onMessage: (up) => {
-        if (up instanceof Uint8Array)
-          channel.receive(() => (connection ?? connect()).onMessage(up));
-        else if (up.type === "open") connect(up);
+        if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
         // The command is submitted within the call; nothing depends on its answer.
         else if (up.type === "keep") void gateway.administration.keep(NAME, "kept");
         else this.restore(host, gateway, up.choice);
       },
-      onClose: () => channel.close(CLOSE.restart),
+      onClose: () => handler.onClose(),
     };
   }
 
@@ -212,15 +180,5 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
       this.run.mark(isOnly ? "version-restored" : "restores-overlap");
       end(isOnly ? letters() : undefined);
     });
-  }
-}
-
-/** Undefined if the disk has lost a value: the replica then fetches the state. */
-function unlessLost<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    rethrow(error);
-    return undefined;
   }
 }

@@ -1,0 +1,147 @@
+/** The simulated application. Its hooks are slow, fail and hang, and it checks what they are told. */
+
+import { Doc, includes, SharedText } from "@quorate/crdt/document";
+import type { GatewayHost, Guarantee, ServiceRun } from "@quorate/simulation";
+
+import type { Permission } from "../../gateway/access.ts";
+import type { GatewayOptions } from "../../gateway/gateway.ts";
+import type { HookCall } from "../../hooks/hook-calls.ts";
+import type { DocumentChange } from "../../hooks/hooks.ts";
+import type { DocumentStore } from "../../state/document-store.ts";
+import type { Down, Up } from "../link-channel.ts";
+import { letterOf } from "../notes.ts";
+
+export type Host = GatewayHost<DocumentStore>;
+export type Request = Up | { readonly type: "revoke"; readonly user: string };
+export type Run = ServiceRun<DocumentStore, Request, Down>;
+
+export const GUARANTEES: readonly Guarantee[] = [
+  { name: "load-once", sentence: "all synced copies have the same first content, exactly once" },
+  {
+    name: "delivery",
+    sentence:
+      "each stored edit reaches the hook with its user, and a higher version has all of a lower one",
+  },
+  { name: "revocation", sentence: "an edit that a user makes after a revocation is not stored" },
+];
+
+const DENIED: Permission = { type: "denied", reason: "banned" };
+const HOOK_MS = 1000;
+/** Ids of templates are above those of the visitors. */
+const FIRST_TEMPLATE = 1_000_000;
+
+export class Application {
+  readonly banned: Set<string> = new Set();
+  /** Banned users of which the revocation was confirmed. */
+  readonly revoked: Set<string> = new Set();
+  /** Set once the faults have ended. */
+  isReliable = false;
+  /** The receiver of changes is down until this time. */
+  downUntilMs = 0;
+  private readonly run: Run;
+  private loads = 0;
+  /** The user of each letter. */
+  private readonly users = new Map<string, string>();
+  private readonly forbidden = new Set<string>();
+  /** Letters that have arrived in a change with their user. */
+  private readonly reported = new Set<string>();
+  /** The first content that a copy was seen with, by document. */
+  private readonly templates = new Map<string, string>();
+  /** The change with the highest version, by document. */
+  private readonly received = new Map<string, DocumentChange>();
+
+  constructor(run: Run) {
+    this.run = run;
+  }
+
+  hooks(host: Host): Pick<GatewayOptions, "authorize" | "load" | "change" | "hookMs"> {
+    return {
+      hookMs: HOOK_MS,
+      authorize: this.unreliable(host, ({ token: user }): Permission => {
+        if (this.banned.has(user)) return DENIED;
+        return { type: "granted", canWrite: true, untilMs: Infinity, user };
+      }),
+      // Each result differs, as that of an application that builds it anew.
+      load: this.unreliable(host, () => {
+        const doc = new Doc({ client: FIRST_TEMPLATE + this.loads });
+        doc.root("template", SharedText).insert(0, letterOf(this.loads++));
+        return doc.encode();
+      }),
+      change: (change, reply, fail) => {
+        if (!this.isReliable && this.run.now < this.downUntilMs) return fail("down");
+        this.unreliable(host, () => this.onChange(change))(change, reply, fail);
+      },
+    };
+  }
+
+  nextLetter(user: string): string {
+    const letter = letterOf(this.users.size);
+    this.users.set(letter, user);
+    if (this.revoked.has(user)) this.forbidden.add(letter);
+    return letter;
+  }
+
+  /** Checks the copy of a node, or a synced one of a client. */
+  checkTemplate(name: string, doc: Doc): void {
+    const template = doc.root("template", SharedText).toString();
+    if (template.length !== 1 || template !== (this.templates.get(name) ?? template)) {
+      this.run.violated("load-once", `a copy of ${name} has the first content "${template}"`);
+    }
+    this.templates.set(name, template);
+  }
+
+  /** Checks the copy of a node. */
+  checkRevoked(name: string, doc: Doc): void {
+    for (const letter of textOf(doc)) {
+      if (this.forbidden.has(letter)) this.run.violated("revocation", `${name} has ${letter}`);
+    }
+  }
+
+  /** Checks the copy of a node that regards all its changes as delivered. */
+  checkDelivered(name: string, doc: Doc): void {
+    for (const letter of textOf(doc)) {
+      if (this.reported.has(letter)) continue;
+      this.run.violated("delivery", `${letter} in ${name} was not delivered with its user`);
+    }
+  }
+
+  private onChange(change: DocumentChange): void {
+    const known = this.received.get(change.document);
+    if (known?.version === change.version) this.run.mark("delivered-again");
+    const [older, newer] =
+      known !== undefined && known.version > change.version ? [change, known] : [known, change];
+    if (older !== undefined && !includes(docOf(newer), older.update)) {
+      this.run.violated("delivery", `a version of ${change.document} lacks edits of a lower one`);
+    }
+    this.received.set(change.document, newer);
+    for (const letter of textOf(docOf(change))) {
+      if (change.users.includes(this.users.get(letter)!)) this.reported.add(letter);
+    }
+  }
+
+  /** A call may fail before or after it has run, and its answer may come too late. */
+  private unreliable<Asked, Answer>(
+    { clock, random }: Host,
+    hook: (request: Asked) => Answer,
+  ): HookCall<Asked, Answer> {
+    return (request, reply, fail) => {
+      const fate = this.isReliable ? "answer" : FATES[random.below(FATES.length)]!;
+      if (fate === "fail") return void clock.soon(() => fail(fate));
+      const answer = hook(request);
+      const ms = random.below(fate === "slow" ? 2 * HOOK_MS : 50);
+      clock.after(ms, () => (fate === "lost" ? fail(fate) : reply(answer)));
+    };
+  }
+}
+
+const FATES = ["fail", "lost", "slow", ...Array.from({ length: 7 }, () => "answer")];
+
+function docOf({ update }: DocumentChange): Doc {
+  const doc = new Doc({ client: 0 });
+  doc.apply(update);
+  return doc;
+}
+
+function textOf(doc: Doc): string {
+  return doc.root("text", SharedText).toString();
+}

@@ -1,0 +1,83 @@
+/** Bugs around hooks that the simulation must find. */
+
+import type { DocumentGateway } from "../../gateway/gateway.ts";
+import type { Edit } from "../../state/commands.ts";
+import type { DocumentStore } from "../../state/document-store.ts";
+import type { PlantedBug } from "../bugs.ts";
+
+const SEARCH = { scenarios: ["swarm"], settings: { pauseMs: 100 } };
+
+export const BUGS: readonly PlantedBug[] = [
+  {
+    name: "load-is-unconditional",
+    sentence: "the state machine applies only the first load of a document",
+    breaks: ["load-once"],
+    ...SEARCH,
+    inStore: (store) => alterEdits(store, (edit) => ({ ...edit, isLoad: false })),
+  },
+  {
+    name: "failed-load-is-empty",
+    sentence: "a document is not opened while its load fails",
+    breaks: ["load-once"],
+    ...SEARCH,
+    inGateway: (gateway) => ignoreFailures(gateway, "load"),
+  },
+  {
+    name: "confirms-failed-delivery",
+    sentence: "a change stays pending until the hook has succeeded",
+    breaks: ["delivery"],
+    ...SEARCH,
+    inGateway: (gateway) => ignoreFailures(gateway, "change"),
+  },
+  {
+    name: "receipt-confirms-later-edits",
+    sentence: "a receipt confirms only the edits that were delivered",
+    breaks: ["delivery"],
+    ...SEARCH,
+    inGateway(gateway) {
+      const calls = gateway["calls"];
+      const execute = calls.execute.bind(calls);
+      calls.execute = (command, reply) => {
+        if (command.type !== "delivered") return execute(command, reply);
+        const version = Number.MAX_SAFE_INTEGER;
+        const receipts = command.receipts.map(({ name }) => ({ name, version }));
+        execute({ ...command, receipts }, reply);
+      };
+    },
+  },
+  {
+    name: "new-leader-skips-pending",
+    sentence: "a new leader delivers the changes that earlier ones have left",
+    breaks: ["liveness"],
+    ...SEARCH,
+    inGateway({ feed }) {
+      feed.lead = (isLeader) => void (feed["isLeading"] = isLeader);
+    },
+  },
+  {
+    name: "only-gateways-revoke",
+    sentence: "the log refuses the edits of a revoked user, also from a node that lags behind",
+    breaks: ["revocation"],
+    ...SEARCH,
+    inStore(store) {
+      const epoch = Infinity;
+      alterEdits(store, (edit) => ({ ...edit, author: edit.author && { ...edit.author, epoch } }));
+    },
+  },
+];
+
+function alterEdits(store: DocumentStore, alter: (edit: Edit) => Edit): void {
+  const edit = store["edit"].bind(store);
+  store["edit"] = (given, timeMs) => edit(alter(given), timeMs);
+}
+
+/** A failure of the hook counts as an answer without a value. */
+function ignoreFailures(gateway: DocumentGateway, ignored: string): void {
+  const hooks = gateway["hooks"];
+  const call = hooks.call.bind(hooks);
+  hooks.call = (name, hook, request, handlers) => {
+    // Both hooks may answer with nothing.
+    const onFailure = (): void => handlers.reply(undefined as never);
+    call(name, hook, request, name === ignored ? { ...handlers, onFailure } : handlers);
+  };
+}

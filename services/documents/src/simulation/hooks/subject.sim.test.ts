@@ -1,0 +1,6 @@
+import { testDamagedValues, testService } from "@quorate/simulation/testing";
+
+import { subject } from "./subject.ts";
+
+testService(subject, 10);
+testDamagedValues(subject, 3);

@@ -1,0 +1,129 @@
+/** Users that open new documents through several nodes at once and edit them, while the application fails and bans them. */
+
+import type { NodeId, Random } from "@quorate/kernel";
+import type { Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
+
+import type { DocumentGateway } from "../../gateway/gateway.ts";
+import { DocumentStore } from "../../state/document-store.ts";
+import type { PlantedBug } from "../bugs.ts";
+import type { Down } from "../link-channel.ts";
+import { acceptLink, simulatedGateway, unlessLost } from "../node.ts";
+import { Application, type Host, type Request, type Run } from "./application.ts";
+import { BUGS } from "./bugs.ts";
+import { Visitor } from "./visitor.ts";
+
+const VISITORS = 6;
+const USERS = 3;
+const CHANGE_MS = 200;
+const OUTAGE_MS = 3000;
+
+export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Down> {
+  private readonly run: Run;
+  private readonly bug: PlantedBug | undefined;
+  private readonly application: Application;
+  private readonly visitors: Visitor[] = [];
+  private clients = 0;
+  /** Number of the newest document. */
+  private newest = 0;
+  private nextMs = 0;
+
+  constructor(run: Run) {
+    this.run = run;
+    this.bug = BUGS.find(({ name }) => name === run.bug);
+    this.application = new Application(run);
+  }
+
+  machine(): DocumentStore {
+    const store = new DocumentStore();
+    this.bug?.inStore?.(store);
+    return store;
+  }
+
+  gateway(host: Host): (link: Link<Down>) => LinkHandler<Request> {
+    const { application, run } = this;
+    const { machine } = host;
+    const gateway = simulatedGateway(host, run, {
+      ...application.hooks(host),
+      changeMs: CHANGE_MS,
+    });
+    this.bug?.inGateway?.(gateway);
+    const { onUpdate } = machine;
+    machine.onUpdate = (name, update) => {
+      application.checkTemplate(name, machine.read(name));
+      application.checkRevoked(name, machine.read(name));
+      onUpdate(name, update);
+    };
+    return (link) => {
+      const handler = acceptLink(host, gateway, link);
+      return {
+        onMessage: (up) => {
+          if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
+          else if (up.type === "revoke") this.revoke(gateway, up.user);
+        },
+        onClose: () => handler.onClose(),
+      };
+    };
+  }
+
+  operate(_op: number, random: Random, node: NodeId): void {
+    const { run, application, visitors } = this;
+    if (application.isReliable || run.now < this.nextMs) return;
+    this.nextMs = run.now + 1 + random.below(2 * run.settings["pauseMs"]!);
+    const choice = random.below(20);
+    if (choice < 3) {
+      this.newest++;
+      for (const each of run.nodes) if (random.chance(2, 3)) this.visit(each, random.below(USERS));
+    } else if (choice < 6) this.visit(node, random.below(USERS));
+    else if (choice === 6) application.downUntilMs = run.now + random.below(OUTAGE_MS);
+    else if (choice === 7) this.ban(node);
+    for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
+  }
+
+  /** The nodes that serve have delivered all changes. */
+  missing(core: readonly NodeId[]): string | undefined {
+    const { application, visitors, run } = this;
+    if (!application.isReliable || !visitors.at(-1)!.isOpen) {
+      application.isReliable = true;
+      this.newest++;
+      this.visit(core[0]!, 0);
+    }
+    if (!visitors.at(-1)!.isSynced) return "a new document is not opened";
+    for (const node of core) {
+      const machine = run.host(node)?.machine;
+      if (machine?.changes.pending.size !== 0) return `${node} has changes that are not delivered`;
+      for (const name of machine.documents.keys()) {
+        unlessLost(() => application.checkDelivered(name, machine.read(name)));
+      }
+    }
+    return undefined;
+  }
+
+  /** Banned users are replaced by new ones. */
+  private userAt(index: number): string {
+    return `user ${this.application.banned.size + index}`;
+  }
+
+  private visit(node: NodeId, index: number): void {
+    const name = `page ${this.newest}`;
+    const visit = { node, name, user: this.userAt(index), client: ++this.clients };
+    const count = this.visitors.push(new Visitor(this.run, this.application, visit));
+    if (count > VISITORS) this.visitors.shift()!.close();
+  }
+
+  private ban(node: NodeId): void {
+    const user = this.userAt(0);
+    this.application.banned.add(user);
+    const link = this.run.connect(node, { onMessage() {}, onClose() {} });
+    link.send({ type: "revoke", user });
+    link.close();
+  }
+
+  private revoke(gateway: DocumentGateway, user: string): void {
+    gateway["calls"].execute({ type: "revoke", user }, ({ type }) => {
+      if (type !== "done") return;
+      this.run.mark("revoked");
+      this.application.revoked.add(user);
+      for (const visitor of this.visitors) if (visitor.visit.user === user) visitor.type();
+    });
+  }
+}

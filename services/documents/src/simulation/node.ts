@@ -1,0 +1,73 @@
+/** The gateway of a simulated node. */
+
+import type { NodeId } from "@quorate/kernel";
+import { type GatewayHost, type Link, type LinkHandler, rethrow } from "@quorate/simulation";
+
+import type { Connection, Handshake } from "../gateway/connection.ts";
+import { DocumentGateway, type GatewayOptions } from "../gateway/gateway.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import { CLOSE } from "../wire/channel.ts";
+import { type Down, LinkChannel, type Up } from "./link-channel.ts";
+
+type Host = GatewayHost<DocumentStore>;
+
+/** Ids of restores and of long commands are above those of the editors. */
+const FIRST_RANDOM_ID = 1000;
+
+export function simulatedGateway(
+  { group, machine, clock, turn, random }: Host,
+  { nodes }: { readonly nodes: readonly NodeId[] },
+  options: Pick<GatewayOptions, "authorize"> & Partial<GatewayOptions>,
+): DocumentGateway {
+  return new DocumentGateway({
+    group,
+    documents: machine,
+    clock,
+    quotaBytes: Infinity,
+    rate: 500,
+    randomId: () => FIRST_RANDOM_ID + random.below(2 ** 30),
+    hookMs: 10_000,
+    changeMs: 2000,
+    onHookFailure: () => {},
+    atEnd: (task) => turn.atEnd(task),
+    nodes: () => nodes.length,
+    // The clients have no awareness states.
+    tell: () => {},
+    onOutcome: () => {},
+    onError: rethrow,
+    ...options,
+  });
+}
+
+/** Serves a link as a WebSocket, which is opened by its first message. */
+export function acceptLink(
+  host: Host,
+  gateway: DocumentGateway,
+  link: Link<Down>,
+  onConnection?: (connection: Connection) => void,
+): LinkHandler<Uint8Array | Extract<Up, { type: "open" }>> {
+  const channel = new LinkChannel(link, host.clock, () => gateway.onClose(channel));
+  let connection: Connection | undefined;
+  const connect = (only?: Handshake["only"]): Connection => {
+    connection = gateway.accept(channel, { schema: 0, headers: {}, parameters: {}, only });
+    onConnection?.(connection);
+    return connection;
+  };
+  return {
+    onMessage: (up) => {
+      if (up instanceof Uint8Array) channel.receive(() => (connection ?? connect()).onMessage(up));
+      else connect(up);
+    },
+    onClose: () => channel.close(CLOSE.restart),
+  };
+}
+
+/** Undefined if the disk has lost a value: the replica then fetches the state. */
+export function unlessLost<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    rethrow(error);
+    return undefined;
+  }
+}
