@@ -124,16 +124,15 @@ test("the pools are those of the application's drivers, also for the compiler", 
     const participants = { a: "postgres://127.0.0.1:1/a", m: "mysql://127.0.0.1:1/m" };
     const transactions = new Transactions({ participants });
     const pools: [pg.Pool, Pool] = [pgPool(transactions, "a"), mysqlPool(transactions, "m").promise()];
-    const { value } = { value: undefined, ...(await transactions.run(() => pools[1].getConnection())) };
-    const late = await value?.query("DO 1").catch((error) => error.code);
-    console.log(pools[0] instanceof pg.Pool, "types" in pgDriver(transactions, "a"), late);
+    const refusal = await pools[1].query("DO 1").catch((error) => error.code);
+    console.log(pools[0] instanceof pg.Pool, "types" in pgDriver(transactions, "a"), refusal);
     await transactions.close();`,
   );
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
   await installed.succeeds(
     `node ${compiler} --strict --target es2022 --module nodenext --types node pools.mts`,
   );
-  assert.equal(await installed.succeeds("node pools.mjs"), "true true participant\n");
+  assert.equal(await installed.succeeds("node pools.mjs"), "true true ECONNREFUSED\n");
 });
 
 test("a lock protects a service, and a cluster runs in a test", async () => {
