@@ -9,6 +9,8 @@ import { TimeLimit } from "../time.ts";
 
 const OUTCOME = "nothing was committed";
 const LONGER = "run it again, or raise timeoutMs";
+/** The errors of PostgreSQL and MariaDB if a row refuses the decision. */
+const REFUSED = /quorate_branches_pkey|a transaction of this name/;
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
   conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
   full: (by) =>
@@ -51,25 +53,37 @@ export class TransactionAborted extends QuorateError {
  * recognises it. Errors of the application and of its queries stay as they are.
  *
  * @param participant - The one that has failed, if that is known.
- * @param used - The participants with a branch.
+ * @param awaited - The participants that may have caused a timeout.
  */
 export function explained(
   error: unknown,
   participant: string | undefined,
-  used: readonly string[],
+  awaited: readonly string[],
 ): unknown {
   if (!(error instanceof Error) || error.message.includes(OUTCOME)) return error;
   const isOwn = error instanceof ParticipantError || error instanceof TimeLimit;
   if (participant === undefined && !isOwn) return error;
   const { message, stack = "" } = error;
   const name = isOwn || message.startsWith(`${participant}: `) ? "" : `${participant}: `;
-  const step =
-    error instanceof TimeLimit
-      ? `${used.length === 0 ? "" : ` in ${used.join(", ")}`}: look for slow queries and held locks, or raise timeoutMs`
-      : isTemporary(error)
-        ? `: check that ${participant} runs and is not overloaded, then ${LONGER}`
-        : "";
-  error.message = `${OUTCOME}: ${name}${message}${step}`;
+  error.message = `${OUTCOME}: ${name}${message}${stepAfter(error, participant, awaited)}`;
   error.stack = stack.replace(message, () => error.message);
   return error;
+}
+
+/** "" if the message has the step, or if it depends on the application. */
+function stepAfter(
+  error: Error,
+  participant: string | undefined,
+  awaited: readonly string[],
+): string {
+  if (error instanceof TimeLimit) {
+    const place = awaited.length === 0 ? "" : ` at ${awaited.join(", ")}`;
+    return `${place}: look for slow queries and held locks, or raise timeoutMs`;
+  }
+  if (REFUSED.test(error.message)) {
+    return `: recovery or an administrator has aborted it; check the clocks of all copies, then ${LONGER}`;
+  }
+  return isTemporary(error)
+    ? `: check that ${participant} runs and holds no old locks, then ${LONGER}`
+    : "";
 }

@@ -90,7 +90,7 @@ export class Transaction {
     this.waits = waits;
   }
 
-  /** The name of this attempt. That of the result begins with it, unless the transaction has a single database. */
+  /** The name of this attempt. Only the name in the result of `run` leads to the outcome. */
   get id(): TxId {
     return (this.naming ??= this.name(undefined)).id;
   }
@@ -151,6 +151,14 @@ export class Transaction {
   /** Participants with a branch. */
   get names(): readonly string[] {
     return [...this.branches.keys()];
+  }
+
+  /**
+   * For the client: the participants with a running query, or else all with a branch.
+   * @internal
+   */
+  get awaited(): readonly string[] {
+    return this.queries.size > 0 ? [...this.queries.keys()] : this.names;
   }
 
   /** Whether it has read or written keys of a key space. */

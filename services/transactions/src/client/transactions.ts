@@ -1,34 +1,21 @@
-/**
- * The client of the transaction manager. It runs the work of a transaction on its own connections to the databases,
- * and drives the steps of its `Commit`. After a conflict or a lost connection it runs the work again.
- */
+/** The client of the transaction manager: its participants, and the choice between them and a cluster for each run. */
 
 import { AsyncLocalStorage } from "node:async_hooks";
 
-import { type ClientTls, closed, pause } from "@quorate/calls";
+import { type ClientTls, closed } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
 import {
-  Commit,
   DATABASE_LEDGERS,
-  type Ending,
   isOfLedger,
-  MAX_TIMEOUT_MS,
   parseTxId,
   type RecoveryEvent,
 } from "@quorate/commit/ledger";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
-import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
-import { isTemporary } from "../participants/temporary.ts";
-import type { Needs } from "../pools/savepoints.ts";
-import { perform, systemTimers } from "../tasks.ts";
-import { within } from "../time.ts";
-import { explained, TransactionAborted } from "./aborted.ts";
-import type { Coordination, Plan } from "./coordination.ts";
-import { BadRequest } from "./ledger-client.ts";
-import { endReadOnly, removeReadOnly } from "./read-only.ts";
-import { Transaction } from "./transaction.ts";
-import { Contender, type Contention, Waits } from "./waits.ts";
+import type { Coordination } from "./coordination.ts";
+import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
+import type { Transaction } from "./transaction.ts";
+import type { Contention } from "./waits.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
 
@@ -47,49 +34,6 @@ export interface TransactionsOptions {
   /** Receives the events of recovery in this process, for a log: a branch was ended, or a participant has failed. */
   readonly onRecovery?: (event: RecoveryEvent) => void;
 }
-
-export interface RunOptions {
-  /** Timeout over all attempts, at most an hour. `run` ends at most 5 s after it. Default 10 s. */
-  readonly timeoutMs?: number;
-  /**
-   * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
-   * database in `participants` stores the keys.
-   */
-  readonly key?: string;
-  /**
-   * The database that decides, and so needs no prepared transactions. If it is in `participants`, the run needs no
-   * cluster. Excludes key spaces, and with `endpoints` also `key`. Default: the cluster, or else a suitable database.
-   */
-  readonly decidedBy?: string;
-  /**
-   * Runs with `serializable` are serializable across databases, phantoms included. They take turns in each PostgreSQL
-   * database, and lock all that they read in MariaDB and MySQL. Default: each database isolates only its own branch.
-   */
-  readonly isolation?: "serializable";
-}
-
-export type RunResult<T> =
-  | {
-      readonly outcome: "committed";
-      readonly tx: TxId;
-      /** The result of `work`; undefined if an earlier run with the same key has committed. */
-      readonly value: T | undefined;
-      /** Participants that have not confirmed the commit. Recovery commits there. */
-      readonly pending: readonly string[];
-    }
-  /** The deciding database or cluster does not answer. {@link Transactions.outcome} returns the outcome later. */
-  | { readonly outcome: "unknown"; readonly tx: TxId };
-
-/** How far an attempt has come. */
-interface Progress {
-  tx?: Transaction;
-  commit?: Commit;
-}
-
-const TIMEOUT_MS = 10_000;
-/** Timeout of the query for an idempotency key after a failed attempt. */
-const KEY_MS = 1000;
-const LONGEST_PAUSE_MS = 500;
 
 export class Transactions {
   private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
@@ -157,7 +101,7 @@ export class Transactions {
    * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
    * `work` runs again, so it should have no other side effects.
    *
-   * @throws the error of `work` or of a participant, or {@link TransactionAborted}: nothing was committed then, at no
+   * @throws the error of `work` or of a participant, or `TransactionAborted`: nothing was committed then, at no
    *   participant.
    * @example
    * const result = await transactions.run(async (tx) => {
@@ -166,7 +110,10 @@ export class Transactions {
    * });
    */
   run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
-    return this.whileOpen(() => this.retry(work, options));
+    const asCurrent = (tx: Transaction) => this.running.run(tx, () => tx.perform(work));
+    return this.whileOpen(() =>
+      new Run(asCurrent, options, this.coordinationFor(options), this.contention).result(),
+    );
   }
 
   /**
@@ -215,130 +162,4 @@ export class Transactions {
       throw new Error("key cannot be combined with decidedBy: the cluster stores the keys");
     return this.addresses.has(decidedBy) ? withoutCluster : withCluster;
   }
-
-  private async retry<T>(
-    work: (tx: Transaction) => Promise<T>,
-    options: RunOptions,
-  ): Promise<RunResult<T>> {
-    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy } = options;
-    if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-      throw new RangeError(`timeoutMs is ${timeoutMs}, but must be between 1 and an hour`);
-    }
-    const coordination = this.coordinationFor(options);
-    const contender = new Contender(this.contention, options.isolation);
-    const deadlineMs = performance.now() + timeoutMs;
-    let plan: Plan = { key, decidedBy, deadlineMs };
-    /** The error that has led to another decider. */
-    let obstacle: unknown;
-    const needs: Needs = { levels: new Map(), isPatient: false };
-    for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
-      const progress: Progress = {};
-      try {
-        const earlier = await committedWith(coordination, key, deadlineMs);
-        return (
-          earlier ?? (await this.attempt(work, coordination, plan, progress, needs, contender))
-        );
-      } catch (error) {
-        const { tx, commit } = progress;
-        // The changes of another run with the key may have caused the error.
-        const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
-        const other = tx && (await committedWith(coordination, key, endMs).catch(() => undefined));
-        if (other !== undefined) return other;
-        const participant =
-          error instanceof ParticipantError
-            ? error.participant
-            : (commit?.failedAt ?? (isTemporary(error) ? tx?.failedAt : undefined));
-        const isFree = tx !== undefined && plan.decidedBy === undefined;
-        const decider = isFree ? coordination.betterDecider(tx, error, plan) : undefined;
-        if (decider !== undefined) [plan, obstacle] = [{ ...plan, decidedBy: decider }, error];
-        const isOutdated =
-          tx !== undefined && (await coordination.refresh(tx, error, participant, plan));
-        const mayRetry =
-          (error instanceof TransactionAborted ? error.isTemporary : isTemporary(error)) ||
-          tx?.hasTemporaryFailure === true ||
-          isOutdated ||
-          decider !== undefined;
-        const waitMs = decider === undefined ? pauseMs * (0.5 + Math.random()) : 0;
-        if (!mayRetry || performance.now() + waitMs >= deadlineMs) {
-          // Two databases cannot prepare. The first choice of the decider was the better one.
-          const isStuck = error instanceof CannotPrepare && obstacle instanceof CannotPrepare;
-          throw explained(isStuck ? obstacle : error, participant, tx?.names ?? []);
-        }
-        await pause(waitMs);
-      }
-    }
-  }
-
-  private async attempt<T>(
-    work: (tx: Transaction) => Promise<T>,
-    coordination: Coordination,
-    plan: Plan,
-    progress: Progress,
-    needs: Needs,
-    contender: Contender,
-  ): Promise<RunResult<T>> {
-    const { key, deadlineMs } = plan;
-    const { participants } = coordination;
-    const begun = await coordination.begin(plan);
-    const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    const level = contender.isSerializable && { level: "SERIALIZABLE" };
-    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs, ...level };
-    const waits = new Waits(contender);
-    const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs, waits }));
-    const newCommit = (): Commit => {
-      const { id, decider: decidedBy, branches, hasKeys } = tx;
-      const begin = (name: string) => tx.begin(name);
-      return new Commit(
-        { id, key, decidedBy, deadlineMs, branches, hasKeys },
-        { ...coordination.ledgerFor(tx, plan), timers: systemTimers, participants, begin },
-      );
-    };
-    const allWork = async (): Promise<T> => {
-      for (const name of contender.inAdvance) await tx.branch(name);
-      const result = await this.running.run(tx, () => tx.perform(work));
-      await coordination.afterWork(tx, plan);
-      return result;
-    };
-    let value: T;
-    let readOnly: readonly Branch[] = [];
-    try {
-      value = await within(deadlineMs, Promise.race([allWork(), waits.yielded]));
-      tx.endWork();
-      readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
-      const preparing = (progress.commit = newCommit()).prepare();
-      await coordination.prepare(() => perform(preparing));
-    } catch (error) {
-      tx.close();
-      endReadOnly(readOnly, "aborted");
-      await perform((progress.commit ?? newCommit()).abort());
-      throw error;
-    }
-    let ending: Ending | undefined;
-    try {
-      ending = await perform(progress.commit.decide());
-      return resultOf(ending, value);
-    } finally {
-      endReadOnly(readOnly, ending?.type === "committed" ? "committed" : "aborted");
-    }
-  }
-}
-
-/** The result of a run if another one has committed with its key. */
-async function committedWith(
-  coordination: Coordination,
-  key: string,
-  deadlineMs: number,
-): Promise<RunResult<never> | undefined> {
-  const tx = key === "" ? undefined : await coordination.committedWith(key, deadlineMs);
-  return tx === undefined ? undefined : { outcome: "committed", tx, value: undefined, pending: [] };
-}
-
-/** @throws TransactionAborted */
-function resultOf<T>(ending: Ending, value: T): RunResult<T> {
-  const { type, tx } = ending;
-  if (type === "committed") return { outcome: type, tx, value, pending: ending.pending };
-  if (type === "repeated") return { outcome: "committed", tx, value: undefined, pending: [] };
-  if (type === "unknown") return { outcome: type, tx };
-  const { reason, by, cause } = ending;
-  throw new TransactionAborted(tx, cause instanceof BadRequest ? cause.message : reason, by);
 }

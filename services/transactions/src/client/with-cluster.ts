@@ -54,7 +54,8 @@ export class WithCluster implements Coordination {
     this.participants = new Participants(this.registered, connections);
   }
 
-  committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+  async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+    await this.cluster(deadlineMs);
     return this.ledger.committedWith(key, deadlineMs);
   }
 

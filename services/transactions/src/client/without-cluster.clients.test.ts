@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test, type TestContext } from "node:test";
 
-import { branchId, nameAt, parseTxId } from "@quorate/commit/ledger";
+import { branchId, DATABASE_LEDGERS, nameAt, parseTxId } from "@quorate/commit/ledger";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
@@ -262,6 +262,51 @@ test("a client goes on after the tables or the whole database were dropped", asy
   await sql(plain2, "CREATE TABLE items (id int PRIMARY KEY, amount int)");
   await transactions.run(insertInto("plain2", "m"));
   assert.deepEqual(await counts(plain2, m), [1, 3]);
+});
+
+test("a held lock and an early abort are reported with their participant", async (t) => {
+  const transactions = open(t, { a, m });
+  await transactions.run(insertInto("a", "m"));
+  const update = (tx: Transaction) => query(tx, "a", "UPDATE items SET amount = amount + 1");
+  await transactions.run(
+    async (holder) => {
+      await update(holder);
+      const waiter = transactions.run(async (tx) => [await insertInto("m")(tx), await update(tx)], {
+        timeoutMs: 1000,
+      });
+      await assert.rejects(
+        waiter,
+        /nothing was committed: (a: |.* at (a|m|a, m|m, a): ).*locks.* raise timeoutMs/,
+      );
+    },
+    { timeoutMs: 60_000 },
+  );
+  for (const decidedBy of ["a", "m"]) {
+    const work = async (tx: Transaction): Promise<void> => {
+      await insertInto("a", "m")(tx);
+      await transactions.outcome(`${tx.id}.${decidedBy}`);
+    };
+    await assert.rejects(
+      transactions.run(work, { decidedBy }),
+      new RegExp(`nothing was committed: ${decidedBy}: .*has aborted it`),
+    );
+  }
+  assert.deepEqual(await counts(a, m), [1, 1]);
+});
+
+test("recovery finds the old marker rows of all deciding databases", async (t) => {
+  const transactions = open(t, addresses);
+  const participants = new Directory(candidatesOf(addresses)).connect(1, true);
+  t.after(() => participants.close());
+  for (const [decidedBy, follower] of [
+    ["a", "m"],
+    ["b", "m"],
+    ["m", "b"],
+  ] as const) {
+    const { tx } = await transactions.run(insertInto(decidedBy, follower), { decidedBy });
+    const database = (await participants.get(follower))!;
+    assert.ok((await database.markers(DATABASE_LEDGERS, -5000)).includes(tx));
+  }
 });
 
 test("errors name the participant, the outcome and a step that works without a restart", async (t) => {

@@ -1,0 +1,224 @@
+/**
+ * One call of `run`. Each attempt runs the work on its own connections to the databases, and drives the steps of its
+ * `Commit`. After a conflict or a lost connection there is another attempt.
+ */
+
+import { pause } from "@quorate/calls";
+import type { TxId } from "@quorate/commit";
+import { Commit, type Ending, MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
+
+import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
+import { isTemporary } from "../participants/temporary.ts";
+import type { Needs } from "../pools/savepoints.ts";
+import { perform, systemTimers } from "../tasks.ts";
+import { within } from "../time.ts";
+import { explained, TransactionAborted } from "./aborted.ts";
+import type { Coordination, Plan } from "./coordination.ts";
+import { BadRequest } from "./ledger-client.ts";
+import { endReadOnly, removeReadOnly } from "./read-only.ts";
+import { Transaction } from "./transaction.ts";
+import { Contender, type Contention, Waits } from "./waits.ts";
+
+export interface RunOptions {
+  /** Timeout over all attempts, at most an hour. `run` ends at most 5 s after it. Default 10 s. */
+  readonly timeoutMs?: number;
+  /**
+   * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
+   * database in `participants` stores the keys.
+   */
+  readonly key?: string;
+  /**
+   * The database that decides, and so needs no prepared transactions. If it is in `participants`, the run needs no
+   * cluster. Excludes key spaces, and with `endpoints` also `key`. Default: the cluster, or else a suitable database.
+   */
+  readonly decidedBy?: string;
+  /**
+   * Runs with `serializable` are serializable across databases, phantoms included. They take turns in each PostgreSQL
+   * database, and lock all that they read in MariaDB and MySQL. Default: each database isolates only its own branch.
+   */
+  readonly isolation?: "serializable";
+}
+
+export type RunResult<T> =
+  | {
+      readonly outcome: "committed";
+      readonly tx: TxId;
+      /** The result of `work`; undefined if an earlier run with the same key has committed. */
+      readonly value: T | undefined;
+      /** Participants that have not confirmed the commit. Recovery commits there. */
+      readonly pending: readonly string[];
+    }
+  /** The deciding database or cluster does not answer. `Transactions.outcome` returns the outcome later. */
+  | { readonly outcome: "unknown"; readonly tx: TxId };
+
+/** How far an attempt has come. */
+interface Progress {
+  tx?: Transaction;
+  commit?: Commit;
+  /** The participants for which it was waiting when it failed. */
+  awaited?: readonly string[];
+}
+
+export const TIMEOUT_MS = 10_000;
+/** Timeout of the query for an idempotency key after a failed attempt. */
+const KEY_MS = 1000;
+const LONGEST_PAUSE_MS = 500;
+
+export class Run<T> {
+  private readonly work: (tx: Transaction) => Promise<T>;
+  private readonly coordination: Coordination;
+  private readonly contender: Contender;
+  /** What the pools have found that further attempts need. */
+  private readonly needs: Needs = { levels: new Map(), isPatient: false };
+  private plan: Plan;
+  /** The error that has led to another decider. */
+  private obstacle: unknown;
+
+  /** @throws Error for invalid options */
+  constructor(
+    work: (tx: Transaction) => Promise<T>,
+    options: RunOptions,
+    coordination: Coordination,
+    contention: Contention,
+  ) {
+    const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
+    if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+      throw new RangeError(`timeoutMs is ${timeoutMs}, but must be between 1 and an hour`);
+    }
+    this.work = work;
+    this.coordination = coordination;
+    this.contender = new Contender(contention, isolation);
+    this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs };
+  }
+
+  /** Makes attempts until one has an outcome. @throws the error of the last one */
+  async result(): Promise<RunResult<T>> {
+    const { deadlineMs } = this.plan;
+    for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
+      const progress: Progress = {};
+      try {
+        return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
+      } catch (error) {
+        // The changes of another run with the key may have caused the error.
+        const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
+        const other = progress.tx && (await this.earlierResult(endMs).catch(() => undefined));
+        if (other !== undefined) return other;
+        const mayRetry = await this.mayRetry(error, progress);
+        const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
+        if (!mayRetry || performance.now() + waitMs >= deadlineMs)
+          throw this.finalError(error, progress);
+        await pause(waitMs);
+      }
+    }
+  }
+
+  /** The result if another run has committed with the key. */
+  private async earlierResult(deadlineMs: number): Promise<RunResult<T> | undefined> {
+    const { key } = this.plan;
+    const tx = key === "" ? undefined : await this.coordination.committedWith(key, deadlineMs);
+    return tx === undefined
+      ? undefined
+      : { outcome: "committed", tx, value: undefined, pending: [] };
+  }
+
+  private async attempt(progress: Progress): Promise<RunResult<T>> {
+    const { coordination, contender, needs, plan } = this;
+    const { deadlineMs } = plan;
+    const { participants } = coordination;
+    const begun = await coordination.begin(plan);
+    const leftMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
+    const level = contender.isSerializable && { level: "SERIALIZABLE" };
+    const limits = { lockMs: Math.ceil(leftMs / 2), idleMs: leftMs, ...level };
+    const waits = new Waits(contender);
+    const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs, waits }));
+    let value: T;
+    let readOnly: readonly Branch[] = [];
+    try {
+      value = await within(deadlineMs, Promise.race([this.allWork(tx), waits.yielded]));
+      tx.endWork();
+      readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
+      const preparing = (progress.commit = this.newCommit(tx)).prepare();
+      await coordination.prepare(() => perform(preparing));
+    } catch (error) {
+      progress.awaited = tx.awaited;
+      tx.close();
+      endReadOnly(readOnly, "aborted");
+      await perform((progress.commit ?? this.newCommit(tx)).abort());
+      throw error;
+    }
+    let ending: Ending | undefined;
+    try {
+      ending = await perform(progress.commit.decide());
+      return resultOf(ending, value);
+    } finally {
+      endReadOnly(readOnly, ending?.type === "committed" ? "committed" : "aborted");
+    }
+  }
+
+  private async allWork(tx: Transaction): Promise<T> {
+    for (const name of this.contender.inAdvance) await tx.branch(name);
+    const value = await this.work(tx);
+    await this.coordination.afterWork(tx, this.plan);
+    return value;
+  }
+
+  private newCommit(tx: Transaction): Commit {
+    const { coordination, plan } = this;
+    const { id, decider: decidedBy, branches, hasKeys } = tx;
+    return new Commit(
+      { ...plan, id, decidedBy, branches, hasKeys },
+      {
+        ...coordination.ledgerFor(tx, plan),
+        timers: systemTimers,
+        participants: coordination.participants,
+        begin: (name) => tx.begin(name),
+      },
+    );
+  }
+
+  /** Whether another attempt may succeed, perhaps with another decider or with updated participants. */
+  private async mayRetry(error: unknown, progress: Progress): Promise<boolean> {
+    const { coordination, plan } = this;
+    const { tx } = progress;
+    const isPassing = error instanceof TransactionAborted ? error.isTemporary : isTemporary(error);
+    if (tx === undefined) return isPassing;
+    const decider =
+      plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
+    if (decider !== undefined) {
+      this.plan = { ...plan, decidedBy: decider };
+      this.obstacle = error;
+      return true;
+    }
+    const wasOutdated = await coordination.refresh(tx, error, failedAt(error, progress), plan);
+    return isPassing || wasOutdated || tx.hasTemporaryFailure;
+  }
+
+  private finalError(error: unknown, progress: Progress): unknown {
+    const { obstacle } = this;
+    // Two databases cannot prepare. The first choice of the decider was the better one.
+    if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
+      return explained(obstacle, obstacle.participant, []);
+    }
+    return explained(
+      error,
+      failedAt(error, progress),
+      progress.awaited ?? this.coordination.participants.names,
+    );
+  }
+}
+
+/** The participant that has caused an error; undefined for one of the application, or of its statements. */
+function failedAt(error: unknown, { tx, commit }: Progress): string | undefined {
+  if (error instanceof ParticipantError) return error.participant;
+  return commit?.failedAt ?? (isTemporary(error) ? tx?.failedAt : undefined);
+}
+
+/** @throws TransactionAborted */
+function resultOf<T>(ending: Ending, value: T): RunResult<T> {
+  const { type, tx } = ending;
+  if (type === "committed") return { outcome: type, tx, value, pending: ending.pending };
+  if (type === "repeated") return { outcome: "committed", tx, value: undefined, pending: [] };
+  if (type === "unknown") return { outcome: type, tx };
+  const { reason, by, cause } = ending;
+  throw new TransactionAborted(tx, cause instanceof BadRequest ? cause.message : reason, by);
+}
