@@ -27,5 +27,5 @@ export interface BlockedStatement {
 }
 
 export function isDatabaseBranch(branch: Branch): branch is DatabaseBranch {
-  return "vote" in branch;
+  return "vote" in branch && typeof branch.vote === "function";
 }
