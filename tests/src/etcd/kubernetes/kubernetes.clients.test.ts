@@ -76,13 +76,16 @@ void describe("Kubernetes", () => {
     assert.match(metrics, /watch_cache_consistent_read_total\{fallback="false",.*success="true"/);
   });
 
-  test(`it restarts with ${MEGABYTES} MB of Secrets (QUORATE_SECRETS_MB), and serves watches while leaders are killed`, () =>
-    restartsWithSecrets(plane, members));
-
-  test("a backup is saved and a member is removed with kubeadm's certificates", async () => {
+  test("a backup is saved with kubeadm's certificates", async () => {
     const file = path.join(directory, "backup.db");
     await first.etcdctl.do(["snapshot", "save", file]);
     assert.ok(fs.readFileSync(file).includes("/registry/statefulsets/default/quorate"));
+  });
+
+  test(`it restarts with ${MEGABYTES} MB of Secrets (QUORATE_SECRETS_MB), and serves watches while leaders are killed`, () =>
+    restartsWithSecrets(plane, members));
+
+  test("a member is removed with kubeadm's certificates", async () => {
     const [, id = ""] =
       /^(\w+), started, cp3/m.exec(await first.etcdctl.do(["member", "list"])) ?? [];
     await first.etcdctl.do(["member", "remove", id]);
