@@ -37,7 +37,9 @@ export function prepareWith(
 function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): DocumentServer {
   const { node, logger } = host;
   const application = applicationOf(settings, hooks);
-  const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE);
+  const documents = new DocumentStore(getHeapStatistics().heap_size_limit * OPEN_SHARE, {
+    keepsDeleted: settings.documentsKeepDeleted,
+  });
   const { checkpointBytes } = { ...REPLICA_DEFAULTS, ...host.group.replica };
   const group = node.replicate({
     ...host.group,
@@ -72,5 +74,6 @@ function serviceOf(server: DocumentServer): ThreadService {
 }
 
 export function machine(index: number): DocumentStore | undefined {
-  return index === 0 ? new DocumentStore() : undefined;
+  // A tool does not have the settings of the node, which frees deleted content later unless it keeps it.
+  return index === 0 ? new DocumentStore(undefined, { keepsDeleted: true }) : undefined;
 }

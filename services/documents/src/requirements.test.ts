@@ -216,17 +216,17 @@ test(
     const token = await new SignJWT({ documents: "a", access: "read" })
       .setProtectedHeader({ alg: "HS256" })
       .sign(key);
-    const answerTo = async (type: number, payload: Uint8Array): Promise<unknown> => {
-      const socket = await connect(t, `${url}/a?token=${token}`);
-      const closed = new Promise((resolve) => socket.once("close", resolve));
-      socket.send(syncMessage(type, payload));
-      return closed;
-    };
+    const socket = await connect(t, `${url}/a?token=${token}`);
+    const closed = new Promise((resolve) => socket.once("close", resolve));
+    let isDenied = false;
+    socket.on("message", ([type]: Buffer) => (isDenied ||= type === MESSAGE.auth));
     // Not an update.
-    assert.equal(await answerTo(SYNC.update, new Uint8Array(9 << 20).fill(1)), CLOSE.forbidden);
+    socket.send(syncMessage(SYNC.update, new Uint8Array(9 << 20).fill(1)));
+    await until(() => isDenied);
     const clients = 3 << 20;
     const vector = Buffer.concat([encode(uint, clients), new Uint8Array(2 * clients)]);
-    assert.equal(await answerTo(SYNC.step1, vector), CLOSE.malformed);
+    socket.send(syncMessage(SYNC.step1, vector));
+    assert.equal(await closed, CLOSE.malformed);
   },
 );
 

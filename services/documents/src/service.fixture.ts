@@ -44,7 +44,9 @@ export async function startDocuments(
   const started = await startService(
     service,
     ({ node, group: own }) => {
-      const documents = new DocumentStore();
+      const documents = new DocumentStore(undefined, {
+        keepsDeleted: options.documentsKeepDeleted ?? false,
+      });
       const group = node.replicate({ ...own, machine: documents });
       const all = { ...defaultsOf(settings), ...options };
       const { access, hooks } = applicationOf(all, options.hooks ?? {});

@@ -4,6 +4,7 @@ import {
   type Setting,
   type SettingTable,
   text,
+  toggle,
   wholeNumber,
 } from "@quorate/service/settings";
 
@@ -21,6 +22,7 @@ export interface DocumentsSettings {
   readonly documentsOrigins: "*" | readonly string[];
   readonly documentsBytes: number;
   readonly documentsRate: number;
+  readonly documentsKeepDeleted: boolean;
 }
 
 export const settings: SettingTable<DocumentsSettings> = {
@@ -65,6 +67,10 @@ export const settings: SettingTable<DocumentsSettings> = {
     description: "messages of a client in a second, beyond which it is read more slowly",
     ...wholeNumber("a whole number of messages", 1, 1_000_000),
     fallback: 500,
+  },
+  documentsKeepDeleted: {
+    ...toggle("keep deleted content in documents, as snapshots of Yjs need (its gc: false)"),
+    isCompared: true,
   },
 };
 

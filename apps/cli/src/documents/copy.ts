@@ -9,9 +9,8 @@ import { type ClientOptions, WebSocket } from "ws";
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";
 import { CliError } from "../errors.ts";
 
+/** Time for attempts to connect. A connection has no limit: its node closes it if a step of storing takes too long. */
 const TIMEOUT_MS = 15_000;
-/** Time that is added for each MiB of an edit: a node reads 2 MiB of a client in a second. */
-const MIB_MS = 1000;
 
 /**
  * Opens a document, lets `use` read or edit the copy, and waits until its edits are stored.
@@ -34,30 +33,36 @@ export async function withDocument(
     onChange: () => onChange(),
     WebSocket: socketWith(tls),
   });
-  let timeoutMs = TIMEOUT_MS;
+  let offline: NodeJS.Timeout | undefined;
   const reaches = (holds: () => boolean): Promise<void> => {
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        const reason = `no answer within ${timeoutMs / 1000} s`;
-        reject(new CliError({ code: "unreachable", endpoints, reason, absent: true }));
-      }, timeoutMs);
-      onChange = () => {
-        const { problem: reason } = shared;
-        if (reason === "" && !holds()) return;
-        clearTimeout(timer);
-        if (reason === "") resolve();
-        else reject(new CliError({ code: "refused", endpoint: endpoints.join(","), reason }));
+      let isLate = false;
+      const expire = (): void => {
+        isLate = true;
+        onChange();
       };
+      onChange = () => {
+        const { problem, status } = shared;
+        if (problem !== "") {
+          reject(new CliError({ code: "refused", endpoint: endpoints.join(","), reason: problem }));
+        } else if (holds()) resolve();
+        else if (status === "offline" && isLate) {
+          const reason = `no answer within ${TIMEOUT_MS / 1000} s`;
+          reject(new CliError({ code: "unreachable", endpoints, reason, absent: true }));
+        } else if (status === "offline") offline ??= setTimeout(expire, TIMEOUT_MS);
+      };
+      clearTimeout(offline);
+      offline = undefined;
       onChange();
     });
   };
   try {
     await reaches(() => shared.status === "open" && shared.isStored);
-    doc.onUpdate(({ length }) => (timeoutMs += (length >> 20) * MIB_MS));
     use(doc);
     await reaches(() => shared.isStored);
   } finally {
     shared.close();
+    clearTimeout(offline);
   }
 }
 

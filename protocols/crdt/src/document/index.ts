@@ -34,7 +34,9 @@ export {
   type Snapshot,
   snapshotOf,
 } from "./history/snapshot.ts";
+export { docBefore, joinDeltas, reverseDelta } from "./history/reverse-delta.ts";
 export { revert } from "./history/revert.ts";
+export { type Effect, effectOf } from "./sync/effect.ts";
 export { erasureOf } from "./sync/erasure.ts";
 export { includes, isIncomplete } from "./sync/includes.ts";
 export { fitsInto, memoryOf } from "./sync/memory.ts";

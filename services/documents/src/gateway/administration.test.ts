@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { load, SharedText } from "@quorate/crdt/document";
+import { SharedText } from "@quorate/crdt/document";
 import { encode } from "@quorate/kernel";
 import { systemClock } from "@quorate/service";
 import * as Y from "yjs";
@@ -121,7 +121,7 @@ test("an edit that is stored just before a restore stays, and is in the version 
   before.push(() => text.insert(0, "new "));
   assert.equal((await restore()).type, "done");
   assert.match(stored(), /^(new old|oldnew )$/);
-  const kept = load(store.readVersion(store.documents.get("a")!.versions.at(-1)!), { client: 0 });
+  const kept = store.readVersion("a", store.documents.get("a")!.versions.at(-1)!);
   assert.equal(kept.root("text", SharedText).toString(), "new bad text");
 });
 

@@ -135,7 +135,7 @@ export class Administration {
   private difference(name: string, version: Version): Uint8Array | undefined {
     const { documents } = this;
     try {
-      return restoring(documents.read(name), documents.readVersion(version), this.randomId());
+      return restoring(documents.read(name), documents.readVersion(name, version), this.randomId());
     } catch (error) {
       if (error instanceof ValueLost) return undefined;
       throw error;

@@ -3,6 +3,7 @@
  * options, so that the simulator runs it too.
  */
 
+import { ValueLost } from "@quorate/consensus";
 import type { Group } from "@quorate/host";
 import { type CallableGroup, Quota } from "@quorate/service";
 
@@ -86,13 +87,14 @@ export class DocumentGateway {
       this.feed.onChange(name);
     };
     documents.onRevoked = () => this.checkRevoked();
+    documents.onInstall = () => {
+      this.checkpointedBytes = 0;
+      this.rooms.resend((name) => documents.read(name).encode(), options.onError);
+    };
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
       if (type === "role" || type === "restored") this.feed.lead(group.status().role === "leader");
-      if (type !== "restored") return;
-      this.checkRevoked();
-      this.checkpointedBytes = 0;
-      this.rooms.resend((name) => documents.read(name).encode(), options.onError);
+      if (type === "restored") this.checkRevoked();
     });
     this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];
   }
@@ -181,8 +183,13 @@ export class DocumentGateway {
         changedBytes += document.size;
         continue;
       }
-      if (this.rooms.isOpen(document.name)) documents.store(document);
-      else documents.close(document);
+      try {
+        if (this.rooms.isOpen(document.name)) documents.store(document);
+        else documents.close(document);
+      } catch (error) {
+        // The replica fetches the state from another member.
+        if (!(error instanceof ValueLost)) throw error;
+      }
       if (clock.now() <= deadline) continue;
       this.cancelUnloading?.();
       this.cancelUnloading = clock.after(10 * UNLOADING_MS, () => this.unload());

@@ -93,8 +93,10 @@ test("edits without a connection count as unsynced until all are stored", limits
   await until(() => !provider.hasUnsyncedChanges);
 });
 
-test("edits without a connection count as unsynced if only some have room", limits, async (t) => {
+test("edits without a connection count as unsynced if they have no room", limits, async (t) => {
   const { url, documents } = await startDocuments(t, { documentsBytes: 1 });
+  openWithYWebsocket(t, url, "b").text.insert(0, "fills the storage");
+  await until(() => documents.size === 1);
   const { socket, provider } = editOffline(t, url);
   await new Promise((resolve) => socket.on("close", resolve));
   assert.equal(documents.size, 1);

@@ -21,6 +21,7 @@ import { type DocumentsSettings } from "../settings.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { CLOSE } from "../wire/channel.ts";
+import { roomOf } from "../wire/room-url.ts";
 import type { Credentials } from "./access.ts";
 import type { Administration } from "./administration.ts";
 import { type Handshake, nameFault } from "./connection.ts";
@@ -144,8 +145,7 @@ export class DocumentServer {
   }
 
   private accept(client: ClientSocket, request: IncomingMessage): void {
-    const { pathname, searchParams } = new URL(PATH + this.targets.get(request)!, "http://node");
-    const name = decoded(pathname.slice(PATH.length + 1));
+    const { name, parameters: searchParams } = roomOf(this.targets.get(request)!);
     if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
     const fault = name === "" ? "" : nameFault(name);
     if (fault !== "") return client.close(CLOSE.malformed, fault);
@@ -194,13 +194,4 @@ function hooksOf(options: DocumentServerOptions) {
     changeMs: settings.documentsChangeMs,
     onHookFailure,
   };
-}
-
-/** The name in a path; control characters in it are refused later. */
-function decoded(path: string): string {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return "\0";
-  }
 }

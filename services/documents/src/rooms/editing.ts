@@ -1,6 +1,13 @@
 /** Documents as connections see them: reading on this node, and edits that are stored on a majority. */
 
-import { checkCost, type Doc, DocumentError, includes } from "@quorate/crdt/document";
+import {
+  checkCost,
+  type Doc,
+  DocumentError,
+  type Effect,
+  effectOf,
+  includes,
+} from "@quorate/crdt/document";
 import type { Clock, Outcome, Quota } from "@quorate/service";
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
@@ -18,6 +25,8 @@ export type EditOutcome =
   | { readonly type: "invalid"; readonly reason: string }
   /** The edit may be stored, now or later. */
   | { readonly type: "unknown"; readonly reason: string };
+
+export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;
 
 /** An update up to this length is always decoded, and may be longer than the quota. */
 const SHORT_BYTES = 8 << 20;
@@ -39,9 +48,9 @@ const PASSES = 200_000_000;
 const SUBMIT_MS = 20;
 
 /** Size from which edits are submitted with several commands. */
-const COMMAND_BYTES = 256 << 10;
+export const COMMAND_BYTES: number = 256 << 10;
 
-interface Submitted {
+export interface Submitted {
   readonly edit: Edit;
   readonly onOutcome: (outcome: EditOutcome) => void;
 }
@@ -53,8 +62,8 @@ export class Editing {
   private readonly clock: Clock;
   /** Called for each outcome, for metrics. */
   private readonly count: (outcome: EditOutcome["type"]) => void;
-  /** Edits since the last submission. */
-  private readonly gathered: Submitted[] = [];
+  /** Edits since the last submission, in groups that stay in one command. */
+  private readonly gathered: Submitted[][] = [];
   private submittedMs = -Infinity;
   private readonly submission: NextRun;
 
@@ -84,19 +93,18 @@ export class Editing {
     return this.gathered.length + this.calls.size > 0;
   }
 
-  /** Whether a document has everything in an update. A much longer update is no copy: it is not decoded. */
+  /** Whether a document has everything in an update. */
   includes(name: string, update: Uint8Array): boolean {
-    const bytes = this.documents.documents.get(name)?.bytes ?? 0;
-    return update.length <= SHORT_BYTES + COPY_RATIO * bytes && includes(this.read(name), update);
+    return this.mayBeCopy(name, update) && includes(this.read(name), update);
   }
 
-  /** Whether an edit may take several entries of the log. */
-  isLong({ update }: Edit): boolean {
-    return update.length > this.calls.partBytes / 2;
+  /** What an update would change for users. */
+  effectOf(name: string, update: Uint8Array): Effect {
+    return this.mayBeCopy(name, update) ? effectOf(this.read(name), update) : "content";
   }
 
   /** The outcome of an edit of this length, if there is no room for it. */
-  refusalOf(bytes: number): EditOutcome | undefined {
+  refusalOf(bytes: number): Unrefused | undefined {
     if (bytes <= Math.max(SHORT_BYTES, this.quota.bytes)) {
       return this.quota.exceeded ? { type: "full" } : undefined;
     }
@@ -104,38 +112,56 @@ export class Editing {
   }
 
   store(edit: Edit, onOutcome: (outcome: EditOutcome) => void): void {
-    const finish = (outcome: EditOutcome): void => {
-      this.count(outcome.type);
-      onOutcome(outcome);
-    };
-    const refusal = this.refusalOf(edit.update.length);
-    if (refusal !== undefined) return finish(refusal);
-    const reason = this.faultOf(edit);
-    if (reason !== "") return finish({ type: "invalid", reason });
-    this.quota.reserve(edit.update.length);
-    this.gathered.push({ edit, onOutcome: finish });
-    this.submission.at(this.submittedMs + SUBMIT_MS);
+    this.storeAll([{ edit, onOutcome }]);
+  }
+
+  /** Stores edits with one command, so that none is stored without those before it. Those behind a refused one get no outcome. */
+  storeAll(edits: readonly Submitted[]): void {
+    const accepted: Submitted[] = [];
+    try {
+      for (const { edit, onOutcome } of edits) {
+        const finish = (outcome: EditOutcome): void => {
+          this.count(outcome.type);
+          onOutcome(outcome);
+        };
+        const refusal = this.refusalOf(edit.update.length) ?? this.faultOf(edit);
+        if (refusal !== undefined) return finish(refusal);
+        this.quota.reserve(edit.update.length);
+        accepted.push({ edit, onOutcome: finish });
+      }
+    } finally {
+      if (accepted.length > 0) {
+        this.gathered.push(accepted);
+        this.submission.at(this.submittedMs + SUBMIT_MS);
+      }
+    }
+  }
+
+  /** A much longer update than the document is not decoded. */
+  private mayBeCopy(name: string, update: Uint8Array): boolean {
+    const bytes = this.documents.documents.get(name)?.bytes ?? 0;
+    return update.length <= SHORT_BYTES + COPY_RATIO * bytes;
   }
 
   private submit(): void {
     this.submittedMs = this.clock.now();
-    const gathered = this.gathered.splice(0);
-    let first = 0;
+    let edits: Submitted[] = [];
     let bytes = 0;
-    for (const [at, { edit }] of gathered.entries()) {
-      bytes += edit.update.length;
-      if (bytes <= COMMAND_BYTES || at === first) continue;
-      this.execute(gathered.slice(first, at));
-      first = at;
-      bytes = edit.update.length;
+    for (const group of this.gathered.splice(0)) {
+      const added = bytesOf(group);
+      if (bytes > 0 && bytes + added > COMMAND_BYTES) {
+        this.execute(edits);
+        [edits, bytes] = [[], 0];
+      }
+      edits.push(...group);
+      bytes += added;
     }
-    this.execute(gathered.slice(first));
+    this.execute(edits);
   }
 
   private execute(edits: Submitted[]): void {
     const command = { type: "edits", edits: edits.map(({ edit }) => edit) } as const;
-    let bytes = 0;
-    for (const { edit } of edits) bytes += edit.update.length;
+    let bytes = bytesOf(edits);
     this.calls.execute(command, (outcome) => {
       this.quota.release(bytes);
       // This function is called again if it throws.
@@ -152,16 +178,20 @@ export class Editing {
   }
 
   /** Why an edit must not be in the log, where it takes its time and memory on every node, and again after each restart. */
-  private faultOf({ name, update }: Edit): string {
+  private faultOf({ name, update }: Edit): EditOutcome | undefined {
     try {
-      if (!this.documents.hasRoomFor(name, update)) return TOO_LARGE;
+      if (!this.documents.hasRoomFor(name, update)) return { type: "invalid", reason: TOO_LARGE };
       checkCost(this.read(name), update, PASSES);
-      return "";
+      return undefined;
     } catch (error) {
-      if (error instanceof DocumentError) return error.message;
+      if (error instanceof DocumentError) return { type: "invalid", reason: error.message };
       throw error;
     }
   }
+}
+
+function bytesOf(edits: readonly Submitted[]): number {
+  return edits.reduce((sum, { edit }) => sum + edit.update.length, 0);
 }
 
 function outcomeOf(result: EditResult): EditOutcome {

@@ -20,7 +20,14 @@ test("an edit is sent at once, and those that follow closely with one write for 
   const written: number[] = [];
   for (let client = 0; client < 5; client++) {
     const write = (frames: Uint8Array) => void written.push(frames.length);
-    room.sessions.add({ address: "", prefix: NOTHING, client, write, send: () => {} });
+    room.sessions.add({
+      address: "",
+      prefix: NOTHING,
+      client,
+      isLoading: false,
+      write,
+      send: () => {},
+    });
   }
   const message = new Uint8Array(8);
   room.broadcast(message);

@@ -2,7 +2,7 @@
 
 import { framesOf } from "@quorate/http";
 
-import { awarenessMessage, QUERY_AWARENESS } from "../wire/messages.ts";
+import { awarenessMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
 
@@ -14,6 +14,8 @@ export interface Member {
   readonly prefix: Uint8Array;
   /** Id of the client in awareness states. */
   readonly client: number | undefined;
+  /** Whether it waits for the document: an update must not arrive before the earlier ones in that. */
+  readonly isLoading: boolean;
   send(messages: readonly Uint8Array[]): void;
   /** Writes complete WebSocket frames. */
   write(frames: Uint8Array): void;
@@ -153,6 +155,10 @@ export class Room {
     /** Clients with the same address get the same bytes. */
     const frames = new Map<string, Uint8Array>();
     for (const session of this.sessions) {
+      if (session.isLoading) {
+        session.send(messages.filter(([type]) => type !== MESSAGE.sync));
+        continue;
+      }
       const { address, prefix } = session;
       let own = frames.get(address);
       if (own === undefined) frames.set(address, (own = framesOf(messages, prefix)));

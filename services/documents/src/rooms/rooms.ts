@@ -15,6 +15,8 @@ export interface RoomsOptions extends Omit<RoomOptions, "name"> {
 export class Rooms {
   private readonly options: RoomsOptions;
   private readonly rooms = new Map<string, Room>();
+  /** Rooms that wait for the whole document, which includes all updates until then. */
+  private readonly outdated = new Set<Room>();
 
   constructor(options: RoomsOptions) {
     this.options = options;
@@ -55,15 +57,19 @@ export class Rooms {
   }
 
   onUpdate(name: string, update: Uint8Array): void {
-    this.rooms.get(name)?.broadcast(syncMessage(SYNC.update, update));
+    const room = this.rooms.get(name);
+    if (room === undefined || this.outdated.has(room)) return;
+    room.broadcast(syncMessage(SYNC.update, update));
   }
 
   /** A snapshot has replaced all documents: clients may lack edits in it. */
   resend(read: (name: string) => Uint8Array, onError: (error: unknown) => void): void {
-    const rooms = [...this.rooms.values()];
+    const { outdated } = this;
+    for (const room of this.rooms.values()) outdated.add(room);
     const resendOne = (): void => {
-      const room = rooms.pop();
+      const [room] = outdated;
       if (room === undefined) return;
+      outdated.delete(room);
       // One document in a turn, since each is loaded and encoded as a whole.
       this.options.clock.soon(resendOne);
       try {
@@ -72,7 +78,7 @@ export class Rooms {
         onError(error);
       }
     };
-    resendOne();
+    this.options.clock.soon(resendOne);
   }
 
   /** @throws MalformedInput */

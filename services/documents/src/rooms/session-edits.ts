@@ -1,14 +1,21 @@
-/** The edits of one session on their way into the log: in their order, and a limited amount at a time. */
+/**
+ * The edits of one session on their way into the log. They are submitted with one command at a time: a command may fail,
+ * and a long one may be overtaken.
+ */
 
 import type { Edit } from "../state/commands.ts";
-import type { Channel } from "../wire/channel.ts";
+import { type Channel, CLOSE } from "../wire/channel.ts";
 import { concat } from "../wire/messages.ts";
-import type { Editing, EditOutcome } from "./editing.ts";
+import {
+  COMMAND_BYTES,
+  type Editing,
+  type EditOutcome,
+  type Submitted,
+  type Unrefused,
+} from "./editing.ts";
 
-/** Edits that are stored at the same time; more wait in the socket. */
-const STORING = 64;
-
-type OnOutcome = (outcome: EditOutcome) => void;
+/** Edits that wait for the next command; more wait in the socket. */
+const QUEUED = 64;
 
 export class SessionEdits {
   /** Number of edits without an outcome. */
@@ -18,8 +25,10 @@ export class SessionEdits {
   /** The beginning of an update that the client sends in several messages. It counts towards the quota. */
   private readonly parts: Uint8Array[] = [];
   private partsBytes = 0;
-  /** Edits behind one that takes several entries. If they overtook it, the client would be asked to send it again. */
-  private queued: (readonly [Edit, OnOutcome])[] | undefined;
+  private readonly queued: Submitted[] = [];
+  private queuedBytes = 0;
+  private isHolding = false;
+  private hasFailed = false;
 
   constructor(editing: Editing, socket: Channel) {
     this.editing = editing;
@@ -27,7 +36,7 @@ export class SessionEdits {
   }
 
   /** Keeps a part of an update. Returns the outcome of that update if there is no room for it. */
-  addPart(part: Uint8Array): EditOutcome | undefined {
+  addPart(part: Uint8Array): Unrefused | undefined {
     const refusal = this.editing.refusalOf(this.partsBytes + part.length);
     if (refusal !== undefined) return refusal;
     // A copy, since a short part would keep a whole buffer of the socket.
@@ -51,29 +60,52 @@ export class SessionEdits {
     this.partsBytes = 0;
   }
 
-  store(edit: Edit, onOutcome: OnOutcome): void {
-    if (++this.storing === STORING) this.socket.hold();
-    this.submit(edit, onOutcome);
+  /** After an edit that has failed, later ones get no outcome. */
+  store(edit: Edit, onOutcome: (outcome: EditOutcome) => void): void {
+    if (this.hasFailed) return;
+    this.storing++;
+    this.queued.push({ edit, onOutcome: (outcome) => this.finish(outcome, onOutcome) });
+    this.queuedBytes += edit.update.length;
+    this.submit();
   }
 
-  private submit(edit: Edit, onOutcome: OnOutcome): void {
-    if (this.queued !== undefined) return void this.queued.push([edit, onOutcome]);
-    const isLong = this.editing.isLong(edit);
-    if (isLong) {
-      this.queued = [];
-      this.socket.hold();
-    }
-    this.editing.store(edit, (outcome) => {
-      if (this.storing-- === STORING) this.socket.release();
+  private finish(outcome: EditOutcome, onOutcome: (outcome: EditOutcome) => void): void {
+    this.storing--;
+    if (outcome.type !== "stored" && outcome.type !== "refused") this.fail();
+    try {
       onOutcome(outcome);
-      if (isLong) this.submitQueued();
-    });
+    } finally {
+      this.submit();
+    }
   }
 
-  private submitQueued(): void {
-    const { queued = [] } = this;
-    this.queued = undefined;
-    for (const [edit, onOutcome] of queued) this.submit(edit, onOutcome);
-    this.socket.release();
+  /** Submits the queued edits if all earlier ones have an outcome. */
+  private submit(): void {
+    const { queued } = this;
+    if (queued.length > 0 && queued.length === this.storing) {
+      this.queuedBytes = 0;
+      try {
+        this.editing.storeAll(queued.splice(0));
+      } catch (error) {
+        this.fail();
+        this.socket.close(CLOSE.tryLater, "this node has failed to serve the document");
+        throw error;
+      }
+    }
+    this.hold(queued.length >= QUEUED || this.queuedBytes > COMMAND_BYTES);
+  }
+
+  private fail(): void {
+    this.hasFailed = true;
+    this.queued.length = 0;
+    this.queuedBytes = 0;
+    this.hold(false);
+  }
+
+  private hold(isFull: boolean): void {
+    if (isFull === this.isHolding) return;
+    this.isHolding = isFull;
+    if (isFull) this.socket.hold();
+    else this.socket.release();
   }
 }

@@ -1,4 +1,10 @@
-/** A client's copy of a document: the messages of its provider, whichever protocol carries them. */
+/**
+ * A client's copy of a document: the messages of its provider, whichever protocol carries them.
+ *
+ * The updates of a writer keep their order in both directions. Yjs applies the deletions of an early update at once, and
+ * then deletes format marks that the missing one needs. So a client gets no update before the document. And its own
+ * updates count only after its answer to sync step 1, which has those that an earlier connection has lost.
+ */
 
 import { type Doc, DocumentError } from "@quorate/crdt/document";
 import { bytes, MalformedInput, type Reader, uint } from "@quorate/kernel";
@@ -7,16 +13,18 @@ import type { Clock } from "@quorate/service";
 import type { Granted } from "../gateway/access.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import {
+  authMessage,
   awarenessMessage,
   isEmptyUpdate,
   MESSAGE,
+  PERMISSION_DENIED,
   QUERY_AWARENESS,
   SYNC,
   syncMessage,
   syncStatus,
 } from "../wire/messages.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
-import type { EditOutcome, Editing } from "./editing.ts";
+import type { Editing, Unrefused } from "./editing.ts";
 import { readStates } from "./presence.ts";
 import type { Member, Room } from "./room.ts";
 import { SessionEdits } from "./session-edits.ts";
@@ -51,11 +59,17 @@ export class Session implements Member {
   readonly address: string;
   readonly prefix: Uint8Array;
   client: number | undefined;
+  isLoading = true;
   /** A client may renew its token. */
   permission: Granted;
   private readonly options: SessionOptions;
   private readonly acknowledgements = new Acknowledgements();
   private readonly edits: SessionEdits;
+  /** Whether the client may have edits that are not stored, and that its answer to sync step 1 will contain. */
+  private awaitsAnswer: boolean;
+  private hasAnswered = false;
+  /** Whether an edit was refused since the last answer, because the client could only read. */
+  private hasGap = false;
   private hasEdited = false;
   private hasEnded = false;
 
@@ -67,6 +81,7 @@ export class Session implements Member {
     this.prefix = options.prefix;
     this.permission = options.permission;
     this.edits = new SessionEdits(options.editing, options.socket);
+    this.awaitsAnswer = this.isAcknowledged;
   }
 
   /** Whether the client expects an acknowledgement of stored edits. */
@@ -118,6 +133,7 @@ export class Session implements Member {
       messages.push(this.ask());
     }
     if (isLate) messages.push(syncMessage(SYNC.step2, this.doc.encode()), QUERY_AWARENESS);
+    this.isLoading = !isLate;
     if (present.length > 0) messages.push(awarenessMessage(presence.encode(present)));
     if (messages.length > 0) this.send(messages);
   }
@@ -150,22 +166,42 @@ export class Session implements Member {
   }
 
   private onSync(type: number, payload: Uint8Array): void {
-    if (type === SYNC.step1) {
-      if (payload.length > VECTOR_BYTES) throw new MalformedInput("the state vector is too long");
-      const missing = this.doc.encode(payload);
-      this.options.onAsked(missing.length);
-      const answer = [syncMessage(SYNC.step2, missing)];
-      // A hocuspocus client that asks again waits for a question, too.
-      if (this.isAcknowledged) answer.push(this.ask());
-      return this.send(answer);
-    }
+    if (type === SYNC.step1) return this.onQuestion(payload);
     if (type === SYNC.part) return this.onPart(payload);
     if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
-    if (type === SYNC.step2) this.acknowledgements.onAnswered();
+    // A program that speaks the protocol of y-websocket may write without asking for the document.
+    if (!this.isAcknowledged) this.isLoading = false;
     const update = this.edits.complete(payload);
+    if (type === SYNC.step2) {
+      this.acknowledgements.onAnswered();
+      this.hasAnswered = true;
+      this.awaitsAnswer = this.hasGap = false;
+    } else if (this.hasGap && this.permission.canWrite && !this.awaitsAnswer) {
+      this.awaitsAnswer = true;
+      this.send([this.ask()]);
+    }
+    if (this.awaitsAnswer) return this.skip();
     if (!this.isNew(type, update)) return this.acknowledge();
-    if (!this.permission.canWrite) return this.refuse(READ_ONLY);
+    if (!this.permission.canWrite) return this.refuse(update, READ_ONLY);
     this.store(update, type === SYNC.update);
+  }
+
+  private onQuestion(stateVector: Uint8Array): void {
+    if (stateVector.length > VECTOR_BYTES) throw new MalformedInput("the state vector is too long");
+    const missing = this.doc.encode(stateVector);
+    this.options.onAsked(missing.length);
+    const answer = [syncMessage(SYNC.step2, missing)];
+    // A hocuspocus client that asks again waits for a question, too.
+    if (this.isAcknowledged) answer.push(this.ask());
+    this.send(answer);
+    this.isLoading = false;
+    // An empty copy has no earlier edits.
+    if (!this.hasAnswered && stateVector[0] !== 0) this.awaitsAnswer = true;
+  }
+
+  /** Ignores an update that the answer will contain. It is acknowledged with that. */
+  private skip(): void {
+    this.acknowledgements.onStored();
   }
 
   private onPart(part: Uint8Array): void {
@@ -199,19 +235,18 @@ export class Session implements Member {
       if (this.hasEnded) return;
       // The answer to step 1 is complete: the client lacks what is still missing, too.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();
+      else if (outcome.type === "refused") this.refuse(update, outcome.reason);
       else this.onStored(outcome);
     });
   }
 
-  private onStored(outcome: EditOutcome): void {
-    if (outcome.type !== "stored" && outcome.type !== "refused") this.end();
+  private onStored(outcome: Unrefused): void {
+    if (outcome.type !== "stored") this.end();
     switch (outcome.type) {
       case "stored":
         // The client has edits that this node lacks: it may have shared them with another tab only.
         if (outcome.isWaiting) this.send([this.ask()]);
         return this.acknowledge();
-      case "refused":
-        return this.refuse(outcome.reason);
       case "full":
         // The client connects again until there is room.
         return this.socket.closeLater(FULL_MS, CLOSE.tryLater, "the storage is full");
@@ -226,15 +261,25 @@ export class Session implements Member {
   private acknowledge(): void {
     if (!this.isAcknowledged) return;
     this.acknowledgements.onStored();
+    if (this.awaitsAnswer) return;
     let due = this.acknowledgements.take(this.edits.storing);
     while (due-- > 0 && this.socket.isOpen) this.send([syncStatus(true)]);
   }
 
-  /** Tells the client that its edit was not taken. Clients of y-websocket have no message for that. */
-  private refuse(reason: string): void {
+  /**
+   * Tells the client that its update was not taken. A client that only shows the document must read on, although it sends
+   * updates: Yjs deletes format marks, and editors put a paragraph into an empty document.
+   */
+  private refuse(update: Uint8Array, reason: string): void {
+    const effect = this.options.editing.effectOf(this.room.name, update);
+    if (effect === "none") return this.acknowledge();
+    const { canWrite } = this.permission;
+    this.hasGap ||= !canWrite;
     this.acknowledgements.onRefused();
     if (this.isAcknowledged) this.send([syncStatus(false)]);
-    else this.socket.close(CLOSE.forbidden, reason);
+    // Only this is an event for the application, which must not let its user edit on.
+    else if (canWrite && effect === "content") this.socket.close(CLOSE.forbidden, reason);
+    else this.send([authMessage(PERMISSION_DENIED, reason)]);
   }
 
   private onAwareness(update: Uint8Array): void {

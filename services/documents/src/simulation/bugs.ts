@@ -1,5 +1,5 @@
 /**
- * Bugs that the simulation must find. The service had the first five. Each replaces a method of the objects of one run,
+ * Bugs that the simulation must find. The service had the first seven. Each replaces a method of the objects of one run,
  * so the production code has no switches for them.
  */
 
@@ -8,8 +8,10 @@ import type { Bug } from "@quorate/simulation";
 
 import type { Connection } from "../gateway/connection.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
+import type { Session } from "../rooms/session.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
+import { syncStatus } from "../wire/messages.ts";
 
 export interface PlantedBug extends Bug {
   readonly inStore?: (store: DocumentStore) => void;
@@ -50,7 +52,11 @@ export const BUGS: readonly PlantedBug[] = [
       calls.execute = (command, reply) => {
         if (command.type !== "restore") return execute(command, reply);
         const version = documents.documents.get(command.name)!.versionAt(command.versionMs)!;
-        const copy = restoring(new Doc({ client: 0 }), documents.readVersion(version), randomId());
+        const copy = restoring(
+          new Doc({ client: 0 }),
+          documents.readVersion(command.name, version),
+          randomId(),
+        );
         execute(
           { ...command, update: mergeUpdates([erasureOf(documents.read(command.name)), copy]) },
           reply,
@@ -74,14 +80,30 @@ export const BUGS: readonly PlantedBug[] = [
     sentence: "acknowledgements are withheld until all edits that hocuspocus has queued are stored",
     breaks: ["durability"],
     ...SEARCH,
-    inConnection(connection) {
-      const begin = connection["begin"].bind(connection);
-      connection["begin"] = (...opening) => {
-        begin(...opening);
-        for (const session of connection["sessions"].values())
-          session["acknowledgements"].onAsked = () => {};
+    inGateway: inSessions((session) => {
+      session["skip"] = () => {
+        if (session.address !== "") session.send([syncStatus(true)]);
       };
-    },
+    }),
+  },
+  {
+    name: "stores-update-before-answer",
+    sentence: "the updates of a returning client count only after its answer to sync step 1",
+    breaks: ["order"],
+    ...SEARCH,
+    inGateway: inSessions((session) => {
+      Object.defineProperty(session, "awaitsAnswer", { get: () => false, set() {} });
+    }),
+  },
+  {
+    name: "overtakes-long-edit",
+    sentence: "a session has one command at a time",
+    breaks: ["order"],
+    ...SEARCH,
+    inGateway: inSessions((session) => {
+      const edits = session["edits"];
+      edits["submit"] = () => edits["editing"].storeAll(edits["queued"].splice(0));
+    }),
   },
   {
     name: "syncs-from-stale-node",
@@ -95,7 +117,7 @@ export const BUGS: readonly PlantedBug[] = [
   {
     name: "snapshot-reaches-no-client",
     sentence: "clients get the edits in a snapshot that their node installs",
-    breaks: ["liveness"],
+    breaks: ["liveness", "order"],
     scenarios: ["cut-new-leaders", "leader-and-follower"],
     settings: { pauseMs: 400, editors: 8, checkpointBytes: 500 },
     inGateway({ rooms }) {
@@ -105,7 +127,7 @@ export const BUGS: readonly PlantedBug[] = [
   {
     name: "snapshot-drops-parts",
     sentence: "a snapshot has the parts of incomplete commands",
-    breaks: ["equal-replicas", "durability", "liveness"],
+    breaks: ["equal-replicas", "durability", "order", "liveness"],
     ...SEARCH,
     inStore(store) {
       const install = store.install.bind(store);
@@ -116,3 +138,18 @@ export const BUGS: readonly PlantedBug[] = [
     },
   },
 ];
+
+/** Plants a bug in each session that joins a room. */
+function inSessions(plant: (session: Session) => void): (gateway: DocumentGateway) => void {
+  return ({ rooms }) => {
+    const open = rooms.open.bind(rooms);
+    rooms.open = (name) => {
+      const room = open(name);
+      room.sessions.add = (session: Session) => {
+        plant(session);
+        return Set.prototype.add.call(room.sessions, session);
+      };
+      return room;
+    };
+  };
+}

@@ -17,6 +17,7 @@ export const GUARANTEES: readonly Guarantee[] = [
     name: "durability",
     sentence: "an acknowledged edit is in every copy that is synced later, and is never lost",
   },
+  { name: "order", sentence: "no copy gets an update of a writer before an earlier one" },
   {
     name: "restore",
     sentence: "a restore brings back a version once, and removes no edit that is sent after it",
@@ -32,6 +33,8 @@ export interface ClientEdit {
   readonly update: Uint8Array;
   /** The letter that it inserts, or "". */
   readonly letter: string;
+  /** The letter that it deletes, or "". */
+  readonly deleted: string;
 }
 
 export class Checker {
@@ -44,6 +47,11 @@ export class Checker {
   private readonly violated: (guarantee: string, text: string) => void;
   private readonly typed: string[] = [];
   private deleted = "";
+  /** The edits of each client, in their order. */
+  private readonly written = new Map<number, ClientEdit[]>();
+  /** For each copy, by client: the number of edits that it is known to have. */
+  private readonly received = new Map<Doc, Map<number, number>>();
+  private hasRestored = false;
   /** The letters of the versions that are being restored. */
   private readonly restoring = new Set<{ readonly version: string }>();
   /** Letters that earlier restores may have removed. */
@@ -61,8 +69,9 @@ export class Checker {
     return letter;
   }
 
-  onDeleted(letter: string): void {
-    this.deleted += letter;
+  onEdit(client: number, edit: ClientEdit): void {
+    this.deleted += edit.deleted;
+    this.written.set(client, [...(this.written.get(client) ?? []), edit]);
   }
 
   /** @param stored - The copy of the acknowledging node, unless that has crashed since. */
@@ -81,6 +90,7 @@ export class Checker {
     const restore = { version };
     const deletions = this.deleted.length;
     this.restoring.add(restore);
+    this.hasRestored = true;
     return (after) => {
       if (!this.restoring.delete(restore)) return;
       for (const letter of this.typed)
@@ -120,12 +130,35 @@ export class Checker {
     this.contents.set(ids, letters);
   }
 
+  /** Checks a copy after an update: it must have all edits of each writer up to some point, and no later one. */
+  checkOrder(owner: string, doc: Doc): void {
+    const counts = this.received.get(doc) ?? new Map<number, number>();
+    this.received.set(doc, counts);
+    for (const [client, edits] of this.written) {
+      let count = counts.get(client) ?? 0;
+      while (count < edits.length && includes(doc, edits[count]!.update)) count++;
+      counts.set(client, count);
+      const later = edits.slice(count + 1).filter((edit) => this.isUnique(edit));
+      if (!later.some(({ update }) => includes(doc, update))) continue;
+      this.violated(
+        "order",
+        `${owner} lacks edit ${count + 1} of client ${client}, and has a later one`,
+      );
+    }
+  }
+
   /** Checks the copy of a node for edits without a valid token. */
   checkAccess(node: string, doc: Doc): void {
     const letters = lettersOf(doc);
     for (const letter of this.forbidden) {
       if (letters.includes(letter)) this.violated("access", `${node} has stored ${letter}`);
     }
+  }
+
+  /** Whether a copy can have the effect of an edit only from that edit. A deletion does not name its writer. */
+  private isUnique({ deleted: letter }: ClientEdit): boolean {
+    if (letter === "") return true;
+    return !this.hasRestored && this.deleted.indexOf(letter) === this.deleted.lastIndexOf(letter);
   }
 
   private mayBeGone(letter: string): boolean {

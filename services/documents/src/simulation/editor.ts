@@ -102,11 +102,8 @@ export class Editor {
     const at = random.below(paragraph.length + 1);
     if (at === paragraph.length || random.chance(2, 3)) {
       const letter = this.checker.nextLetter();
-      this.change(letter, () => paragraph.insert(at, letter));
-    } else {
-      this.checker.onDeleted(paragraph.toJSON().charAt(at));
-      this.change("", () => paragraph.delete(at, 1));
-    }
+      this.change(() => paragraph.insert(at, letter), letter);
+    } else this.change(() => paragraph.delete(at, 1), "", paragraph.toJSON().charAt(at));
   }
 
   /** Inserts one value that takes several messages and entries. */
@@ -114,15 +111,16 @@ export class Editor {
     const picture = new Uint8Array((1 + random.below(3)) * this.run.settings["partBytes"]!).fill(
       random.below(256),
     );
-    this.change("", () => this.doc.root("pictures", SharedMap).set("title", picture));
+    this.change(() => this.doc.root("pictures", SharedMap).set("title", picture));
   }
 
-  private change(letter: string, edit: () => void): void {
+  private change(edit: () => void, letter: string = "", deleted: string = ""): void {
     const { visit, checker, provider } = this;
     if (letter !== "" && visit === undefined) checker.unsent.add(letter);
     if (letter !== "" && visit?.hasBadToken === true) checker.forbidden.add(letter);
     const stop = this.doc.onUpdate((update) => {
-      this.unacknowledged.push({ update, letter });
+      this.unacknowledged.push({ update, letter, deleted });
+      checker.onEdit(this.doc.client, { update, letter, deleted });
       if (visit === undefined) provider.deferEdit(update);
       else provider.sendEdit(update);
     });
@@ -156,6 +154,7 @@ export class Editor {
   private onSync(visit: Visit, type: number, payload: Uint8Array): void {
     this.provider.onSync(type, payload, this);
     if (type === SYNC.step1) visit.answered ??= this.unacknowledged.length;
+    else this.checker.checkOrder(this.name, this.doc);
     if (type !== SYNC.step2) return;
     visit.isSynced = true;
     this.checker.checkCopy(this.name, this.doc, visit.acknowledged);

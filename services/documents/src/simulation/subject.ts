@@ -12,8 +12,8 @@ import { DocumentsWorkload } from "./workload.ts";
 
 export const subject: Subject = serviceSubject({
   name: "documents",
-  version: 2,
-  summary: "shared documents: edits, acknowledgements, tokens and restores",
+  version: 3,
+  summary: "shared documents: edits, their order, acknowledgements, tokens and restores",
   engine: "raft",
   parameters: {
     editors: { summary: "clients of the document", fallback: 3, min: 1, max: 20, swarm: [2, 3, 4] },

@@ -1,6 +1,6 @@
 /** Users that edit one document through any node, and operators that keep and restore its versions. */
 
-import { type Doc, load } from "@quorate/crdt/document";
+import type { Doc } from "@quorate/crdt/document";
 import { encode, invariant, type NodeId, Random } from "@quorate/kernel";
 import type { GatewayHost, Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
 
@@ -107,7 +107,8 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   stepped({ machine }: Host): void {
     const document = machine.documents.get(NAME)!;
     const refs = new Set(document.versions.map(({ content }) => content.ref));
-    if (document.isStored) refs.add(document.store().ref);
+    for (const content of [document["content"], document.base])
+      if (content !== undefined) refs.add(content.ref);
     invariant(refs.size === machine.values.count, "each value belongs to a document or a version");
   }
 
@@ -141,7 +142,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
 
   private close(node: NodeId): void {
     const machine = this.run.host(node)?.machine;
-    machine?.close(machine.documents.get(NAME)!);
+    unlessLost(() => machine?.close(machine.documents.get(NAME)!));
   }
 
   private ask(node: NodeId, request: Up): void {
@@ -169,7 +170,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     if (version === undefined) return;
     const letters = (): string => lettersOf(machine.read(NAME));
     const end = unlessLost(() => {
-      const kept = load(machine.readVersion(version), { client: 0 });
+      const kept = machine.readVersion(NAME, version);
       return this.checker.onRestore(lettersOf(kept), letters());
     });
     if (end === undefined) return;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { receiveWithValues, snapshotWithValues, ValueLost } from "@quorate/consensus";
+import { SharedText } from "@quorate/crdt/document";
 import { encode } from "@quorate/kernel";
 import * as Y from "yjs";
 
@@ -12,8 +13,7 @@ import { restoring } from "./restoring.ts";
 const MINUTE_MS = 60_000;
 
 /** A store with an editor of the document `a`. */
-function edited() {
-  const store = new DocumentStore();
+function edited(store = new DocumentStore()) {
   const editor = new Y.Doc();
   let timeMs = MINUTE_MS;
   const apply = (command: DocumentCommand): DocumentResult => {
@@ -108,9 +108,58 @@ test("a version is kept before the first edit of a connection, and the older one
   }
   const times = store.documents.get("a")!.versions.map(({ timeMs }) => timeMs);
   assert.equal(times.length, 20);
-  assert.equal(store.values.count, 20);
+  assert.equal(store.values.count, 21);
   const gaps = times.slice(1).map((time, i) => time - times[i]!);
   assert.ok(gaps[0]! > 8 * gaps.at(-1)!, `the gaps are ${gaps.join(", ")}`);
+});
+
+test("versions share their bytes, and each has its text after others were removed and after a snapshot", () => {
+  const { store, text, send, pass, apply } = edited();
+  text.insert(0, "x".repeat(100_000));
+  const texts = new Map<number, string>();
+  for (let i = 0; i < 60; i++) {
+    text.delete(5 * i, 7);
+    text.insert(5 * i, `<${i}>`);
+    send(true);
+    const document = store.documents.get("a")!;
+    texts.set(document.changedMs, text.toJSON());
+    if (i % 2 === 0) apply({ type: "keep", name: "a", label: "even" });
+    if (i % 7 === 0) store.close(document);
+    pass(2 * MINUTE_MS);
+    assert.ok(store.storedBytes < 110_000 && store.storedBytes === document.bytes);
+  }
+  const check = (): void => {
+    const { versions } = store.documents.get("a")!;
+    assert.equal(versions.length, 40);
+    for (const version of versions) {
+      const kept = store.readVersion("a", version).root("text", SharedText).toString();
+      assert.ok(kept === texts.get(version.timeMs));
+    }
+  };
+  check();
+  const [source, sink] = [snapshotWithValues(store), receiveWithValues(store)];
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
+  source.close();
+  sink.finish();
+  store.install(sink.machine);
+  check();
+  store.close(store.documents.get("a")!);
+  check();
+  assert.equal(store.values.count, 41);
+  assert.ok(store.values.sizes().memoryBytes < 110_000);
+});
+
+test("a store that keeps deleted content frees it when the document is deleted", () => {
+  const { store, text, send, apply } = edited(new DocumentStore(undefined, { keepsDeleted: true }));
+  text.insert(0, "secret");
+  send();
+  text.delete(0, 6);
+  send();
+  store.close(store.documents.get("a")!);
+  const hasText = (): boolean => Buffer.from(store.read("a").encode()).includes("secret");
+  assert.ok(hasText());
+  apply({ type: "delete", name: "a" });
+  assert.ok(!hasText());
 });
 
 test("a version is restored for editors with unsent edits, rich text and maps included", () => {
@@ -133,7 +182,7 @@ test("a version is restored for editors with unsent edits, rich text and maps in
   const document = store.documents.get("a")!;
   Y.applyUpdate(
     editor,
-    restoring(document.open(), store.readVersion(document.versions.at(-1)!), 1),
+    restoring(document.open(), store.readVersion("a", document.versions.at(-1)!), 1),
   );
   assert.deepEqual(shown(), before);
   assert.deepEqual(editor.getMap("settings").toJSON(), { title: "one" });
@@ -153,7 +202,7 @@ test("a restored text does not get the formatting of the text that it replaces",
   Y.applyUpdate(editor, Y.encodeStateAsUpdate(other));
   send();
   const [version] = store.documents.get("a")!.versions;
-  Y.applyUpdate(editor, restoring(store.read("a"), store.readVersion(version!), 1));
+  Y.applyUpdate(editor, restoring(store.read("a"), store.readVersion("a", version!), 1));
   assert.deepEqual(text.toDelta(), [{ insert: "plain" }]);
 });
 
@@ -266,9 +315,9 @@ test("a replica that starts from a snapshot refuses the same restores", () => {
   send();
   apply({ type: "keep", name: "a", label: "first" });
   const version = store.documents.get("a")!.versions[0]!;
-  const [versionMs, packed] = [version.timeMs, store.readVersion(version)];
+  const [versionMs, past] = [version.timeMs, store.readVersion("a", version)];
   const computed = (restores: number): DocumentCommand => {
-    const update = restoring(store.read("a"), packed, 1 + restores);
+    const update = restoring(store.read("a"), past, 1 + restores);
     return { type: "restore", name: "a", versionMs, restores, update };
   };
   const outdated = computed(0);
@@ -302,12 +351,11 @@ test("closed documents and versions are values, which a checkpoint neither write
   apply({ type: "keep", name: "a", label: "first" });
   const document = store.documents.get("a")!;
   store.close(document);
-  assert.equal(store.values.count, 1, "an unchanged document shares its value with the version");
   text.insert(0, "y");
   send();
   store.close(document);
   assert.deepEqual([store.values.count, store.storedBytes], [2, document.bytes]);
-  assert.ok(store.storedBytes > 20_000 && store.memoryBytes + store.openBytes < 1000);
+  assert.ok(store.storedBytes > 10_000 && store.memoryBytes + store.openBytes < 1000);
   const read = t.mock.method(store.values, "read");
   const [source, sink] = [store.snapshot(), store.receive()];
   const piece = source.next()!;

@@ -59,16 +59,27 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onRevoked: () => void = () => {};
   /** Called for each change on this node. Not part of the state. */
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
+  /** Called when a snapshot has replaced all documents, before any later change. */
+  onInstall: () => void = () => {};
   /** Open snapshots. */
   private readonly snapshots = new Set<DocumentRows>();
-  private contents = new Contents();
+  private readonly keepsDeleted: boolean;
+  private contents: Contents;
   private opened: OpenDocuments;
   private partial = new PartialCommands();
   /** The sum of the checksums of all documents, modulo 2^32. */
   private checksum = 0;
 
-  /** @param openBytes - Memory for the open documents, and so for the largest one. */
-  constructor(openBytes: number = 2 ** 30) {
+  /**
+   * @param openBytes - Memory for the open documents, and so for the largest one.
+   * @param keepsDeleted - Whether deleted content stays in documents, as snapshots of Yjs need.
+   */
+  constructor(
+    openBytes: number = 2 ** 30,
+    { keepsDeleted = false }: { keepsDeleted?: boolean } = {},
+  ) {
+    this.keepsDeleted = keepsDeleted;
+    this.contents = new Contents(keepsDeleted);
     this.opened = new OpenDocuments(openBytes, (document) => this.capture(document));
   }
 
@@ -107,9 +118,11 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.opened.open(document);
   }
 
-  /** The stored form of a version that is still kept. @throws ValueLost */
-  readVersion({ content }: Version): Uint8Array {
-    return this.contents.read(content);
+  /** One of the current `versions` of a document, as a new document. @throws ValueLost */
+  readVersion(name: string, version: Version): Doc {
+    const document = this.documents.get(name)!;
+    this.opened.open(document);
+    return document.read(version);
   }
 
   /** The documents of which the structure is in memory. */
@@ -129,14 +142,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return fitsInto(doc, update, this.opened.limit - bytes);
   }
 
-  /** Writes the changes of an open document to the disk, so that checkpoints need not contain it. */
+  /** Writes the changes of an open document to the disk, so that checkpoints need not contain it. @throws ValueLost */
   store(document: StoredDocument): void {
     if (document.isStored) return;
     this.capture(document);
     document.store();
   }
 
-  /** Keeps only the stored form of a document, on disk. */
+  /** Keeps only the stored form of a document, on disk. @throws ValueLost */
   close(document: StoredDocument): void {
     this.opened.close(document);
   }
@@ -150,7 +163,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   receive(): SnapshotSink {
-    return new RowSnapshotSink(new DocumentReader());
+    return new RowSnapshotSink(new DocumentReader(new Contents(this.keepsDeleted)));
   }
 
   install(state: SnapshotSink): void {
@@ -165,6 +178,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.size = 0;
     for (const each of this.documents.values()) this.count(each, 1);
     this.opened = new OpenDocuments(this.opened.limit, (document) => this.capture(document));
+    this.onInstall();
   }
 
   digest(): number {
@@ -218,6 +232,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("notFound", `there is no document ${command.name}`);
     }
     this.capture(document);
+    this.opened.open(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
     if (command.type === "keep") document.keep(command.label);
     else {

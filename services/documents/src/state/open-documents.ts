@@ -48,9 +48,9 @@ export class OpenDocuments {
   /** Keeps only the stored form, on disk. */
   close(document: StoredDocument): void {
     this.beforeClose(document);
+    document.close();
     this.bytes -= this.uses.get(document)?.bytes ?? 0;
     this.uses.delete(document);
-    document.close();
   }
 
   /** Closes the documents that were not used for longest. Not only one, since finding them takes time. */

@@ -1,19 +1,18 @@
 /** Gives a document the content of an earlier version. */
 
-import { Doc, load, mergeUpdates, revert } from "@quorate/crdt/document";
+import { Doc, mergeUpdates, revert } from "@quorate/crdt/document";
 
 /**
  * Returns an update with the difference between a document and a version. It merges with concurrent edits like any other.
  *
- * @param version - As written by `save`.
  * @param client - An id with which no client has written into the document.
  */
-export function restoring(doc: Doc, version: Uint8Array, client: number): Uint8Array {
+export function restoring(doc: Doc, version: Doc, client: number): Uint8Array {
   const options = { client, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER };
   const copy = new Doc(options);
   copy.apply(doc.encode());
   let difference = mergeUpdates([]);
   copy.onUpdate((update) => (difference = update));
-  revert(copy, load(version, options));
+  revert(copy, version);
   return difference;
 }

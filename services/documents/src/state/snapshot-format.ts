@@ -18,7 +18,7 @@ import {
 
 import type { Authorship } from "./authors.ts";
 import { Changes, type PendingChange } from "./changes.ts";
-import { type Content, Contents } from "./contents.ts";
+import type { Content, Contents } from "./contents.ts";
 import { PartialCommands, type StoredPart } from "./partial-commands.ts";
 import { type Revocation, Revocations } from "./revocations.ts";
 import { type DocumentState, StoredDocument } from "./stored-document.ts";
@@ -36,6 +36,8 @@ const PART = 6;
 const DOCUMENT = 7;
 /** A version of the document before it. */
 const VERSION = 8;
+/** The stored form at which the versions of the document before it start, if that has changed since. */
+const BASE = 9;
 /** The authors of the document before it. Absent without any. */
 const AUTHORS = 20;
 const PENDING_CHANGE = 21;
@@ -70,6 +72,7 @@ interface Row {
   readonly versions: readonly Version[];
   readonly restores: number;
   readonly authors: readonly Authorship[];
+  readonly base: Content | undefined;
 }
 
 export class DocumentRows implements RowSource {
@@ -87,6 +90,8 @@ export class DocumentRows implements RowSource {
   private restores = 0;
   /** The same for its authors. */
   private authors: readonly Authorship[] = [];
+  /** The same for its base. */
+  private base: Content | undefined;
   private readonly parts: StoredPart[];
   private readonly changes: PendingChange[];
   /** 0 once its row is written. */
@@ -135,6 +140,11 @@ export class DocumentRows implements RowSource {
       this.authors = [];
       return AUTHORS;
     }
+    if (this.base !== undefined) {
+      contentCodec.write(writer, this.base);
+      this.base = undefined;
+      return BASE;
+    }
     const [version, ...rest] = this.versions;
     if (version !== undefined) {
       this.versions = rest;
@@ -147,6 +157,7 @@ export class DocumentRows implements RowSource {
     this.versions = row.versions;
     this.restores = row.restores;
     this.authors = row.authors;
+    this.base = row.base;
     documentCodec.write(writer, row.state);
     const { content } = row.state;
     if (content instanceof Uint8Array) {
@@ -191,19 +202,24 @@ export class DocumentRows implements RowSource {
 
 function rowOf(document: StoredDocument): Row {
   const state = document.state();
-  const { versions, restores, authors } = document;
-  return { state, versions, restores, authors };
+  const { versions, restores, authors, base } = document;
+  return { state, versions, restores, authors, base };
 }
 
 export class DocumentReader implements RowSink {
   readonly format: number = FORMAT;
-  readonly contents: Contents = new Contents();
-  readonly values: Values = this.contents.values;
+  readonly contents: Contents;
+  readonly values: Values;
   readonly documents: Map<string, StoredDocument> = new Map();
   readonly partial: PartialCommands = new PartialCommands();
   readonly changes: Changes = new Changes();
   readonly revocations: Revocations = new Revocations();
   private last: StoredDocument | undefined;
+
+  constructor(contents: Contents) {
+    this.contents = contents;
+    this.values = contents.values;
+  }
 
   readHeader(): void {
     // Empty.
@@ -231,6 +247,8 @@ export class DocumentReader implements RowSink {
       this.changes.version = uint.read(reader);
     } else if (kind === REVOCATION) {
       this.revocations.set(revocationCodec.read(reader));
+    } else if (kind === BASE && last !== undefined) {
+      last.base = contentCodec.read(reader);
     } else if (kind === PART) {
       const part = partCodec.read(reader);
       // The reader's bytes are overwritten later.

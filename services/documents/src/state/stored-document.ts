@@ -1,20 +1,24 @@
 /**
  * A document and its versions. While it is read or edited, its structure is in memory; otherwise only a
  * reference to its stored form is. That form, on disk, takes about half of the bytes of a Yjs update.
+ *
+ * Versions are a chain of reverse deltas that begins at the stored form, so they take room only for deleted content.
  */
 
-import { Doc, type DocOptions, erasureOf, load, save } from "@quorate/crdt/document";
+import {
+  Doc,
+  docBefore,
+  erasureOf,
+  joinDeltas,
+  load,
+  reverseDelta,
+  save,
+} from "@quorate/crdt/document";
 import { crc32c } from "@quorate/kernel";
 
 import type { Authorship } from "./authors.ts";
 import type { Content, Contents } from "./contents.ts";
 import { surplusOf, type Version } from "./versions.ts";
-
-/**
- * The store never writes, so the id does not matter. It sends no deletions of redundant marks either: each client
- * makes those itself.
- */
-const OPTIONS: DocOptions = { client: 0, cleansUp: false, pendingBytes: Number.MAX_SAFE_INTEGER };
 
 /** A version is kept before the first edit of a connection, but not more often than this. */
 const FIRST_EDIT_MS = 60_000;
@@ -51,6 +55,8 @@ export class StoredDocument {
   restores = 0;
   /** Bytes of the stored form when it was last written, and of the updates since. */
   size = 0;
+  /** An outdated stored form, while the delta of the newest version starts there. */
+  base: Content | undefined;
   private readonly contents: Contents;
   /** Undefined if the document has changed since it was stored. */
   private content: Content | undefined;
@@ -80,7 +86,7 @@ export class StoredDocument {
   }
 
   get isStored(): boolean {
-    return this.content !== undefined;
+    return this.content !== undefined && this.base === undefined;
   }
 
   get isOpen(): boolean {
@@ -94,9 +100,19 @@ export class StoredDocument {
 
   /** The document, only for reading. @throws ValueLost */
   open(): Doc {
-    const { content, contents } = this;
-    this.doc ??= content === undefined ? new Doc(OPTIONS) : load(contents.read(content), OPTIONS);
+    this.doc ??=
+      this.content === undefined ? new Doc(this.contents.options) : this.load(this.content);
     return this.doc;
+  }
+
+  /** One of {@link versions}, as a new document. @throws ValueLost */
+  read(version: Version): Doc {
+    const { contents, versions, base } = this;
+    const delta = versions
+      .slice(versions.indexOf(version))
+      .map(({ content }) => contents.read(content))
+      .reduce((older, newer) => joinDeltas(older, newer));
+    return docBefore(base === undefined ? this.open() : this.load(base), delta, contents.options);
   }
 
   /** @throws DocumentError if the update is invalid; the document is unchanged then. */
@@ -104,6 +120,7 @@ export class StoredDocument {
     this.open().apply(update);
     const { content } = this;
     this.content = undefined;
+    if (this.versions.length > 0) this.base ??= content;
     if (content !== undefined) this.releaseIfUnused(content);
     this.resize(this.size + update.length);
     this.edits++;
@@ -115,14 +132,17 @@ export class StoredDocument {
   /** Deletes the content and all versions. Returns the update for copies. */
   delete(timeMs: number): Uint8Array {
     const update = erasureOf(this.open());
+    for (const version of this.versions) this.removeVersion(version);
+    this.dropBase();
     this.apply(update, timeMs);
     this.open().freeWaiting();
+    // Frees the content, also if other deleted content is kept.
+    this.doc = load(save(this.open()), { ...this.contents.options, collects: true });
     // Measures the size again: a deletion makes room at once.
     this.store();
     this.edits = 0;
     this.schema = 0;
     this.authors = [];
-    for (const version of this.versions) this.removeVersion(version);
     return update;
   }
 
@@ -134,10 +154,18 @@ export class StoredDocument {
     if (timeMs - last >= (isFirst ? FIRST_EDIT_MS : VERSION_MS)) this.keep("");
   }
 
-  /** Keeps the current state as a version. */
+  /** Keeps the current state as a version. @throws ValueLost */
   keep(label: string): void {
-    this.addVersion({ timeMs: this.changedMs, label, content: this.store() });
-    for (const version of surplusOf(this.versions)) this.removeVersion(version);
+    this.store();
+    const content = this.contents.add(reverseDelta(this.open(), this.open()));
+    this.addVersion({ timeMs: this.changedMs, label, content });
+    // Oldest first, so that no version is replaced before its removal.
+    const surplus = surplusOf(this.versions);
+    for (const version of this.versions.filter((each) => surplus.includes(each))) {
+      const at = this.versions.indexOf(version);
+      if (at > 0) this.extend(at - 1, this.contents.read(version.content));
+      this.removeVersion(version);
+    }
   }
 
   addVersion(version: Version): void {
@@ -145,13 +173,17 @@ export class StoredDocument {
     this.count(version, 1);
   }
 
-  /** Writes the stored form to the disk, unless it is there. */
+  /** Writes the stored form to the disk, unless it is there. @throws ValueLost */
   store(): Content {
+    if (this.base !== undefined) {
+      this.extend(this.versions.length - 1, reverseDelta(this.load(this.base), this.open()));
+      this.dropBase();
+    }
     this.content ??= this.contents.add(this.pack());
     return this.content;
   }
 
-  /** Keeps only the stored form, on disk. */
+  /** Keeps only the stored form, on disk. @throws ValueLost */
   close(): void {
     this.store();
     this.doc = undefined;
@@ -161,6 +193,26 @@ export class StoredDocument {
   state(): DocumentState {
     const { name, schema, edits, checksum, changedMs } = this;
     return { name, schema, edits, checksum, changedMs, content: this.content ?? this.pack() };
+  }
+
+  private load(content: Content): Doc {
+    return load(this.contents.read(content), this.contents.options);
+  }
+
+  /** Lets the delta of a version start at a later state, from which `step` leads to its start so far. */
+  private extend(at: number, step: Uint8Array): void {
+    const { contents } = this;
+    const version = this.versions[at]!;
+    const content = contents.add(joinDeltas(contents.read(version.content), step));
+    this.versions = this.versions.with(at, { ...version, content });
+    contents.bytes += content.length - version.content.length;
+    this.releaseIfUnused(version.content);
+  }
+
+  private dropBase(): void {
+    const { base } = this;
+    this.base = undefined;
+    if (base !== undefined) this.releaseIfUnused(base);
   }
 
   private removeVersion(version: Version): void {
@@ -185,9 +237,11 @@ export class StoredDocument {
     this.size = size;
   }
 
+  /** In snapshots of earlier builds, a document and its versions may share a stored form. */
   private releaseIfUnused(unused: Content): void {
     const isUsed = (content: Content | undefined): boolean => content?.ref === unused.ref;
-    if (isUsed(this.content) || this.versions.some(({ content }) => isUsed(content))) return;
+    if (isUsed(this.content) || isUsed(this.base)) return;
+    if (this.versions.some(({ content }) => isUsed(content))) return;
     this.contents.release(unused);
   }
 }

@@ -7,6 +7,7 @@ export interface Version {
   readonly timeMs: number;
   /** Empty for those that are kept automatically. */
   readonly label: string;
+  /** The reverse delta from the next version; for the newest, from the stored form of the document. */
   readonly content: Content;
 }
 

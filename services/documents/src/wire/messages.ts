@@ -19,6 +19,8 @@ export const SYNC = { step1: 0, step2: 1, update: 2, part: 100 } as const;
 
 /** Types of authentication messages. */
 export const AUTH = { token: 0, denied: 1, granted: 2 } as const;
+/** The only one of y-websocket, which prints its reason as a warning. */
+export const PERMISSION_DENIED = 0;
 
 /** An update without structs and deletions. */
 const EMPTY_UPDATE_BYTES = 2;

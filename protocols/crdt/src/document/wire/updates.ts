@@ -7,8 +7,8 @@
 
 import { Reader, type Writer } from "@quorate/kernel";
 
-import { sortRanges } from "../core/changes.ts";
-import { GC, SKIP } from "../core/content.ts";
+import { sortRanges, without } from "../core/changes.ts";
+import { GC, headOf, SKIP } from "../core/content.ts";
 import { stage, type Staged } from "./decode.ts";
 import { byIdDescending, writeClocks, writeDeleteSet, writeStruct, written } from "./encode.ts";
 import { DocumentError, refusal } from "../core/errors.ts";
@@ -58,11 +58,11 @@ class Loose {
     return [...this.items.keys()].toSorted(byIdDescending);
   }
 
-  /** Encodes an update with everything from the clocks in `known` on. */
-  encode(known: ReadonlyMap<number, number>): Uint8Array {
+  /** Encodes an update with all deletions, and the structs in the wanted ranges of each client. */
+  encode(wanted: (client: number) => readonly number[]): Uint8Array {
     return written((writer) => {
       const pieces = this.clients().flatMap((log) => {
-        const pieces = this.piecesOf(log, known.get(log.id) ?? 0);
+        const pieces = this.piecesOf(log, wanted(log.id));
         return pieces.length === 0 ? [] : [{ log, pieces }];
       });
       writeUint(writer, pieces.length);
@@ -77,30 +77,46 @@ class Loose {
   }
 
   private write(writer: Writer, { item, clock, length }: Piece): void {
-    if (item === SKIPPED || this.store.kind(item) === GC) {
+    const { store } = this;
+    if (item === SKIPPED || store.kind(item) === GC) {
       writer.byte(item === SKIPPED ? SKIP : GC);
-      writeUint(writer, length);
-    } else writeStruct(this.store, writer, item, clock - this.store.clock[item]!, this.keys);
+      return writeUint(writer, length);
+    }
+    const offset = clock - store.clock[item]!;
+    const [units, content] = [store.length[item]!, store.content[item]!];
+    // A struct is written up to its end, so the item is shortened meanwhile.
+    store.length[item] = offset + length;
+    store.content[item] = headOf(store.kind(item), content, offset + length);
+    writeStruct(store, writer, item, offset, this.keys);
+    store.length[item] = units;
+    store.content[item] = content;
   }
 
   /** The structs of a client as they are encoded: without overlaps, with gaps filled. */
-  private piecesOf(log: ClientLog, from: number): readonly Piece[] {
+  private piecesOf(log: ClientLog, ranges: readonly number[]): readonly Piece[] {
     const { store } = this;
     const pieces: Piece[] = [];
-    let next = from;
+    let next = 0;
+    let at = 0;
     for (const item of this.items.get(log)!) {
       const start = store.clock[item]!;
-      const end = start + store.length[item]!;
-      if (end <= next) continue;
-      if (start > next && pieces.length > 0) {
-        pieces.push({ item: SKIPPED, clock: next, length: start - next });
+      const itemEnd = start + store.length[item]!;
+      for (; at < ranges.length; at += 2) {
+        const rangeEnd = ranges[at]! + ranges[at + 1]!;
+        const clock = Math.max(start, next, ranges[at]!);
+        const end = Math.min(itemEnd, rangeEnd);
+        if (clock < end) {
+          if (clock > next && pieces.length > 0) {
+            pieces.push({ item: SKIPPED, clock: next, length: clock - next });
+          }
+          const last = pieces.at(-1);
+          if (last !== undefined && store.kind(item) === GC && this.isCollected(last)) {
+            last.length += end - clock;
+          } else pieces.push({ item, clock, length: end - clock });
+          next = end;
+        }
+        if (rangeEnd > itemEnd) break;
       }
-      const clock = Math.max(start, next);
-      const last = pieces.at(-1);
-      if (last !== undefined && store.kind(item) === GC && this.isCollected(last)) {
-        last.length += end - clock;
-      } else pieces.push({ item, clock, length: end - clock });
-      next = end;
     }
     return pieces;
   }
@@ -126,7 +142,7 @@ interface Piece {
  * const update = mergeUpdates([1, 2].map((client) => new Doc({ client }).encode()));
  */
 export function mergeUpdates(updates: readonly Bytes[]): Uint8Array {
-  return new Loose(updates).encode(new Map());
+  return new Loose(updates).encode(() => [0, Infinity]);
 }
 
 /**
@@ -135,7 +151,20 @@ export function mergeUpdates(updates: readonly Bytes[]): Uint8Array {
  * @throws DocumentError `malformed` or `too-large`.
  */
 export function diffUpdate(update: Bytes, stateVector: Bytes): Uint8Array {
-  return new Loose([update]).encode(decodeClocks(bytesOf(stateVector)));
+  const loose = new Loose([update]);
+  const known = decodeClocks(bytesOf(stateVector));
+  return loose.encode((client) => [known.get(client) ?? 0, Infinity]);
+}
+
+/** The structs and deletions of an update within sorted ranges of clocks. */
+export function partOf(update: Bytes, wanted: ReadonlyMap<number, number[]>): Uint8Array {
+  const loose = new Loose([update]);
+  for (const [client, deleted] of loose.deletes) {
+    const inside = without(deleted, without(deleted, wanted.get(client)));
+    if (inside.length > 0) loose.deletes.set(client, inside);
+    else loose.deletes.delete(client);
+  }
+  return loose.encode((client) => wanted.get(client) ?? []);
 }
 
 /**

@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { SharedText } from "@quorate/crdt/document";
+import { temporaryDirectory } from "@quorate/testkit/cleanup";
+
+import { addressIn, Running } from "../harness.fixture.ts";
+import { withDocument } from "./copy.ts";
+
+test("an export that is longer than a message and an entry of the log is imported", async (t) => {
+  const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
+  const node = new Running(t, ["serve", "--name", "n1", "--services", "documents", ...flags]);
+  const at = {
+    endpoints: addressIn(await node.line((line) => line.startsWith("n1 serves")), "http"),
+  };
+  await withDocument("a", at, (doc) => {
+    for (const letter of "abc") doc.root("text", SharedText).insert(0, letter.repeat(3 << 20));
+  });
+  let exported: Uint8Array = new Uint8Array();
+  await withDocument("a", at, (doc) => (exported = doc.encode()));
+  assert.ok(exported.length > 9 << 20);
+  await withDocument("copy", at, (doc) => doc.apply(exported));
+  await withDocument("copy", at, (doc) => assert.equal(Buffer.compare(doc.encode(), exported), 0));
+});
