@@ -93,10 +93,11 @@ test("a read that reaches the time limit names the key space and the error of ea
   paused.pause();
   far.keys.readErrors = ["the key space has no quorum"];
   await assert.rejects(connect(t, home).run(read, { timeoutMs: 2000 }), {
-    message: /^far: .*time limit.*ECONNREFUSED.*the key space has no quorum/,
+    message: /^nothing was committed: far: .*time limit.*ECONNREFUSED.*the key space has no quorum/,
   });
   await assert.rejects(onlyPaused.run(read, { timeoutMs: 200 }), {
-    message: /^far: .*time limit.*a node is paused.*locked by a prepared transaction/,
+    message:
+      /^nothing was committed: far: .*time limit.*a node is paused.*locked by a prepared transaction/,
   });
 });
 
