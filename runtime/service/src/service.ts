@@ -47,8 +47,8 @@ export interface Service<S = object> {
   readonly isSavedLast?: boolean;
   /** Returns the flags that are missing for access from other machines; "" if there are none. */
   readonly missingForExposure?: (settings: S) => string;
-  /** The setting with a file that restricts clients. A node that has had it does not start without it. */
-  readonly accessSetting?: string;
+  /** The settings that restrict clients unless they are "". A node that has had one does not start without it. */
+  readonly accessSettings?: readonly string[];
   /**
    * Whether it runs in a worker thread with a heap of its own: for work that cannot be cut into short steps. Its `prepare` takes a
    * `ThreadHost` and returns a `ThreadService`.

@@ -9,6 +9,6 @@ export const chubby: Service<ChubbySettings> = {
   engines: ["paxos", "raft", "zab"],
   ports: [{ name: "dns", offset: 9, description: "names in the lock service, over DNS (UDP)" }],
   settings,
-  accessSetting: "chubbyTokensFile",
+  accessSettings: ["chubbyTokensFile"],
   load: () => import("./prepare.ts"),
 };

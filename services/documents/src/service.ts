@@ -13,6 +13,6 @@ export const documents: Service<DocumentsSettings> = {
   ports: [],
   settings,
   hasThread: true,
-  accessSetting: "documentsKeyFile",
+  accessSettings: ["documentsKeyFile", "documentsJwksUrl", "documentsAuthenticateUrl"],
   load: () => import("./prepare.ts"),
 };

@@ -19,3 +19,13 @@ test("a node without transactions neither adds key spaces nor forgets any", (t) 
   assert.deepEqual(start("transactions", "a"), ["a"]);
   assert.deepEqual(start("etcd", "a,b"), ["a"]);
 });
+
+test("a node that has restricted documents by a JWKS address or a hook does not start without", (t) => {
+  for (const setting of ["documentsJwksUrl", "documentsAuthenticateUrl"]) {
+    const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-kept-"));
+    t.after(() => fs.rmSync(dataDir, { recursive: true }));
+    const flags = { name: "n1", dataDir, services: "documents" };
+    saveKept(dataDir, nodeSettings({ flags: { ...flags, [setting]: "https://app.example" } }).kept);
+    assert.throws(() => nodeSettings({ flags }), /-url is missing/);
+  }
+});

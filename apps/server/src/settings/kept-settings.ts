@@ -16,7 +16,7 @@ import { kebab } from "./table.ts";
 export interface KeptSettings {
   /** The lists of named groups. The position of a name selects the group with its data. */
   readonly [setting: string]: readonly string[];
-  /** Flags with files that restrict the clients of a service. */
+  /** Flags that restrict the clients of a service. */
   readonly accessFlags: readonly string[];
 }
 
@@ -99,10 +99,12 @@ function accessFlagsOf(
   source: string,
 ): readonly string[] {
   const flags = new Set(kept.accessFlags);
-  for (const { name, accessSetting } of servicesNamed(services)) {
-    if (accessSetting === undefined) continue;
-    const flag = `--${kebab(accessSetting)}`;
-    if (Reflect.get(ofService.get(name)!, accessSetting) !== "") flags.add(flag);
+  const all = servicesNamed(services).flatMap(({ name, accessSettings = [] }) => {
+    return accessSettings.map((setting) => ({ name, setting }));
+  });
+  for (const { name, setting } of all) {
+    const flag = `--${kebab(setting)}`;
+    if (Reflect.get(ofService.get(name)!, setting) !== "") flags.add(flag);
     else if (flags.has(flag)) {
       const remedy = `give it, or open ${name} to every client by removing the flag from ${FILE} on each member`;
       const reason = `${flag} is missing, and ${source} requires it: ${remedy}`;

@@ -48,6 +48,8 @@ const REFUSED_BYTES = 2 << 20;
 const ADDRESS_BYTES = 64;
 /** Delay before a client is disconnected because a hook has failed: it connects again at once. */
 const FAILED_MS = 1000;
+/** Failures of a hook after which that happens to a connection without open documents. */
+const ATTEMPTS = 4;
 /** Encoding a part of a document costs as much as receiving a message with this fraction of its size. */
 const ASKED = 16;
 /** Time without a message after which a client gets an empty one. */
@@ -115,8 +117,7 @@ export class Connection {
     const [session] = this.sessions.values();
     if (session !== undefined) session.keepAlive();
     // To none of the documents: a client closes a connection without messages, and would send all again.
-    else if (this.refused.size > 0 || this.retries.size > 0)
-      socket.send([QUERY_AWARENESS], addressOf(""));
+    else if (this.refused.size > 0) socket.send([QUERY_AWARENESS], addressOf(""));
   }
 
   /** Stops reading for a while if the client sends more than it may. */
@@ -192,13 +193,11 @@ export class Connection {
       // Also a socket that is closing must be read again.
       if (!socket.isOpen) return this.inbox.resume(address);
       if (admitted.type === "failed") {
-        // Others would wait, or the session would go on reading with its earlier token: then the client connects again.
-        const canWait = !this.inbox.isFull && !this.sessions.has(address);
-        const retry = canWait ? attempt : () => onAdmitted({ ...admitted, type: "unavailable" });
-        return void this.retries.set(
-          address,
-          clock.after(canWait ? retryMs(++failures) : FAILED_MS, retry),
-        );
+        const giveUp = (): void => onAdmitted({ ...admitted, type: "unavailable" });
+        const cancel = this.mayRetry(address, ++failures)
+          ? clock.after(retryMs(failures), attempt)
+          : clock.after(FAILED_MS, giveUp);
+        return void this.retries.set(address, cancel);
       }
       this.retries.delete(address);
       try {
@@ -213,6 +212,14 @@ export class Connection {
     };
     this.inbox.pause(address);
     attempt();
+  }
+
+  /** Whether a hook is called again on this connection. Otherwise the client connects again, with its current token. */
+  private mayRetry(address: string, failures: number): boolean {
+    // All other messages would wait, or the session would go on reading with its earlier token.
+    if (this.inbox.isFull || this.sessions.has(address)) return false;
+    // The open documents of a connection are not interrupted.
+    return failures < ATTEMPTS || this.sessions.size > 0;
   }
 
   private begin(name: string, address: string, permission: Granted): void {

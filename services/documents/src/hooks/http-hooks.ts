@@ -23,6 +23,9 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       body,
       redirect: "manual",
       signal: AbortSignal.timeout(timeoutMs),
+    }).catch((error: Error) => {
+      // Its own message is always "fetch failed".
+      throw error.cause ?? error;
     });
     const { status } = response;
     const bytes = Buffer.from(await response.arrayBuffer());

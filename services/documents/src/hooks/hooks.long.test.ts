@@ -49,9 +49,14 @@ function connect(t: TestContext, url: string, cookie: string = "") {
   }
   const socket = new HocuspocusProviderWebsocket({ url, WebSocketPolyfill: WithCookie });
   t.after(() => socket.destroy());
-  return (name: string) => {
+  return (name: string, token?: () => string) => {
     const document = new Y.Doc();
-    const provider = new HocuspocusProvider({ websocketProvider: socket, name, document });
+    const provider = new HocuspocusProvider({
+      websocketProvider: socket,
+      name,
+      document,
+      token: token ?? null,
+    });
     provider.attach();
     t.after(() => provider.destroy());
     return { provider, text: document.getText("text") };
@@ -169,7 +174,7 @@ test(
       onHookFailure: () => failures++,
     });
     const open = connect(t, url);
-    const waiting = [...names.map(open), openWithYWebsocket(t, url, "throws")];
+    const waiting = [...names.map((name) => open(name)), openWithYWebsocket(t, url, "throws")];
     for (const { text } of waiting) text.insert(0, "+");
     const other = open("other");
     await until(() => other.provider.synced && failures > waiting.length);
@@ -199,12 +204,26 @@ test(
       documentsHookMs: 100,
       onHookFailure: () => failures++,
     });
-    const editors = [...results.keys()].map(connect(t, url));
+    const open = connect(t, url);
+    const editors = Array.from(results.keys(), (name) => open(name));
     for (const { text } of editors) text.insert(0, "x");
     await until(() => failures > editors.length);
     assert.deepEqual([editors.some(({ provider }) => provider.synced), documents.size], [false, 0]);
     results.clear();
     await until(() => documents.size === editors.length);
+  },
+);
+
+test(
+  "a client with a token on which the hook always throws connects again with a new one",
+  limits,
+  async (t) => {
+    const authenticate: Hooks["authenticate"] = (request) =>
+      request.token === "old" ? assert.fail("expired") : asUser(request);
+    const { url } = await startDocuments(t, { hooks: { authenticate }, onHookFailure: () => {} });
+    const tokens = ["old"];
+    const { provider } = connect(t, url)("a", () => tokens.pop() ?? "new");
+    await until(() => provider.synced);
   },
 );
 

@@ -1,0 +1,109 @@
+/** The hooks of documents with real processes: in a cluster, and in the program of the guide. */
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { NAMES, withCluster } from "@quorate/testkit/cluster";
+import { quorate } from "@quorate/testkit/node-process";
+import { until } from "@quorate/testkit/wait";
+import { SharedDocument, yjsReplica } from "quorate/documents";
+import { type DocumentChange, hookHandler, type Hooks } from "quorate/node";
+import * as Y from "yjs";
+
+import { blocksOf } from "../package/documented-code.ts";
+
+const KEY = "k".repeat(32);
+
+function open(t: TestContext, endpoints: readonly string[], token: string) {
+  const yjs = new Y.Doc();
+  const copy = new SharedDocument({ endpoints, name: "letter", doc: yjsReplica(Y, yjs), token });
+  t.after(() => copy.close());
+  return { copy, text: yjs.getText("text") };
+}
+
+async function folder(t: TestContext): Promise<string> {
+  const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-hooks-"));
+  t.after(() => rm(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+/** Serves the hooks. Resolves to the flags for nodes. */
+async function serve(t: TestContext, hooks: Hooks): Promise<readonly string[]> {
+  const server = createServer(hookHandler(hooks, KEY)).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  t.after(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const keyFile = path.join(await folder(t), "key");
+  await writeFile(keyFile, KEY);
+  const urls = Object.keys(hooks).flatMap((name) => [`--documents-${name}-url`, url]);
+  return [...urls, "--documents-hook-key-file", keyFile, "--documents-change-ms", "50"];
+}
+
+test("a cluster loads once, revokes on all nodes, and delivers after an outage and a fail-over", async (t) => {
+  const banned = new Set<string>();
+  const changes: DocumentChange[] = [];
+  let [loads, refusals, isDown] = [0, 0, true];
+  const flags = await serve(t, {
+    authenticate: ({ token }) => (banned.has(token) ? undefined : { user: token, access: "write" }),
+    load: async () => {
+      loads++;
+      await until("all nodes have asked", () => loads >= NAMES.length);
+      const doc = new Y.Doc();
+      doc.getText("text").insert(0, "Dear ");
+      return Y.encodeStateAsUpdate(doc);
+    },
+    change: (change) => (isDown ? assert.fail(`down ${++refusals}`) : changes.push(change)),
+  });
+  await withCluster({ services: "documents", flags }, async (cluster) => {
+    const anns = NAMES.map((name) => open(t, [cluster.http(name)], "ann"));
+    await until(() => anns.every(({ copy }) => copy.status === "open"));
+    for (const { text } of anns) assert.equal(text.toJSON(), "Dear ");
+    anns[0]!.text.insert(5, "Bob");
+    await until(() => refusals > 0);
+
+    banned.add("ann");
+    const revoked = await quorate("documents", "revoke", "ann", "--endpoints", cluster.http("n2"));
+    assert.match(revoked.stdout, /revoked/, revoked.stderr);
+    for (const { text } of anns) text.insert(0, "spam");
+    await until(() => anns.every(({ copy }) => copy.status === "refused"));
+
+    await cluster.process(await cluster.leader()).killed();
+    isDown = false;
+    const { users, update } = await until("the new leader delivers", () => changes[0]);
+    const delivered = new Y.Doc();
+    Y.applyUpdate(delivered, update);
+    assert.deepEqual([users, delivered.getText("text").toJSON()], [["ann"], "Dear Bob"]);
+  });
+});
+
+test("the guide mounts documents into a server in ten lines", async (t) => {
+  const block = blocksOf("docs/guides/documents.md").find((code) =>
+    code.includes("createServer()"),
+  )!;
+  assert.ok(block.trim().split("\n").length <= 10);
+  const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-guide-"));
+  const host = ownAddress();
+  const code = block.replace('"data"', JSON.stringify(dataDir)).replace("3000", `3000, "${host}"`);
+  const program = spawn(process.execPath, ["--input-type=module", "--eval", code], {
+    cwd: import.meta.dirname,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const ended = once(program, "close");
+  t.after(async () => {
+    program.kill("SIGKILL");
+    await ended;
+    await rm(dataDir, { recursive: true });
+  });
+  let output = "";
+  program.stdout.on("data", (bytes: Buffer) => (output += bytes.toString()));
+  open(t, [`${host}:3000`], "secret").text.insert(0, "Hello");
+  await until(() => output === "ann edited letter\n");
+});
