@@ -8,8 +8,7 @@ import type { Hooks } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer } from "@quorate/documents/server";
 
 import { QuorateError } from "../index.ts";
-import { Embedded } from "./embedded.ts";
-import type { NodeOptions } from "./node.ts";
+import { Embedded, type NodeOptions } from "./embedded.ts";
 
 export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services"> {
   /** The name of this copy, one of those in `cluster`. Default `n1`. */

@@ -11,7 +11,21 @@ import {
 } from "@quorate/server";
 
 import { QuorateError } from "../index.ts";
-import type { NodeOptions } from "./node.ts";
+
+export interface NodeOptions {
+  /** The name of this copy, one of those in `cluster`. */
+  readonly name: string;
+  /** Directory for the data, of this node only. */
+  readonly dataDir: string;
+  /** The copies that found the cluster, the same on each: `{ n1: "10.0.0.1:7001", … }`. Default: this node alone. */
+  readonly cluster?: Readonly<Record<string, string>>;
+  /** Services for clients, as in `quorate serve --services`. Default `etcd`, which `Node.connect` uses. */
+  readonly services?: readonly string[];
+  /** Further flags of `quorate serve` in camel case: `{ host: "0.0.0.0", certFile: … }`. */
+  readonly flags?: Readonly<Record<string, unknown>>;
+  /** The node has stopped because of this error. Default: an uncaught exception, which ends the process. */
+  readonly onFatal?: (error: unknown) => void;
+}
 
 /** What the program adds to the node. */
 interface Additions extends Pick<RunningNodeOptions, "ownServices"> {

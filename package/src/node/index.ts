@@ -1,5 +1,6 @@
 export { type Machine } from "./machine.ts";
-export { Node, type NodeOptions, type Replicated } from "./node.ts";
+export { type NodeOptions } from "./embedded.ts";
+export { Node, type Replicated } from "./node.ts";
 export { Documents, type DocumentsOptions } from "./documents.ts";
 export {
   type AuthenticateRequest,

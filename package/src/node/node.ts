@@ -5,25 +5,10 @@ import { createHash } from "node:crypto";
 import type { RunningNode } from "@quorate/server";
 
 import { connect, type Quorate } from "../index.ts";
-import { Embedded, notStarted } from "./embedded.ts";
+import { Embedded, type NodeOptions, notStarted } from "./embedded.ts";
 import { JsonMachine } from "./json-machine.ts";
 import { checkedMachine, type Machine } from "./machine.ts";
 import { Proposer } from "./proposer.ts";
-
-export interface NodeOptions {
-  /** The name of this copy, one of those in `cluster`. */
-  readonly name: string;
-  /** Directory for the data, of this node only. */
-  readonly dataDir: string;
-  /** The copies that found the cluster, the same on each: `{ n1: "10.0.0.1:7001", … }`. Default: this node alone. */
-  readonly cluster?: Readonly<Record<string, string>>;
-  /** Services for clients, as in `quorate serve --services`. Default `etcd`, which {@link Node.connect} uses. */
-  readonly services?: readonly string[];
-  /** Further flags of `quorate serve` in camel case: `{ host: "0.0.0.0", certFile: … }`. */
-  readonly flags?: Readonly<Record<string, unknown>>;
-  /** The node has stopped because of this error. Default: an uncaught exception, which ends the process. */
-  readonly onFatal?: (error: unknown) => void;
-}
 
 /** A state machine that all nodes replicate. */
 export interface Replicated<State, Command, Result> {

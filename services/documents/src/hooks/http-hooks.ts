@@ -25,7 +25,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       signal: AbortSignal.timeout(timeoutMs),
     }).catch((error: Error) => {
       // Its own message is always "fetch failed".
-      throw error.cause ?? error;
+      throw error.cause instanceof Error ? error.cause : error;
     });
     const { status } = response;
     const bytes = Buffer.from(await response.arrayBuffer());
