@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
-import { test, type TestContext } from "node:test";
+import { mock, test, type TestContext } from "node:test";
 
 import { SharedText } from "@quorate/crdt/document";
 import { type WebSocket, WebSocketServer } from "ws";
@@ -12,6 +12,9 @@ import { withDocument } from "./copy.ts";
 const DOCUMENT = Buffer.of(1, 97, 0, 1, 2, 0, 0);
 const STORED = Buffer.of(1, 97, 8, 1);
 const UPDATE = Buffer.of(1, 97, 0, 2);
+
+// For the whole file, since the sockets of a test clear their timers after its end.
+mock.timers.enable({ apis: ["setTimeout"] });
 
 /** Edits a document at a node that calls `onEdit` instead of storing. */
 async function edit(
@@ -28,7 +31,6 @@ async function edit(
       (message: Buffer) => message.indexOf(UPDATE) === 0 && onEdit(socket, node),
     );
   });
-  t.mock.timers.enable({ apis: ["setTimeout"] });
   // The server listens on a port.
   const endpoints = `127.0.0.1:${(node.address() as AddressInfo).port}`;
   await withDocument("a", { endpoints }, (doc) => doc.root("text", SharedText).insert(0, "x"));
@@ -36,7 +38,7 @@ async function edit(
 
 test("an import waits for a slow node while its connection is open", async (t) => {
   await edit(t, (socket) => {
-    t.mock.timers.tick(35_000);
+    mock.timers.tick(35_000);
     socket.send(STORED);
   });
 });
@@ -45,7 +47,7 @@ test("an import ends if its node fails, and no other one answers", async (t) => 
   const editing = edit(t, (socket, node) => {
     node.close();
     socket.terminate();
-    const ticking = setInterval(() => t.mock.timers.tick(1000), 1);
+    const ticking = setInterval(() => mock.timers.tick(1000), 1);
     t.after(() => clearInterval(ticking));
   });
   await assert.rejects(editing, /no answer within 15 s/);
