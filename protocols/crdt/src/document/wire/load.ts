@@ -34,8 +34,8 @@ import {
   FORMAT_VERSION,
   INSIDE_ORIGIN,
   INSIDE_RIGHT,
+  freshModels,
   MAGIC,
-  Models,
   NO_ORIGIN,
   NO_RIGHT,
   SAME_RIGHT,
@@ -130,7 +130,7 @@ class ColumnReader {
   private readonly texts: ReadonlyMap<string, string>;
   private readonly plain: Reader;
   private readonly bits: BitReader;
-  private readonly models = new Models();
+  private readonly models = freshModels();
   private readonly logs: ClientLog[] = [];
   private readonly ranks: Int32Array[] = [];
   private readonly lastRank: number[] = [];

@@ -12,6 +12,10 @@ const TOP = 0x100_0000;
 /** The probabilities for one kind of number: those of its length in bits, and of its higher bits. */
 export class Model {
   readonly odds: Uint16Array = new Uint16Array(32 + 32 * 32).fill(ONE / 2);
+
+  reset(): void {
+    this.odds.fill(ONE / 2);
+  }
 }
 
 export class BitWriter {

@@ -18,8 +18,8 @@ import {
   FORMAT_VERSION,
   INSIDE_ORIGIN,
   INSIDE_RIGHT,
+  freshModels,
   MAGIC,
-  Models,
   NO_ORIGIN,
   NO_RIGHT,
   SAME_RIGHT,
@@ -78,7 +78,7 @@ class ColumnWriter {
   private readonly plain = new Writer();
   private readonly coded = new Writer();
   private readonly bits = new BitWriter(this.coded);
-  private readonly models = new Models();
+  private readonly models = freshModels();
   /** Text that is not part of the stored visible text. */
   private readonly hidden: string[] = [];
   /** Position of each item among those of its client, and in its list. */

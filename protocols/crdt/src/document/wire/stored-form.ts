@@ -50,6 +50,16 @@ export class Models {
   readonly right: readonly Model[] = [new Model(), new Model(), new Model(), new Model()];
 }
 
+let shared: Models | undefined;
+
+/** Models in their first state, valid until the next call. New ones would take 170 kB outside the heap for each document. */
+export function freshModels(): Models {
+  shared ??= new Models();
+  // Each field is a model, or a list of them.
+  for (const model of Object.values(shared).flat() as Model[]) model.reset();
+  return shared;
+}
+
 /** Items of one list that may still be continued, innermost last: client index and next rank. */
 export class Continuations {
   private readonly clients: number[] = [];
