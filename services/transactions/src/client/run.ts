@@ -8,16 +8,17 @@ import type { TxId } from "@quorate/commit";
 import { Commit, type Ending, MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
 
 import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
-import { isTemporary } from "../participants/temporary.ts";
+import { isTemporary, Yielded } from "../participants/temporary.ts";
 import type { Needs } from "../pools/savepoints.ts";
 import { perform, systemTimers } from "../tasks.ts";
 import { within } from "../time.ts";
 import { explained, TransactionAborted } from "./aborted.ts";
+import { Contender, type Contention } from "./contender.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import { Transaction } from "./transaction.ts";
-import { Contender, type Contention, Waits } from "./waits.ts";
+import { Waits } from "./waits.ts";
 
 export interface RunOptions {
   /** Timeout over all attempts, at most an hour. `run` ends at most 5 s after it. Default 10 s. */
@@ -92,7 +93,11 @@ export class Run<T> {
   }
 
   /** Makes attempts until one has an outcome. @throws the error of the last one */
-  async result(): Promise<RunResult<T>> {
+  result(): Promise<RunResult<T>> {
+    return this.retry().finally(() => this.contender.end());
+  }
+
+  private async retry(): Promise<RunResult<T>> {
     const { deadlineMs } = this.plan;
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = {};
@@ -108,6 +113,7 @@ export class Run<T> {
         if (!mayRetry || performance.now() + waitMs >= deadlineMs)
           throw this.finalError(error, progress);
         await pause(waitMs);
+        if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs);
       }
     }
   }

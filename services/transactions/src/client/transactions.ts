@@ -12,10 +12,10 @@ import {
 } from "@quorate/commit/ledger";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
+import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
 import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
 import type { Transaction } from "./transaction.ts";
-import type { Contention } from "./waits.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
 
@@ -43,7 +43,7 @@ export class Transactions {
   private readonly running = new AsyncLocalStorage<Transaction | undefined>();
   /** Calls that have not ended. */
   private readonly calls = new Set<Promise<unknown>>();
-  private readonly contention: Contention = { yieldedMs: -Infinity };
+  private readonly contention = new Contention();
   private isClosed = false;
 
   /**

@@ -15,9 +15,10 @@
  */
 
 import { type DatabaseBranch, isDatabaseBranch } from "../participants/database-branch.ts";
-import { LABEL, labelOf, newTimestamp } from "../participants/labels.ts";
+import { LABEL, labelOf } from "../participants/labels.ts";
 import type { Branch } from "../participants/participant.ts";
 import { Yielded } from "../participants/temporary.ts";
+import type { Contender } from "./contender.ts";
 
 /** The first probe comes after `probeMs`, and the interval doubles. Deadlocks come in series, so one makes both shorter. */
 const PATIENCE = {
@@ -28,37 +29,10 @@ const PATIENCE = {
 const AFTER_YIELD_MS = 2000;
 const LONGEST_PROBE_MS = 250;
 
-/** What the runs of a client share. */
-export interface Contention {
-  /** Time of the last yield, by `performance.now`. */
-  yieldedMs: number;
-}
-
 /** A statement in the database `name`. */
 interface Wait {
   readonly name: string;
   readonly isOver: boolean;
-}
-
-/** What the attempts of a run share. */
-export class Contender {
-  readonly contention: Contention;
-  readonly isSerializable: boolean;
-  readonly timestamp: string = newTimestamp();
-  attempts = 0;
-  /** The databases at which an attempt begins its branches before the work, in this order. */
-  inAdvance: readonly string[] = [];
-  /** Statements to which the run has yielded on a guess. If one still waits afterwards, it waits for another session. */
-  readonly guesses: Set<string> = new Set();
-
-  /** @throws RangeError for an unknown `isolation` */
-  constructor(contention: Contention, isolation: string | undefined) {
-    if (isolation !== undefined && isolation !== "serializable") {
-      throw new RangeError(`isolation is ${isolation}, but must be "serializable" or left out`);
-    }
-    this.contention = contention;
-    this.isSerializable = isolation !== undefined;
-  }
 }
 
 /** The waits of one attempt. */
