@@ -1,0 +1,122 @@
+/**
+ * Transactions under contention, without a cluster and with one. Each updates one row in PostgreSQL and one in MariaDB.
+ * The callers belong to two clients, which share nothing. Rounds alternate; the better round of each load counts.
+ *
+ * - The same rows in opposite orders, beside one order. Target: 0.1.
+ * - The same rows, with 24 callers behind PgBouncer's pool of 20, beside 12 callers. Target: 0.25.
+ * - Separate rows with `isolation: "serializable"`, beside the default.
+ *
+ *     npm run bench -w bench -- contention
+ */
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+
+import { MariaDbServer } from "@quorate/testkit/peers/mariadb";
+import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { type RunOptions, type Transaction, Transactions } from "@quorate/transactions/client";
+import mysql from "mysql2/promise";
+import pg from "pg";
+
+import { HOST, startQuorate } from "../clusters.ts";
+import { report, type Row } from "../report.ts";
+import { compare, repeat } from "./rates.ts";
+
+interface Load {
+  readonly callers: number;
+  readonly work: (tx: Transaction, caller: number) => Promise<void>;
+  readonly options?: RunOptions;
+}
+
+const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
+const bouncer = new PgBouncer(postgres);
+const directory = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
+const passwordFile = path.join(directory, "password");
+const addressOf = ({ url }: { readonly url: string }) => url.replace("@", `:${postgres.password}@`);
+
+async function update(tx: Transaction, id: number, isReversed = false): Promise<void> {
+  const text = `UPDATE items SET amount = amount + 1 WHERE id = ${id}`;
+  const works = [() => tx.postgres("orders").query(text), () => tx.mariadb("stock").query(text)];
+  for (const work of isReversed ? works.toReversed() : works) await work();
+}
+
+/** Compares two loads. */
+async function measure(
+  orders: string,
+  endpoints: readonly string[] | undefined,
+  loads: Readonly<Record<string, Load>>,
+): Promise<readonly Row[]> {
+  const secret = `file:${passwordFile}`;
+  const participants = { orders: { url: orders, secret }, stock: { url: mariadb.url, secret } };
+  const clients = [0, 1].map(() => new Transactions({ participants, ...(endpoints && { endpoints }) }));
+  // The first run elects a leader and registers the databases.
+  for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
+  const counts = Object.keys(loads).map(() => ({ "rejected": 0, "longest ms": 0 }));
+  const rounds = Object.entries(loads).map(([what, { callers, work, options }], i) => {
+    const count = counts[i]!;
+    const round = async (ms: number): Promise<number> => {
+      const startMs = performance.now();
+      let commits = 0;
+      const call = async (caller: number): Promise<void> => {
+        const callMs = performance.now();
+        await clients[caller % 2]!.run((tx) => work(tx, caller), options).then(() => commits++, () => count.rejected++);
+        count["longest ms"] = Math.max(count["longest ms"], Math.round(performance.now() - callMs));
+      };
+      await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(1, ms, () => call(caller))));
+      return (commits / (performance.now() - startMs)) * 1000;
+    };
+    return [what, round] as const;
+  });
+  const best = await compare(Object.fromEntries(rounds));
+  await Promise.all(clients.map((client) => client.close()));
+  const floor = [...best.values()].at(-1)!;
+  return Array.from(best, ([what, rate], i) => {
+    return { what, "per s": Math.round(rate), "ratio": (rate / floor).toFixed(2), ...counts[i] };
+  });
+}
+
+async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
+  const sameRows = (tx: Transaction) => update(tx, 0);
+  // A deciding PostgreSQL would not prepare.
+  const options = endpoints === undefined ? { decidedBy: "stock" } : {};
+  report(title, [
+    ...(await measure(postgres.url, endpoints, {
+      "opposite orders": { callers: 8, work: (tx, caller) => update(tx, 0, caller >= 4) },
+      "one order": { callers: 8, work: sameRows },
+    })),
+    ...(await measure(bouncer.url, endpoints, {
+      "24 callers behind PgBouncer": { callers: 24, work: sameRows, options },
+      "12 callers behind PgBouncer": { callers: 12, work: sameRows, options },
+    })),
+    ...(await measure(postgres.url, endpoints, {
+      "serializable": { callers: 8, work: update, options: { isolation: "serializable" } },
+      "default isolation": { callers: 8, work: update },
+    })),
+  ]);
+}
+
+try {
+  await Promise.all([postgres.start(), mariadb.start()]);
+  await bouncer.start();
+  writeFileSync(passwordFile, postgres.password);
+  const values = Array.from({ length: 8 }, (_, id) => `(${id}, 0)`).join();
+  for (const pool of [new pg.Pool({ connectionString: addressOf(postgres) }), mysql.createPool(addressOf(mariadb))]) {
+    const database: { query(text: string): Promise<unknown> } = pool;
+    await database.query("CREATE TABLE items (id int PRIMARY KEY, amount int)");
+    await database.query(`INSERT INTO items VALUES ${values}`);
+    await pool.end();
+  }
+  await measureAll("without a cluster");
+  const cluster = startQuorate({ services: "transactions" });
+  try {
+    await cluster.ready;
+    await measureAll("with three nodes", cluster.ports.map((port) => `${HOST}:${port - 2}`));
+  } finally {
+    await cluster.stop();
+  }
+} finally {
+  await Promise.all([bouncer.remove(), postgres.remove(), mariadb.remove()]);
+  rmSync(directory, { recursive: true });
+}
