@@ -11,6 +11,7 @@ export {
   type KeyChange,
 } from "./core/events.ts";
 export { Draft, type Input } from "./types/draft.ts";
+export { contentOf, type Json, textOf } from "./types/export.ts";
 export { type Attributes } from "./types/formatting.ts";
 export { SharedArray } from "./types/list.ts";
 export { SharedMap } from "./types/map.ts";

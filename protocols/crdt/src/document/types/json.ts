@@ -17,7 +17,7 @@ import { DocumentError } from "../core/errors.ts";
 import { type Store } from "../core/store.ts";
 
 /** Maximum nesting: remote replicas determine it, and the call stack is limited. */
-const MAX_DEPTH = 500;
+export const MAX_DEPTH = 500;
 
 /** @throws DocumentError `too-large` beyond 500 levels. */
 export function jsonOf(doc: Doc, branch: Branch): Value {
@@ -41,13 +41,14 @@ function branchJson(store: Store, branch: Branch, depth: number): Value {
   }
 }
 
-function* live(store: Store, branch: Branch): Generator<number, void, undefined> {
+/** The children that are not deleted. */
+export function* live(store: Store, branch: Branch): Generator<number, void, undefined> {
   for (let item = branch.children?.first ?? NONE; item !== NONE; item = store.next[item]!) {
     if ((store.flags[item]! & DELETED) === 0) yield item;
   }
 }
 
-function childTexts(store: Store, branch: Branch): string {
+export function childTexts(store: Store, branch: Branch): string {
   let text = "";
   for (const item of live(store, branch)) {
     if (store.kind(item) === STRING) text += store.content[item] as string;
