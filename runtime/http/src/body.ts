@@ -21,6 +21,7 @@ const VALUES = 200_000;
 const SHORT_BYTES = 16 << 10;
 /** Time for the rest of a longer body. A port may allow requests more time, for uploads that are not collected. */
 const LONG_MS = 10_000;
+const ABORTED: Unread = { status: 400, error: "the client has aborted the request" };
 
 /** Memory for the bodies that have arrived in part, at all ports of the process. */
 const partial = new SharedBudget(budgetBytes(256 << 20));
@@ -47,7 +48,21 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
 }
 
 /** Reads a body of any type. */
-export function readText(request: IncomingMessage, maxBytes: number): Promise<string | Unread> {
+export async function readText(
+  request: IncomingMessage,
+  maxBytes: number,
+): Promise<string | Unread> {
+  const body = await readBytes(request, maxBytes);
+  return Buffer.isBuffer(body) ? body.toString("utf8") : body;
+}
+
+/** @param longMs - Time for a long body. */
+export function readBytes(
+  request: IncomingMessage,
+  maxBytes: number,
+  longMs: number = LONG_MS,
+): Promise<Buffer | Unread> {
+  if (request.destroyed) return Promise.resolve(ABORTED);
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -60,7 +75,7 @@ export function readText(request: IncomingMessage, maxBytes: number): Promise<st
       held = 0;
       chunks.length = 0;
     };
-    const finish = (result: string | Unread): void => {
+    const finish = (result: Buffer | Unread): void => {
       release();
       resolve(result);
     };
@@ -74,13 +89,14 @@ export function readText(request: IncomingMessage, maxBytes: number): Promise<st
         return refuse(503, "too many long requests are arriving: try again");
       }
       held = bytes;
-      deadline ??= setTimeout(refuse, LONG_MS, 408, "the body arrives too slowly");
+      deadline ??= setTimeout(refuse, longMs, 408, "the body arrives too slowly");
     };
     request.on("data", onData);
     request.on("error", (error) => {
       release();
       reject(error);
     });
-    request.on("end", () => finish(Buffer.concat(chunks).toString("utf8")));
+    request.on("end", () => finish(Buffer.concat(chunks)));
+    request.on("close", () => finish(ABORTED));
   });
 }

@@ -1,5 +1,5 @@
 export { type HttpResponse, json, send } from "./response.ts";
-export { readJson, readText } from "./body.ts";
+export { readBytes, readJson, readText } from "./body.ts";
 export { type AllowedOrigins, type AllowedPages, pageRefusal } from "./allowed-pages.ts";
 export { HttpPort, type HttpPortOptions } from "./http-port.ts";
 export {

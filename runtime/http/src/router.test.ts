@@ -48,6 +48,26 @@ test("requests are routed by path and method", async (t) => {
   assert.deepEqual([broken.status, await broken.json()], [500, { error: "no greeting today" }]);
 });
 
+test("a route for any method takes what others leave, also of other sites", async (t) => {
+  const routes = new Map<string, Route>([
+    ["/a/exact", { method: "POST", answer: () => json(200, "exact") }],
+    ["/a/**", { method: "ANY", answer: () => json(200, "below") }],
+  ]);
+  const port = new HttpPort({ handler: router({ routes: () => routes }) });
+  t.after(() => port.close());
+  const url = `http://127.0.0.1:${(await port.listen({ host: "127.0.0.1", port: 0 })).port}`;
+  const answer = async (path: string, init: RequestInit = {}): Promise<unknown> => {
+    const response = await fetch(url + path, init);
+    return response.ok ? response.json() : response.status;
+  };
+  const headers = { origin: "http://other.example" };
+  assert.equal(await answer("/a/exact", { method: "POST" }), "exact");
+  assert.equal(await answer("/a/exact", { method: "POST", headers }), 403);
+  assert.equal(await answer("/a/exact"), "below");
+  assert.equal(await answer("/a/b/c", { method: "PATCH", headers }), "below");
+  assert.equal(await answer("/ab"), 404);
+});
+
 test("a JSON body must have the right type and a limited size", async (t) => {
   const url = `http://127.0.0.1:${await serve(t)}/echo`;
   const post = async (body: string, type: string = "application/json"): Promise<number> => {

@@ -5,23 +5,26 @@ import type { IncomingMessage } from "node:http";
 import type { HttpHandler } from "@quorate/net";
 
 import { type HttpResponse, json, send } from "./response.ts";
-import { foreignOrigin } from "./origin.ts";
+import { foreignHost, foreignOrigin } from "./origin.ts";
 import { UnreadResponses } from "./unread-responses.ts";
 
 export interface Route {
-  /** GET includes HEAD. */
-  readonly method: "GET" | "POST";
+  /** GET includes HEAD. A route for ANY gets all methods, also from pages of other sites: it checks both itself. */
+  readonly method: "GET" | "POST" | "ANY";
   readonly answer: (request: IncomingMessage) => Promise<HttpResponse> | HttpResponse;
 }
 
 export interface RouterOptions {
-  /** Routes by path; a path that ends with `/*` has all names below it that have no route. Read for each request. */
+  /**
+   * Routes by path; a path that ends with `/*` has all names below it that have no route. `/FIRST/**` has all requests below
+   * `/FIRST`, at any depth, that no other route takes. Read for each request.
+   */
   readonly routes: () => ReadonlyMap<string, Route>;
   /** Headers of all responses. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Names of this server besides its addresses. Default: any, but on loopback. */
   readonly hostNames?: () => readonly string[];
-  /** Memory for texts that clients have not read. Default 512 MiB. */
+  /** Memory for responses that clients have not read. Default 512 MiB. */
   readonly unreadBytes?: number;
 }
 
@@ -34,31 +37,48 @@ const NO_ROOM = json(503, {
 export function router({ routes, headers, hostNames, unreadBytes }: RouterOptions): HttpHandler {
   const unread = new UnreadResponses(unreadBytes);
   return async (request, response) => {
-    const refusal = foreignOrigin(request, hostNames);
+    const known = routes();
+    const route = routeOf(request, known);
+    const refusal = (route?.method === "ANY" ? foreignHost : foreignOrigin)(request, hostNames);
     const wanted =
       refusal === undefined
-        ? await answerTo(request, routes()).catch((error: unknown) => {
+        ? await answerTo(request, route, known).catch((error: unknown) => {
             return json(500, { error: error instanceof Error ? error.message : String(error) });
           })
         : json(403, { error: refusal });
-    const fits = typeof wanted.body !== "string" || unread.admits(response, wanted.body.length);
+    const { body } = wanted;
+    const isWhole = typeof body === "string" || body instanceof Uint8Array;
+    const fits = !isWhole || unread.admits(response, body.length);
     const answer = fits ? wanted : NO_ROOM;
     await send(request, response, { ...answer, headers: { ...headers, ...answer.headers } });
   };
 }
 
+function routeOf(request: IncomingMessage, routes: ReadonlyMap<string, Route>): Route | undefined {
+  const path = pathOf(request);
+  const own = routes.get(path) ?? routes.get(`${path.slice(0, path.lastIndexOf("/"))}/*`);
+  if (own !== undefined && takes(own, request)) return own;
+  return routes.get(`${path.slice(0, path.indexOf("/", 1) + 1)}**`) ?? own;
+}
+
 async function answerTo(
   request: IncomingMessage,
+  route: Route | undefined,
   routes: ReadonlyMap<string, Route>,
 ): Promise<HttpResponse> {
-  const { method = "", url = "/" } = request;
-  const path = url.split("?", 1)[0]!;
-  const route = routes.get(path) ?? routes.get(`${path.slice(0, path.lastIndexOf("/"))}/*`);
   if (route === undefined) {
-    return json(404, { error: `${path} does not exist`, paths: [...routes.keys()] });
+    return json(404, { error: `${pathOf(request)} does not exist`, paths: [...routes.keys()] });
   }
+  if (takes(route, request)) return route.answer(request);
   const allowed = route.method === "GET" ? ["GET", "HEAD"] : ["POST"];
-  if (allowed.includes(method)) return route.answer(request);
-  const error = `${method} is not allowed, only ${allowed.join(" and ")}`;
+  const error = `${request.method} is not allowed, only ${allowed.join(" and ")}`;
   return { ...json(405, { error }), headers: { Allow: allowed.join(", ") } };
+}
+
+function takes(route: Route, { method }: IncomingMessage): boolean {
+  return route.method === "ANY" || route.method === (method === "HEAD" ? "GET" : method);
+}
+
+function pathOf({ url = "/" }: IncomingMessage): string {
+  return url.split("?", 1)[0]!;
 }

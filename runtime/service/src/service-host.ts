@@ -86,10 +86,10 @@ export interface ThreadHost extends Pick<
   readonly node: ServiceNode;
 }
 
-/** What such a service can offer. Its operations have neither owners nor streams. */
+/** What such a service can offer. Its operations have no owners, and neither they nor its routes have streams. */
 export type ThreadService = Pick<
   PreparedService,
-  "listen" | "close" | "stats" | "stall" | "size" | "upgrades" | "operations"
+  "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations"
 >;
 
 /** The size of a group's state on a node. Beyond a maximum, calls that add data are refused. */

@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 
 import { HostError } from "@quorate/host";
+import type { HttpResponse, Route } from "@quorate/http";
 import { type Address, ListenError } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 import type { OperationOutcome, StateSize, ThreadHost } from "@quorate/service";
@@ -45,25 +46,31 @@ export interface Figures {
   readonly metrics: string;
 }
 
-interface Upgrade {
+interface Request {
+  /** Of its route. */
   readonly path: string;
   /** Of its stream in the tunnel. */
   readonly id: number;
   readonly request: Pick<IncomingMessage, "method" | "url" | "headers">;
+}
+
+interface Upgrade extends Request {
   readonly remote: Pick<Socket, "remoteAddress" | "remotePort">;
   readonly head: Uint8Array;
 }
 
 export interface ServiceMethods {
-  /** Resolves to the paths of its operations and upgrades. */
+  /** Resolves to the paths of its operations, routes and upgrades. */
   prepare(): Promise<{
     readonly operations: readonly { readonly path: string; readonly isOpen: boolean }[];
+    readonly routes: readonly { readonly path: string; readonly method: Route["method"] }[];
     readonly upgrades: readonly string[];
   }>;
   listen(): Promise<Readonly<Record<string, Address>>>;
   close(graceMs: number): Promise<void>;
   figures(): Promise<Figures>;
   operate(path: string, body: unknown): Promise<OperationOutcome>;
+  answer(request: Request): Promise<HttpResponse>;
   upgrade(upgrade: Upgrade): void;
   renewTls(tls: PlainTls): void;
 }

@@ -8,7 +8,7 @@ import { Worker } from "node:worker_threads";
 
 import { pause } from "@quorate/calls";
 import { Channel, type Far, HostError, type ThreadProcesses } from "@quorate/host";
-import type { AcceptUpgrade } from "@quorate/http";
+import { type AcceptUpgrade, json, type Route } from "@quorate/http";
 import { connectionDescriptors, lendDescriptors, memoryBytes, RenewableTls } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 import {
@@ -107,11 +107,13 @@ class ServiceThread {
 
   async prepare(): Promise<RunningService> {
     const { far, name, processes } = this;
-    const { operations, upgrades } = await far.call("prepare").catch(async (error: unknown) => {
-      this.isClosed = true;
-      await this.worker.terminate();
-      throw error;
-    });
+    const { operations, routes, upgrades } = await far
+      .call("prepare")
+      .catch(async (error: unknown) => {
+        this.isClosed = true;
+        await this.worker.terminate();
+        throw error;
+      });
     this.isPrepared = true;
     return {
       listen: () => far.call("listen"),
@@ -124,6 +126,9 @@ class ServiceThread {
         return `${name} has been busy with one task for ${Math.round(processes.busyMs / 1000)} s`;
       },
       operations: operations.map(({ path, isOpen }) => ({ path, isOpen, run: this.operate(path) })),
+      routes: new Map(
+        routes.map(({ path, method }) => [path, { method, answer: this.answer(path) }]),
+      ),
       upgrades: new Map(upgrades.map((path) => [path, this.upgrade(path)])),
     };
   }
@@ -141,13 +146,31 @@ class ServiceThread {
     return (body) => {
       return this.far.call("operate", path, body).catch((error: unknown) => {
         if (this.worker.threadId !== -1) throw error;
-        return refused(
-          504,
-          "stopped",
-          `${this.name} has stopped on this node; the outcome is unknown`,
-        );
+        return refused(504, "stopped", this.stoppedReason);
       });
     };
+  }
+
+  private answer(path: string): Route["answer"] {
+    return async (request) => {
+      const id = ++this.streams;
+      const { method, url, headers } = request;
+      const answer = this.far.call("answer", { path, id, request: { method, url, headers } });
+      const body = request.pipe(this.tunnel.open(id));
+      request.once("error", () => body.destroy());
+      try {
+        return await answer;
+      } catch (error) {
+        if (this.worker.threadId !== -1) throw error;
+        return json(504, { error: this.stoppedReason, code: "stopped" });
+      } finally {
+        body.destroy();
+      }
+    };
+  }
+
+  private get stoppedReason(): string {
+    return `${this.name} has stopped on this node; the outcome is unknown`;
   }
 
   private upgrade(path: string): AcceptUpgrade {

@@ -38,9 +38,10 @@ channel.serve<ServiceMethods>({
     const { prepare } = await load(servicesNamed([plan.service])[0]!);
     // A service with `hasThread` uses no more of its host.
     service = await prepare(host as unknown as ServiceHost, plan.settings);
-    const { operations = [], upgrades } = service;
+    const { operations = [], routes, upgrades } = service;
     return {
       operations: operations.map(({ path, isOpen = false }) => ({ path, isOpen })),
+      routes: Array.from(routes ?? [], ([path, { method }]) => ({ path, method })),
       upgrades: [...(upgrades?.keys() ?? [])],
     };
   },
@@ -53,6 +54,11 @@ channel.serve<ServiceMethods>({
     metrics: await node.metrics.registry.metrics(),
   }),
   operate: (path, body) => service.operations!.find((each) => each.path === path)!.run(body),
+  answer: async ({ path, id, request }) => {
+    // Routes read no more of a request than this and its body.
+    const incoming = Object.assign(tunnel.open(id), request) as unknown as IncomingMessage;
+    return service.routes!.get(path)!.answer(incoming);
+  },
   upgrade: ({ path, id, request, remote, head }) => {
     const socket = tunnel.socket(id, remote);
     try {
