@@ -1,7 +1,12 @@
 /** Documents that several people edit at the same time: the client of the service `documents`, for browsers and Node. */
 
 export {
+  type ApplyOptions,
+  DocumentClient,
+  type DocumentClientOptions,
+  type DocumentContent,
   type DocumentStatus,
+  type DocumentVersion,
   EditorStates,
   indexedDbStorage,
   type Replica,
@@ -13,5 +18,7 @@ export {
   type StatesListener,
   type Storage,
   type StoredCopy,
+  type TextOptions,
+  type VersionOptions,
   yjsReplica,
 } from "@quorate/documents/client";

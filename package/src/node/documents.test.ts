@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { Doc, SharedText } from "../crdt.ts";
-import { SharedDocument } from "../documents.ts";
+import { DocumentClient, SharedDocument } from "../documents.ts";
 import { type DocumentChange, Documents } from "./index.ts";
 
 test("documents are served at a path of the application's server, with its hooks", async (t) => {
@@ -26,7 +26,7 @@ test("documents are served at a path of the application's server, with its hooks
     change: (change) => changes.push(change),
     flags: { documentsChangeMs: 10 },
   });
-  const server = createServer().listen(0, "127.0.0.1");
+  const server = createServer(documents.handler("/app/documents")).listen(0, "127.0.0.1");
   documents.mount(server, "/app/documents");
   t.after(async () => {
     await documents.stop();
@@ -43,6 +43,16 @@ test("documents are served at a path of the application's server, with its hooks
   text.insert(5, "Bob");
   await until(() => changes.length > 0);
   assert.deepEqual([changes[0]!.document, changes[0]!.users], ["letter", ["ann"]]);
+  assert.deepEqual([changes[0]!.json, changes[0]!.text], [{ text: "Dear Bob" }, "Dear Bob"]);
+
+  await documents.keep("letter", "first");
+  const content = new DocumentClient({ endpoints: [url], token: "ann" });
+  const version = (await content.versions("letter"))!.at(-1)!;
+  template.root("text", SharedText).insert(0, "My ");
+  await documents.content("bob").apply("letter", template.encode());
+  assert.equal(await content.text("letter"), "My Dear Bob");
+  await documents.restore("letter", version.timeMs);
+  assert.equal(await documents.content().text("letter"), "Dear Bob");
 
   users.clear();
   await documents.revoke("ann");

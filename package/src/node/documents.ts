@@ -1,9 +1,10 @@
 /** Shared documents within the application's own HTTP server, on a node that runs in its thread. */
 
-import type { IncomingMessage, Server } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 
+import { DocumentContent } from "@quorate/documents/client";
 import type { Hooks } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer } from "@quorate/documents/server";
 
@@ -16,7 +17,7 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
 }
 
 const OPTIONS = ["name", "dataDir", "cluster", "flags", "onFatal"];
-const HOOKS = ["authenticate", "load", "change"];
+const HOOKS = ["authenticate", "load", "change", "stateless"];
 
 export class Documents {
   private readonly node: Embedded;
@@ -68,6 +69,68 @@ export class Documents {
   }
 
   /**
+   * A handler for the plain requests of clients, under the rules for WebSocket clients. It must come before a parser that takes
+   * bodies of any type.
+   * @param path - The part of `request.url` before the slash and the name. Express removes that of `use` itself.
+   * @example
+   * app.use("/documents", documents.handler());
+   */
+  handler(path: string = ""): (request: IncomingMessage, response: ServerResponse) => void {
+    const start = path.replace(/\/+$/, "");
+    return (request, response) => {
+      const { url = "" } = request;
+      if (url.startsWith(`${start}/`))
+        this.server.handle(url.slice(start.length), request, response);
+      else response.writeHead(404).end();
+    };
+  }
+
+  /**
+   * Reads and changes any document, without `authenticate`.
+   * @param user - The author of the edits.
+   * @example
+   * await documents.content("importer").apply("notes", update);
+   * console.log(await documents.content().text("notes"));
+   */
+  content(user?: string): DocumentContent {
+    if (user !== undefined) checkTexts({ user });
+    return new DocumentContent((...request) => this.server.trusted(user)(...request));
+  }
+
+  /**
+   * Keeps the current content as a version with a label.
+   * @throws QuorateError
+   * @example
+   * await documents.keep("notes", "First draft");
+   */
+  async keep(name: string, label: string): Promise<void> {
+    checkTexts({ name, label });
+    valueOf(await this.server.administration.keep(name, label));
+  }
+
+  /**
+   * Gives a document the content of a version, as an edit.
+   * @throws QuorateError
+   * @example
+   * const [first] = await documents.content().versions("notes");
+   * await documents.restore("notes", first.timeMs);
+   */
+  async restore(name: string, timeMs: number): Promise<void> {
+    valueOf(await this.server.administration.restore(name, timeMs));
+  }
+
+  /**
+   * Sends a stateless message to the clients of a document, on all nodes.
+   * @throws Error beyond 2^20 characters
+   * @example
+   * documents.broadcast("notes", "published");
+   */
+  broadcast(name: string, payload: string): void {
+    checkTexts({ name });
+    this.server.broadcast(name, payload);
+  }
+
+  /**
    * Ends the connections of a user on all nodes. Once it has resolved, no edit of them is stored. Clients connect again,
    * and `authenticate` decides anew; without that hook, the user's earlier tokens are refused.
    * @throws QuorateError; it is safe to call again
@@ -76,8 +139,7 @@ export class Documents {
    * await documents.revoke("ann");
    */
   async revoke(user: string): Promise<void> {
-    if (typeof user !== "string" || user === "")
-      throw new TypeError("a user is a non-empty string");
+    checkTexts({ user });
     valueOf(await this.server.administration.revoke(user));
   }
 
@@ -113,6 +175,13 @@ function checkOptions(options: DocumentsOptions): void {
     if (value !== undefined && typeof value !== "function") {
       throw new TypeError(`${name} must be a function`);
     }
+  }
+}
+
+function checkTexts(values: Readonly<Record<string, unknown>>): void {
+  for (const [what, value] of Object.entries(values)) {
+    if (typeof value !== "string" || value === "")
+      throw new TypeError(`a ${what} is a non-empty string`);
   }
 }
 

@@ -9,4 +9,8 @@ export {
   hookHandler,
   type Hooks,
   type LoadRequest,
+  postgresHooks,
+  type PostgresHooksOptions,
+  type StatelessAnswer,
+  type StatelessMessage,
 } from "@quorate/documents/hooks";

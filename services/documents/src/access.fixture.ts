@@ -3,10 +3,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 
-import { type AccessTable, byStatus, SECRET } from "@quorate/testkit/access";
+import { Doc, SharedText } from "@quorate/crdt/document";
+import { type AccessTable, byStatus, headersOf, post, SECRET } from "@quorate/testkit/access";
 import { SignJWT } from "jose";
 import { WebSocket } from "ws";
 
+import { DocumentClient } from "./client/index.ts";
 import { addressOf, AUTH, authMessage, MESSAGE, SYNC, syncMessage } from "./wire/messages.ts";
 
 const KEY = "k".repeat(32);
@@ -18,6 +20,14 @@ export const access: AccessTable = (_t, file) => ({
       .setProtectedHeader({ alg: "HS256" })
       .sign(Buffer.from(KEY));
     const url = `ws://${http}/documents`;
+    const bearer = `Bearer ${signed}`;
+    // The edit passes through the thread of the service in several parts.
+    const doc = new Doc({ client: 1 });
+    doc.root("text", SharedText).insert(0, SECRET.repeat(100_000));
+    const client = new DocumentClient({ endpoints: [http], token: signed });
+    await client.apply(SECRET, doc.encode());
+    assert.equal(await client.text(SECRET), SECRET.repeat(100_000));
+    const content = byStatus(http, { user: bearer, admin: bearer, operator: bearer });
     return [
       {
         port: "http",
@@ -25,7 +35,16 @@ export const access: AccessTable = (_t, file) => ({
           operator:
             "/documents/list /documents/versions /documents/keep /documents/restore /documents/delete /documents/revoke",
         },
-        admits: byStatus(http, { user: `Bearer ${signed}` }),
+        // A GET would ask for the document of that name.
+        admits: async (path, role) => {
+          const headers = headersOf(role, role === "user" ? bearer : undefined);
+          return ![401, 403].includes((await post(http + path, {}, headers)).status);
+        },
+      },
+      {
+        port: "http",
+        rules: { user: "/documents/**" },
+        admits: (_path, role) => content(`/documents/${SECRET}`, role),
       },
       {
         port: "http websocket",

@@ -30,6 +30,7 @@ function hooksOf(settings: DocumentsSettings, own: Hooks): Hooks {
     authenticate: settings.documentsAuthenticateUrl,
     load: settings.documentsLoadUrl,
     change: settings.documentsChangeUrl,
+    stateless: settings.documentsStatelessUrl,
   };
   const names = Object.entries(urls).flatMap(([name, url]) => (url === "" ? [] : [name]));
   if (names.length === 0) return own;

@@ -56,7 +56,7 @@ function serverOf(host: ThreadHost, settings: DocumentsSettings, hooks: Hooks): 
     ...application,
     clock: guardedClock(host.fail),
     onHookFailure: (hook, error) =>
-      node.warnings.warn("application", `the hook ${hook} has failed and is called again`, error),
+      node.warnings.warn("application", `the hook ${hook} has failed`, error),
     settings,
     onError: (error) => logger.error({ err: error }, "a call has failed"),
   });
@@ -68,6 +68,7 @@ function serviceOf(server: DocumentServer): ThreadService {
     close: (graceMs) => server.close(graceMs),
     stats: () => server.stats(),
     size: () => server.size(),
+    routes: server.routes,
     upgrades: server.upgrades,
     operations: documentOperations(server.administration),
   };

@@ -64,7 +64,7 @@ export async function startDocuments(
         settings: all,
       });
       const http = {
-        handler: router({ routes: () => new Map() }),
+        handler: router({ routes: () => server.routes }),
         onUpgrade: upgradeRouter({ upgrades: () => [...server.upgrades], hostNames: () => [] }),
       };
       return { documents, group, server, http, close: () => server.close(100) };

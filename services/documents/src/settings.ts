@@ -16,6 +16,7 @@ export interface DocumentsSettings {
   readonly documentsAuthenticateUrl: string;
   readonly documentsLoadUrl: string;
   readonly documentsChangeUrl: string;
+  readonly documentsStatelessUrl: string;
   readonly documentsHookKeyFile: string;
   readonly documentsHookMs: number;
   readonly documentsChangeMs: number;
@@ -35,6 +36,7 @@ export const settings: SettingTable<DocumentsSettings> = {
   documentsAuthenticateUrl: url("hook that decides on the user and the access of a client"),
   documentsLoadUrl: url("hook that returns the first content of a document"),
   documentsChangeUrl: url("hook that receives the changes of documents"),
+  documentsStatelessUrl: url("hook that receives the stateless messages of clients"),
   documentsHookKeyFile: file("key that signs the calls of hooks"),
   documentsHookMs: {
     argument: "<ms>",

@@ -1,8 +1,16 @@
 /** `quorate documents ls | export | import | versions | keep | restore | delete | revoke`. */
 
-import { buffer, text as textOf } from "node:stream/consumers";
+import { buffer, text as readText } from "node:stream/consumers";
 
-import { type Doc, DocumentError, erasureOf, includes, SharedText } from "@quorate/crdt/document";
+import {
+  contentOf,
+  type Doc,
+  DocumentError,
+  erasureOf,
+  includes,
+  SharedText,
+  textOf,
+} from "@quorate/crdt/document";
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
 
@@ -13,7 +21,7 @@ import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { withDocument } from "./copy.ts";
 
-export interface ContentFlags extends ClusterFlags {
+export interface ImportFlags extends ClusterFlags {
   readonly text?: string;
   readonly schema?: number;
 }
@@ -56,42 +64,51 @@ export async function list(flags: ClusterFlags, terminal: Terminal): Promise<Exi
 /** @throws CliError if the document cannot be opened, or is empty. */
 export async function exportOne(
   name: string,
-  flags: ContentFlags,
+  flags: ClusterFlags & { readonly text?: string | true },
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { text } = flags;
+  const { text, json } = flags;
+  if (text !== undefined && json === true) {
+    throw new CliError({ code: "usage", reason: "give --text or --json, not both" });
+  }
   await withDocument(name, flags, (doc) => {
     if (includes(doc, erasureOf(doc))) {
       throw new CliError({ code: "usage", reason: `there is nothing in the document ${name}` });
     }
-    terminal.write(text === undefined ? doc.encode() : textIn(doc, text));
+    if (json === true) terminal.write(`${JSON.stringify(contentOf(doc))}\n`);
+    else if (text === undefined) terminal.write(doc.encode());
+    else terminal.write(textIn(doc, text === true ? undefined : text));
   });
   return EXIT.fine;
 }
 
-/** @throws CliError if the root is missing, empty or of another kind: an empty file would pass for a copy. */
-function textIn(doc: Doc, root: string): string {
-  // Opening a root creates it.
-  const roots = doc.rootNames().map((name) => JSON.stringify(name));
-  const text = doc.root(root, SharedText).toString();
+/** @throws CliError if there is no text: an empty file would pass for a copy. */
+function textIn(doc: Doc, root: string | undefined): string {
+  const text = textOf(doc, root);
   if (text !== "") return text;
-  const reason = `the document has no plain text in ${JSON.stringify(root)}; its roots are ${roots.join(", ")}. Without --text, all of them are exported`;
+  const roots = doc.rootNames().map((name) => JSON.stringify(name));
+  const place = root === undefined ? "" : ` in ${JSON.stringify(root)}`;
+  const reason = `the document has no text${place}; its roots are ${roots.join(", ")}. --json prints all of them`;
   throw new CliError({ code: "usage", reason });
 }
 
 /** @throws CliError if the document cannot be edited, or the input is not an update. */
 export async function importOne(
   name: string,
-  flags: ContentFlags,
+  flags: ImportFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const { text } = flags;
-  const input = text === undefined ? await buffer(process.stdin) : await textOf(process.stdin);
+  const input = text === undefined ? await buffer(process.stdin) : await readText(process.stdin);
   await withDocument(name, flags, (doc) => {
     if (typeof input !== "string") {
       applyTo(doc, input);
       if (!includes(doc, erasureOf(doc))) return;
       const reason = `${name} is still empty: this content was deleted. Import it under another name`;
+      throw new CliError({ code: "usage", reason });
+    }
+    if (typeof (contentOf(doc)[text!] ?? "") !== "string") {
+      const reason = `${JSON.stringify(text)} in ${name} is not a plain text: import an update instead`;
       throw new CliError({ code: "usage", reason });
     }
     const root = doc.root(text!, SharedText);

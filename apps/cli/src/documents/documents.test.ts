@@ -22,10 +22,11 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   const [time] = /^\d\S+/m.exec((await documents("versions", "notes")).stdout)!;
   await documents("restore", "notes", time);
   assert.equal((await documents("export", "notes", "--text", "text")).stdout, "old");
+  assert.equal((await documents("export", "notes", "--json")).stdout, '{"text":"old"}\n');
 
   const misspelled = await documents("export", "notes", "--text", "txet");
   assert.equal(misspelled.status, 2);
-  assert.match(misspelled.stderr, /no plain text in "txet"; its roots are "text"/);
+  assert.match(misspelled.stderr, /no text in "txet"; its roots are "text"/);
 
   await documents("delete", "notes");
   assert.equal((await documents("ls")).stdout, "there are no documents\n");

@@ -22,6 +22,7 @@ export function addDocuments(
 Examples:
   quorate documents ls
   quorate documents export notes > notes.yjs
+  quorate documents export notes --json
   quorate documents import notes --text text < notes.txt
   quorate documents restore notes 2026-12-20T09:30:00Z
 
@@ -31,7 +32,7 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
     onEnd(await (await load()).list(flags, terminal)),
   );
   overHttp(documents.command("export <name>").description("print a document as an update for Yjs"))
-    .option("--text <root>", "print the text with this name in the document instead")
+    .option("--text [root]", "print its text instead, or that of one root")
     .action(async (name, flags) => onEnd(await (await load()).exportOne(name, flags, terminal)));
   overHttp(
     documents

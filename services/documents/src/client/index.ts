@@ -7,3 +7,11 @@ export {
   type SharedDocumentOptions,
 } from "./shared-document.ts";
 export { indexedDbStorage, type Storage, type StoredCopy } from "./storage.ts";
+export {
+  type ApplyOptions,
+  DocumentContent,
+  type DocumentVersion,
+  type TextOptions,
+  type VersionOptions,
+} from "./content.ts";
+export { DocumentClient, type DocumentClientOptions } from "./document-client.ts";

@@ -12,6 +12,8 @@ import {
   concat,
   isEmptyUpdate,
   MESSAGE,
+  STATELESS_UNITS,
+  statelessMessage,
   SYNC,
 } from "../wire/messages.ts";
 import { Exchange } from "./exchange.ts";
@@ -34,6 +36,8 @@ export interface SharedDocumentOptions {
   readonly storage?: Storage;
   /** Called when the status, {@link SharedDocument.isStored} or {@link SharedDocument.problem} has changed. */
   readonly onChange?: () => void;
+  /** Called with each stateless message of another client, or of the application. */
+  readonly onStateless?: (payload: string) => void;
   /** By default that of the browser or of Node, or that of the package `ws`. */
   readonly WebSocket?: SocketClass;
 }
@@ -126,6 +130,20 @@ export class SharedDocument {
 
   private get summary(): string {
     return `${this.status} ${this.isStored} ${this.problem}`;
+  }
+
+  /**
+   * Sends a text to the other clients of the document, or to the hook `stateless`. It is not stored, and may be lost.
+   * @returns False without a connection.
+   * @throws RangeError beyond 2^20 characters
+   * @example
+   * shared.sendStateless("the meeting begins");
+   */
+  sendStateless(payload: string): boolean {
+    if (payload.length > STATELESS_UNITS) throw new RangeError("the stateless message is too long");
+    const isConnected = this.current === "loading" || this.current === "open";
+    if (isConnected) this.send(statelessMessage(payload));
+    return isConnected;
   }
 
   /**
@@ -235,6 +253,7 @@ export class SharedDocument {
     else if (type === MESSAGE.awareness) this.awareness.receive(bytes.read(reader), this);
     else if (type === MESSAGE.queryAwareness) this.showStates([this.awareness.clientID]);
     else if (type === MESSAGE.syncStatus) this.onStored(uint.read(reader) === 1);
+    else if (type === MESSAGE.stateless) this.onStateless(text.read(reader));
     else if (type === MESSAGE.auth) this.onAuth(uint.read(reader), text.read(reader));
   }
 
@@ -242,6 +261,11 @@ export class SharedDocument {
     this.exchange.onSync(type, payload, this);
     if (type === SYNC.step2 && this.current === "loading") this.change("open");
     else this.report();
+  }
+
+  /** In a task of its own, since an error of the program is none of the connection. */
+  private onStateless(payload: string): void {
+    queueMicrotask(() => this.options.onStateless?.(payload));
   }
 
   private onAuth(type: number, reason: string): void {

@@ -3,10 +3,12 @@
 import { ValueLost } from "@quorate/consensus";
 import type { Outcome } from "@quorate/service";
 
+import type { DocumentVersion } from "../client/content.ts";
 import { authorsOf } from "../state/authors.ts";
 import type { DocumentCommand, DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { restoring } from "../state/restoring.ts";
+import type { StoredDocument } from "../state/stored-document.ts";
 import type { Version } from "../state/versions.ts";
 import { isRefused, type StoreCalls } from "./store-calls.ts";
 
@@ -17,15 +19,6 @@ export interface DocumentSummary {
   readonly edits: number;
   /** Time of the last edit, in milliseconds since 1970. */
   readonly changedMs: number;
-}
-
-export interface VersionSummary {
-  /** Time of the last edit in it, in milliseconds since 1970: identifies the version. */
-  readonly timeMs: number;
-  readonly label: string;
-  /** The users that have edited since the version before it. */
-  readonly authors: readonly string[];
-  readonly bytes: number;
 }
 
 export type Answer<T> =
@@ -73,16 +66,10 @@ export class Administration {
   }
 
   /** Undefined if there is no such document. */
-  versions(name: string): Promise<Answer<readonly VersionSummary[] | undefined>> {
+  versions(name: string): Promise<Answer<readonly DocumentVersion[] | undefined>> {
     return this.read(() => {
       const document = this.documents.documents.get(name);
-      if (document?.exists !== true) return undefined;
-      return document.versions.map(({ timeMs, label, content }) => ({
-        timeMs,
-        label,
-        authors: authorsOf(document, timeMs),
-        bytes: content.length,
-      }));
+      return document?.exists === true ? versionsOf(document) : undefined;
     });
   }
 
@@ -155,6 +142,15 @@ export class Administration {
       this.calls.execute(command, (outcome) => resolve(answerOf(outcome)));
     });
   }
+}
+
+export function versionsOf(document: StoredDocument): readonly DocumentVersion[] {
+  return document.versions.map(({ timeMs, label, content }) => ({
+    timeMs,
+    label,
+    authors: authorsOf(document, timeMs),
+    bytes: content.length,
+  }));
 }
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {

@@ -13,6 +13,7 @@ import { retryMs } from "../hooks/hook-calls.ts";
 import type { Editing } from "../rooms/editing.ts";
 import type { Rooms } from "../rooms/rooms.ts";
 import { isInvalid, Session } from "../rooms/session.ts";
+import { EarlyMessages } from "../rooms/stateless.ts";
 import type { Revocations } from "../state/revocations.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
 import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
@@ -34,6 +35,7 @@ export interface ConnectionOptions extends Handshake {
   /** Messages in a second; see {@link Pace}. */
   readonly rate: number;
   readonly clock: Clock;
+  readonly onStateless: (session: Session, payload: string) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -71,6 +73,7 @@ export class Connection {
   /** Addresses of which messages are ignored, since their token or an edit was refused. */
   private readonly refused = new Set<string>();
   private refusedBytes = 0;
+  private readonly early = new EarlyMessages();
   private readonly inbox: Inbox;
   /** The functions that cancel the timers of addresses that are opened again. */
   private readonly retries = new Map<string, () => void>();
@@ -146,9 +149,12 @@ export class Connection {
       if (type === MESSAGE.auth) this.onAuth(address, reader);
       else if (type === MESSAGE.close) {
         this.forget(address);
+        this.early.take(address);
         this.leave(address);
-      } else if (session === undefined) this.ignore(address);
-      else session.receive(reader);
+      } else if (session === undefined) {
+        this.ignore(address);
+        if (type === MESSAGE.stateless) this.early.keep(address, data.subarray(reader.offset));
+      } else session.receive(reader);
     } catch (error) {
       this.fail(error);
     }
@@ -235,7 +241,7 @@ export class Connection {
       return;
     }
     const room = rooms.open(name);
-    const session = new Session({
+    const session: Session = new Session({
       room,
       socket,
       address,
@@ -245,12 +251,14 @@ export class Connection {
       schema,
       clock,
       onShown: (clients, isFirst) => rooms.tell(room, clients, isFirst),
+      onStateless: (payload) => this.options.onStateless(session, payload),
       onAsked: (bytes) => this.limit(bytes / ASKED),
       onInvalid: (reason) => this.refuse(address, reason, CLOSE.malformed),
     });
     this.sessions.set(address, session);
     room.sessions.add(session);
     session.begin(isLate);
+    for (const message of this.early.take(address)) session.receive(new Reader(message));
   }
 
   /**

@@ -11,6 +11,7 @@ import { ChangeFeed, type ChangeFeedOptions } from "../hooks/change-feed.ts";
 import { HookCalls, type HookCallsOptions } from "../hooks/hook-calls.ts";
 import { Editing, type EditOutcome } from "../rooms/editing.ts";
 import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
+import { Stateless, type StatelessOptions } from "../rooms/stateless.ts";
 import type { DocumentResult } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
@@ -27,6 +28,7 @@ export interface GatewayOptions
     HookCallsOptions,
     AdmissionOptions,
     ChangeFeedOptions,
+    StatelessOptions,
     Pick<ConnectionOptions, "rate"> {
   readonly group: CallableGroup<DocumentResult> &
     Pick<
@@ -59,6 +61,7 @@ export class DocumentGateway {
   readonly editing: Editing;
   readonly admission: Admission;
   readonly feed: ChangeFeed;
+  readonly stateless: Stateless;
   private readonly options: GatewayOptions;
   private readonly connections = new Map<Channel, Connection>();
   private readonly calls: StoreCalls;
@@ -81,6 +84,7 @@ export class DocumentGateway {
     this.rooms = new Rooms({ ...options, nodes: () => this.nodes });
     this.hooks = new HookCalls(options);
     this.admission = new Admission(options, this.hooks, this.calls, this.editing);
+    this.stateless = new Stateless(options, this.rooms, this.hooks);
     this.feed = new ChangeFeed(options, this.hooks, this.calls);
     documents.onUpdate = (name, update) => {
       this.rooms.onUpdate(name, update);
@@ -125,6 +129,7 @@ export class DocumentGateway {
       rooms,
       editing,
       admission,
+      onStateless: (session, payload) => this.stateless.receive(session, payload),
     });
     this.connections.set(socket, connection);
     if (options.group.fault === "") connection.start();

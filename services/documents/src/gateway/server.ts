@@ -1,21 +1,24 @@
 /**
- * The documents on one node: connects the replicated store with WebSocket clients. y-websocket clients use
+ * The documents on one node: connects the replicated store with clients. Plain requests and y-websocket clients use
  * `/documents/NAME`, hocuspocus clients `/documents`.
  */
 
 import { randomInt } from "node:crypto";
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { getHeapStatistics } from "node:v8";
 
 import type { Driver, Group, ServiceNode } from "@quorate/host";
-import type { AcceptUpgrade } from "@quorate/http";
+import { type AcceptUpgrade, json, type Route, send } from "@quorate/http";
 import { type ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import type { Codec } from "@quorate/kernel";
 import { type Clock, drain, type StateSize } from "@quorate/service";
 
 import type { Application } from "../application.ts";
+import type { Send } from "../client/content.ts";
 import { hookCall } from "../hooks/hook-calls.ts";
+import { ContentRequests } from "../requests/content-requests.ts";
+import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
 import { presenceCodec, PresenceLink, type PresenceVocabulary } from "../rooms/presence-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
 import type { DocumentResult } from "../state/commands.ts";
@@ -41,7 +44,6 @@ export interface DocumentServerOptions extends Application, Pick<GatewayOptions,
   readonly onError: (error: unknown) => void;
 }
 
-/** Of WebSocket requests. */
 const PATH = "/documents";
 
 /** Longer messages are not received. Other servers for Yjs have the same limit, the default of `ws`. */
@@ -62,6 +64,7 @@ const NO_RECORDS: Codec<never> = {
 export class DocumentServer {
   /** Takes over connections, by the beginning of their path. */
   readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
+  readonly routes: ReadonlyMap<string, Route>;
   /** For operators. */
   readonly administration: Administration;
   private readonly sockets: WebSocketPort;
@@ -69,6 +72,7 @@ export class DocumentServer {
   private readonly targets = new WeakMap<IncomingMessage, string>();
   private readonly clients = new Set<ClientSocket>();
   private readonly gateway: DocumentGateway;
+  private readonly route: RouteOptions;
   private readonly link: Driver<PresenceVocabulary>;
   private readonly metrics: DocumentMetrics;
   private readonly stopPinging: () => void;
@@ -76,12 +80,10 @@ export class DocumentServer {
 
   constructor(options: DocumentServerOptions) {
     const { node, group, documents, onError, settings, clock } = options;
+    const origins = settings.documentsOrigins;
+    const pages = { origins, ofOwnHost: true, remedy: "see --documents-origins" };
     this.sockets = new WebSocketPort({
-      pages: {
-        origins: settings.documentsOrigins,
-        ofOwnHost: true,
-        remedy: "see --documents-origins",
-      },
+      pages,
       forbiddenCode: CLOSE.forbidden,
       messageBytes: MESSAGE_BYTES,
       partialBytes: options.partialBytes,
@@ -108,6 +110,11 @@ export class DocumentServer {
       },
     });
     this.administration = this.gateway.administration;
+    const requests = new ContentRequests(documents, this.gateway);
+    this.route = { pages, requests, updateBytes: MESSAGE_BYTES };
+    const answer: Route["answer"] = (request) =>
+      answerOverHttp(request, request.url!.slice(PATH.length), this.route);
+    this.routes = new Map([[`${PATH}/**`, { method: "ANY", answer }]]);
     this.link = node.host<PresenceVocabulary>({
       group: options.presenceId,
       name: "presence in documents",
@@ -144,6 +151,24 @@ export class DocumentServer {
     this.sockets.accept(request, socket, head);
   }
 
+  /** Answers a plain request to the server of the application. @param target - As for {@link upgrade}. */
+  handle(target: string, request: IncomingMessage, response: ServerResponse): void {
+    void answerOverHttp(request, target, this.route)
+      .catch((error: unknown) => json(500, { error: String(error) }))
+      .then((answer) => send(request, response, answer))
+      .catch(() => response.destroy());
+  }
+
+  /** Answers the requests of the application itself. @param user - The author of its edits. */
+  trusted(user?: string): Send {
+    return this.route.requests.trusted(user);
+  }
+
+  /** Sends a stateless message to all clients of a document. */
+  broadcast(name: string, payload: string): void {
+    this.gateway.stateless.broadcast(name, payload);
+  }
+
   private accept(client: ClientSocket, request: IncomingMessage): void {
     const { name, parameters: searchParams } = roomOf(this.targets.get(request)!);
     if (this.isClosing) return client.close(CLOSE.restart, "this node is stopping");
@@ -162,6 +187,7 @@ export class DocumentServer {
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;
     const { editing, feed } = this.gateway;
+    this.route.requests.close();
     feed.flush();
     await drain(() => editing.isBusy || feed.isBusy, graceMs);
     this.gateway.close();
@@ -190,6 +216,7 @@ function hooksOf(options: DocumentServerOptions) {
     ),
     load: hooks.load && hookCall(hooks.load),
     change: hooks.change && hookCall(hooks.change),
+    stateless: hooks.stateless && hookCall(hooks.stateless),
     hookMs: settings.documentsHookMs,
     changeMs: settings.documentsChangeMs,
     onHookFailure,

@@ -9,6 +9,7 @@ import type { Receipt } from "../state/changes.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type HookCall, type HookCalls, type HookCallsOptions, retryMs } from "./hook-calls.ts";
 import type { DocumentChange } from "./hooks.ts";
+import { withContent } from "./readable.ts";
 
 export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onError"> {
   readonly documents: DocumentStore;
@@ -157,13 +158,13 @@ export class ChangeFeed {
   private changeOf(name: string): DocumentChange {
     const { documents } = this.options;
     const { version, users } = documents.changes.pending.get(name)!;
-    return {
+    return withContent({
       document: name,
       users: users.map(({ user }) => user),
       version,
       update: documents.read(name).encode(),
       isDeleted: !documents.documents.get(name)!.exists,
-    };
+    });
   }
 
   private confirm(): void {

@@ -4,12 +4,19 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 
 import { type HttpResponse, json, readText, send } from "@quorate/http";
 
-import type { AuthenticateRequest, DocumentChange, Hooks, LoadRequest } from "./hooks.ts";
+import type {
+  AuthenticateRequest,
+  DocumentChange,
+  Hooks,
+  LoadRequest,
+  StatelessMessage,
+} from "./hooks.ts";
 import { hookKey, isSigned } from "./signature.ts";
 
 type Call =
   | ({ readonly type: "authenticate" } & AuthenticateRequest)
   | ({ readonly type: "load" } & LoadRequest)
+  | ({ readonly type: "stateless" } & StatelessMessage)
   | ({ readonly type: "change"; readonly update: string } & Omit<DocumentChange, "update">);
 
 const BODY_BYTES = 256 << 20;
@@ -50,7 +57,10 @@ export function hookHandler(
   };
 }
 
-async function run({ authenticate, load, change }: Hooks, call: Call): Promise<HttpResponse> {
+async function run(
+  { authenticate, load, change, stateless }: Hooks,
+  call: Call,
+): Promise<HttpResponse> {
   if (call.type === "authenticate" && authenticate !== undefined) {
     const grant = await authenticate(call);
     return grant ? json(200, grant) : json(403, { error: "refused" });
@@ -62,6 +72,9 @@ async function run({ authenticate, load, change }: Hooks, call: Call): Promise<H
   if (call.type === "change" && change !== undefined) {
     await change({ ...call, update: Buffer.from(call.update, "base64") });
     return NOTHING;
+  }
+  if (call.type === "stateless" && stateless !== undefined) {
+    return json(200, (await stateless(call)) ?? {});
   }
   return json(404, { error: `there is no hook ${call.type}` });
 }

@@ -123,7 +123,7 @@ test(
 test("only the agreed answers of a receiver count", async (t) => {
   const hooksAt = (url: string, key: string) =>
     httpHooks({
-      urls: { authenticate: url, load: url, change: url },
+      urls: { authenticate: url, load: url, change: url, stateless: url },
       key: hookKey(key),
       timeoutMs: 30_000,
     });
@@ -136,6 +136,12 @@ test("only the agreed answers of a receiver count", async (t) => {
     response.writeHead(307, { location: receiver }).end(),
   );
   await assert.rejects(load(moved), /status 307/);
+  const echo = await serve(
+    t,
+    hookHandler({ stateless: ({ payload }) => ({ toSender: payload }) }, KEY),
+  );
+  const message = { document: "a", payload: "ping", user: "ann", access: "read" } as const;
+  assert.deepEqual(await hooksAt(echo, KEY).stateless!(message), { toSender: "ping" });
 });
 
 test("a signature is that of Standard Webhooks, and valid for five minutes", () => {

@@ -1,5 +1,7 @@
 /** What a node asks of the application, and tells it. */
 
+import type { ReadableContent } from "./readable.ts";
+
 /** A client wants to open a document, or has renewed its token. */
 export interface AuthenticateRequest {
   readonly document: string;
@@ -27,7 +29,7 @@ export interface LoadRequest {
 }
 
 /** A document was edited, restored or deleted. */
-export interface DocumentChange {
+export interface DocumentChange extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
@@ -36,6 +38,22 @@ export interface DocumentChange {
   /** The whole document, as an update for Yjs. */
   readonly update: Uint8Array;
   readonly isDeleted: boolean;
+}
+
+/** A client has called `sendStateless`. */
+export interface StatelessMessage {
+  readonly document: string;
+  readonly payload: string;
+  /** Undefined if neither a hook nor a token names one. */
+  readonly user: string | undefined;
+  readonly access: Grant["access"];
+}
+
+/** The stateless messages that follow from one. */
+export interface StatelessAnswer {
+  /** For the other clients of the document, on all nodes. */
+  readonly toOthers?: string;
+  readonly toSender?: string;
 }
 
 type Awaitable<T> = T | PromiseLike<T>;
@@ -64,4 +82,12 @@ export interface Hooks {
    * change: ({ document, users }) => console.log(`${users.join(", ")} edited ${document}`)
    */
   readonly change?: ((change: DocumentChange) => unknown) | undefined;
+  /**
+   * Receives the stateless messages of clients. Without this hook, the other clients get them. A failed call is not repeated.
+   * @example
+   * stateless: ({ payload, user }) => ({ toOthers: `${user}: ${payload}` })
+   */
+  readonly stateless?:
+    | ((message: StatelessMessage) => Awaitable<StatelessAnswer | void>)
+    | undefined;
 }

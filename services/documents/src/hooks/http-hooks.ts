@@ -3,7 +3,7 @@
  * `hook-handler.ts` is the other end.
  */
 
-import type { Grant, Hooks } from "./hooks.ts";
+import type { Grant, Hooks, StatelessAnswer } from "./hooks.ts";
 import { signedHeaders } from "./signature.ts";
 
 export interface HttpHooksOptions {
@@ -45,6 +45,10 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
     change: (change) => {
       const update = Buffer.from(change.update).toString("base64");
       return post("change", { ...change, update }, [200, 201, 202, 204]);
+    },
+    stateless: async (message) => {
+      const { status, bytes } = await post("stateless", message, [200, 204]);
+      return status === 200 ? (JSON.parse(bytes.toString()) as StatelessAnswer) : undefined;
     },
   };
   // The keys are those of `all`.

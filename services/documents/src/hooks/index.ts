@@ -1,2 +1,11 @@
 export { hookHandler } from "./hook-handler.ts";
-export type { AuthenticateRequest, DocumentChange, Grant, Hooks, LoadRequest } from "./hooks.ts";
+export type {
+  AuthenticateRequest,
+  DocumentChange,
+  Grant,
+  Hooks,
+  LoadRequest,
+  StatelessAnswer,
+  StatelessMessage,
+} from "./hooks.ts";
+export { postgresHooks, type PostgresHooksOptions } from "./postgres.ts";

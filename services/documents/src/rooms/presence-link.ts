@@ -1,5 +1,5 @@
 /**
- * Exchanges awareness states between nodes. They may be lost: clients renew them every 15 s.
+ * Exchanges awareness states and stateless messages between nodes. They may be lost: clients renew their states every 15 s.
  */
 
 import {
@@ -24,11 +24,13 @@ export type PresenceMessage =
       readonly isFirst: boolean;
     }
   /** Asks for the states of the other node's clients. */
-  | { readonly type: "ask"; readonly document: string };
+  | { readonly type: "ask"; readonly document: string }
+  | { readonly type: "stateless"; readonly document: string; readonly payload: string };
 
 export const presenceCodec: Codec<PresenceMessage> = union<PresenceMessage>({
   states: [1, { document: text, update: bytes, isFirst: bool }],
   ask: [2, { document: text }],
+  stateless: [3, { document: text, payload: text }],
 });
 
 export type PresenceVocabulary = VocabularyOf<{

@@ -2,7 +2,7 @@
 
 import { framesOf } from "@quorate/http";
 
-import { awarenessMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
+import { awarenessMessage, MESSAGE, QUERY_AWARENESS, statelessMessage } from "../wire/messages.ts";
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
 
@@ -69,6 +69,14 @@ export class Room {
   broadcast(message: Uint8Array): void {
     this.messages.push(message);
     this.write.at(this.wroteMs + this.pauseMs);
+  }
+
+  /** Sends a stateless message at once. y-websocket does not have them. */
+  announce(payload: string, sender?: Member): void {
+    const messages = [statelessMessage(payload)];
+    for (const session of this.sessions) {
+      if (session !== sender && session.address !== "") session.send(messages);
+    }
   }
 
   /**

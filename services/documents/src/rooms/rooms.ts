@@ -56,6 +56,12 @@ export class Rooms {
     this.options.tell({ type: "states", document: room.name, update, isFirst }, to);
   }
 
+  /** Sends a stateless message to the clients of a document on all nodes, except its sender. */
+  announce(document: string, payload: string, sender?: Session): void {
+    this.rooms.get(document)?.announce(payload, sender);
+    this.options.tell({ type: "stateless", document, payload });
+  }
+
   onUpdate(name: string, update: Uint8Array): void {
     const room = this.rooms.get(name);
     if (room === undefined || this.outdated.has(room)) return;
@@ -95,7 +101,8 @@ export class Rooms {
       // Other nodes are owners by name.
       const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
-    } else room.receive(message.update, from, message.isFirst);
+    } else if (message.type === "stateless") room.announce(message.payload);
+    else room.receive(message.update, from, message.isFirst);
   }
 
   /** Removes clients that were silent for too long. */

@@ -7,7 +7,7 @@
  */
 
 import { type Doc, DocumentError } from "@quorate/crdt/document";
-import { bytes, MalformedInput, type Reader, uint } from "@quorate/kernel";
+import { bytes, MalformedInput, type Reader, text, uint } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
 
 import type { Granted } from "../gateway/access.ts";
@@ -41,6 +41,7 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
   readonly onShown: (clients: readonly number[], isFirst: boolean) => void;
   /** The client has asked for this part of the document. */
   readonly onAsked: (bytes: number) => void;
+  readonly onStateless: (payload: string) => void;
   /** The client has sent what can never be stored, and must not go on as if it were. */
   readonly onInvalid: (reason: string) => void;
 }
@@ -158,6 +159,7 @@ export class Session implements Member {
     const type = uint.read(reader);
     if (type === MESSAGE.sync) this.onSync(uint.read(reader), bytes.read(reader));
     else if (type === MESSAGE.awareness) this.onAwareness(bytes.read(reader));
+    else if (type === MESSAGE.stateless) this.options.onStateless(text.read(reader));
     else if (type === MESSAGE.queryAwareness) {
       const { presence } = this.room;
       this.send([awarenessMessage(presence.encode(presence.present()))]);

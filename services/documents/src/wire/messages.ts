@@ -10,6 +10,7 @@ export const MESSAGE = {
   awareness: 1,
   auth: 2,
   queryAwareness: 3,
+  stateless: 5,
   close: 7,
   syncStatus: 8,
 } as const;
@@ -51,6 +52,13 @@ export function syncMessage(type: number, payload: Uint8Array): Uint8Array {
 
 export function awarenessMessage(update: Uint8Array): Uint8Array {
   return encode(awarenessCodec, { message: MESSAGE.awareness, update });
+}
+
+/** Maximum length of the text of a stateless message. */
+export const STATELESS_UNITS: number = 1 << 20;
+
+export function statelessMessage(payload: string): Uint8Array {
+  return concat([Uint8Array.of(MESSAGE.stateless), encode(text, payload)]);
 }
 
 /** Asks a client for the awareness states that it has. */

@@ -1,0 +1,71 @@
+/** Requests for the content of documents, over HTTP to any node of a cluster. */
+
+import { Failover, NodeFailure } from "@quorate/calls";
+
+import { DocumentContent, refusalIn, type Reply, type Send } from "./content.ts";
+
+export interface DocumentClientOptions {
+  /** Addresses of nodes, such as `http://10.0.0.1:7000`. If one fails, the next is used. */
+  readonly endpoints: readonly string[];
+  /** For a cluster that requires tokens. A function is called for each call. Browsers also send their cookies. */
+  readonly token?: string | (() => string | Promise<string>);
+  /** Time for a call, with all attempts. Default 60 s. */
+  readonly timeoutMs?: number;
+}
+
+/** Reads and changes documents without a WebSocket, in browsers and Node. */
+export class DocumentClient extends DocumentContent {
+  /**
+   * @example
+   * const content = new DocumentClient({ endpoints: ["http://127.0.0.1:7000"] });
+   */
+  constructor(options: DocumentClientOptions) {
+    super(overHttp(options));
+  }
+}
+
+function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientOptions): Send {
+  const failover = new Failover(endpoints, { isRandom: true });
+  return async (name, query, update) => {
+    if (/^\.{0,2}$/.test(name)) throw new RangeError(`"${name}" cannot be a name in a URL`);
+    const own = typeof token === "string" ? token : await token();
+    const headers = own === "" ? {} : { Authorization: `Bearer ${own}` };
+    const method = update === undefined ? "GET" : "PATCH";
+    // The types of browsers exclude shared memory.
+    const body = (update ?? null) as Uint8Array<ArrayBuffer> | null;
+    const attempt = (endpoint: string, leftMs: number): Promise<Reply> => {
+      const origin = endpoint.includes("://")
+        ? endpoint.replace(/^ws/, "http")
+        : `http://${endpoint}`;
+      const url = `${origin.replace(/\/+$/, "")}/documents/${encodeURIComponent(name)}?${query.toString()}`;
+      // A node that hangs must leave time for the others.
+      const signal = AbortSignal.timeout(Math.ceil(Math.min(leftMs, timeoutMs / endpoints.length)));
+      return fetchReply(
+        new Request(url, { method, headers, body, signal, credentials: "include" }),
+      );
+    };
+    const effect = update === undefined ? "none" : "idempotent";
+    return failover.run(attempt, { effect, deadline: performance.now() + timeoutMs });
+  };
+}
+
+/** @throws NodeFailure if another node, or a later attempt, may succeed. */
+async function fetchReply(request: Request): Promise<Reply> {
+  let reply: Reply;
+  try {
+    const response = await fetch(request);
+    reply = { status: response.status, body: new Uint8Array(await response.arrayBuffer()) };
+  } catch (error) {
+    // Node has the reason in the cause. Browsers give none.
+    const { message, code } = ((error as Error).cause ?? error) as Error & { code?: unknown };
+    const type = code === "ECONNREFUSED" || code === "ENOTFOUND" ? "absent" : "unknown";
+    throw new NodeFailure(type, `${new URL(request.url).host}: ${message}`, { cause: error });
+  }
+  if (reply.status === 200) return reply;
+  const { code, error } = refusalIn(reply);
+  if (reply.status === 503 || (reply.status === 404 && code === "")) {
+    throw new NodeFailure("rejected", error);
+  }
+  if (reply.status === 502 || reply.status === 504) throw new NodeFailure("unknown", error);
+  return reply;
+}

@@ -1,0 +1,96 @@
+/** Loads documents from a table of PostgreSQL and stores them in it, in the form of Hocuspocus' database extension. */
+
+import { includes } from "@quorate/crdt/document";
+
+import type { DocumentChange, LoadRequest } from "./hooks.ts";
+import { copyOf, type ReadableContent, withContent } from "./readable.ts";
+
+export interface PostgresHooksOptions {
+  /** Also `schema.table`. Names are quoted, so their case counts. Default `documents`. */
+  readonly table?: string;
+  readonly columns?: {
+    /** The name of the document; unique. Default `name`. */
+    readonly name?: string;
+    /** `bytea`: the whole document as an update for Yjs. Default `data`. */
+    readonly data?: string;
+    /** `jsonb`, for queries: the roots by name, with ProseMirror's JSON. Default: none. */
+    readonly json?: string;
+    /** `text`, for searching. Default: none. */
+    readonly text?: string;
+  };
+}
+
+/** A `Pool` or a `Client` of `pg`. */
+interface Database {
+  query(sql: string, values: unknown[]): Promise<{ rows: unknown[]; rowCount: number | null }>;
+}
+
+/** Of a write that another one has overtaken. Then the hook fails, and is called again later. */
+const ATTEMPTS = 10;
+
+/**
+ * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
+ * nothing. Other columns stay as they are. A deleted document keeps its row, without content.
+ *
+ * @example
+ * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
+ * await Documents.start({ dataDir: "data", ...postgresHooks(new pg.Pool()) });
+ */
+export function postgresHooks(
+  database: Database,
+  { table: given = "documents", columns = {} }: PostgresHooksOptions = {},
+): {
+  readonly load: (request: LoadRequest) => Promise<Uint8Array | undefined>;
+  readonly change: (change: Pick<DocumentChange, "document" | "update">) => Promise<void>;
+} {
+  const table = given.split(".").map(quoted).join(".");
+  const [name, data] = [quoted(columns.name ?? "name"), quoted(columns.data ?? "data")];
+  const forms = (["json", "text"] as const).filter((form) => columns[form] !== undefined);
+  const written = [data, ...forms.map((form) => quoted(columns[form]!))];
+  const places = written.map((_, index) => `$${index + 2}`).join();
+  // `xmin` changes with each write of a row.
+  const select = `SELECT NULLIF(${data}, '') AS data, xmin::text FROM ${table} WHERE ${name} = $1`;
+  const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
+    ON CONFLICT (${name}) DO NOTHING`;
+  const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
+    WHERE ${name} = $1 AND xmin::text = $${written.length + 2}`;
+  const rowOf = async (document: string) => {
+    const { rows } = await database.query(select, [document]);
+    return rows[0] as { readonly data: Uint8Array | null; readonly xmin: string } | undefined;
+  };
+  return {
+    load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
+    change: async ({ document, update }) => {
+      for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+        const row = await rowOf(document);
+        const content = withContent({ update: row?.data ? merged(update, row.data) : update });
+        const derived = forms.map((form) => columnOf(content, form));
+        const values = [document, Buffer.from(content.update), ...derived];
+        const { rowCount } = await (row === undefined
+          ? database.query(insert, values)
+          : database.query(replace, [...values, row.xmin]));
+        if (rowCount === 1) return;
+      }
+      throw new Error(`the row of ${document} keeps changing, or a policy forbids writing it`);
+    },
+  };
+}
+
+function merged(update: Uint8Array, stored: Uint8Array): Uint8Array {
+  const doc = copyOf(update);
+  if (includes(doc, stored)) return update;
+  doc.apply(stored);
+  return doc.encode();
+}
+
+/** PostgreSQL rejects U+0000 and halves of surrogate pairs. They must not keep a document from being stored. */
+function columnOf(content: ReadableContent, form: keyof ReadableContent): string | null {
+  if (form === "text") return content.text?.replaceAll("\0", "\ufffd") ?? null;
+  return JSON.stringify(content.json).replaceAll(/\\(?:u0000|ud[89a-f]..|.)/g, (escape) => {
+    return escape.length > 2 ? "\ufffd" : escape;
+  });
+}
+
+function quoted(identifier: string): string {
+  return `"${identifier.replaceAll('"', '""')}"`;
+}

@@ -1,0 +1,168 @@
+/** Answers requests for the content of a document, of HTTP clients and of the application in which the node runs. */
+
+import { ValueLost } from "@quorate/consensus";
+import { contentOf, type Doc, textOf } from "@quorate/crdt/document";
+import { type HttpResponse, json } from "@quorate/http";
+
+import type { Send } from "../client/content.ts";
+import type { Credentials } from "../gateway/access.ts";
+import type { Admitted, Hindrance } from "../gateway/admission.ts";
+import { versionsOf } from "../gateway/administration.ts";
+import { nameFault } from "../gateway/connection.ts";
+import type { DocumentGateway } from "../gateway/gateway.ts";
+import type { EditOutcome } from "../rooms/editing.ts";
+import { isInvalid } from "../rooms/session.ts";
+import type { DocumentStore } from "../state/document-store.ts";
+import type { Author } from "../state/revocations.ts";
+
+export interface ContentRequest {
+  readonly name: string;
+  readonly query: URLSearchParams;
+  /** Undefined for a read. */
+  readonly update?: Uint8Array | undefined;
+  readonly author?: Author | undefined;
+}
+
+type Answer = HttpResponse & { readonly body: string | Uint8Array };
+
+const STATUS = {
+  badRequest: 400,
+  unauthorized: 401,
+  forbidden: 403,
+  notFound: 404,
+  refused: 409,
+  unavailable: 503,
+  unknown: 504,
+  full: 507,
+} as const;
+
+const STOPPING: Hindrance = { type: "unavailable", reason: "this node is stopping" };
+
+const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Answer>> = {
+  update: (doc) => ({ status: 200, type: "application/octet-stream", body: doc.encode() }),
+  json: (doc) => jsonAnswer(200, contentOf(doc)),
+  text: (doc, root) => ({
+    status: 200,
+    type: "text/plain; charset=utf-8",
+    body: textOf(doc, root),
+  }),
+};
+
+export class ContentRequests {
+  private readonly documents: DocumentStore;
+  private readonly gateway: DocumentGateway;
+  /** The requests that wait for their admission; undefined after {@link close}. */
+  private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
+
+  constructor(documents: DocumentStore, gateway: DocumentGateway) {
+    this.documents = documents;
+    this.gateway = gateway;
+  }
+
+  /** Answers the application itself, which may use every document. @param user - The author of its edits. */
+  trusted(user: string | undefined): Send {
+    const { admission } = this.gateway;
+    const author = user === undefined ? undefined : admission.authorOf(user);
+    return async (name, query, update) => {
+      const fault = faultOf(name, query);
+      if (fault !== "") return refusal("badRequest", fault);
+      const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) =>
+        admission.load(name, reply),
+      );
+      if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
+      return this.answer({ name, query, update, author });
+    };
+  }
+
+  admit(name: string, credentials: Credentials): Promise<Admitted> {
+    return this.unlessClosed<Admitted>((reply) =>
+      this.gateway.admission.admit(name, credentials, reply),
+    );
+  }
+
+  /** For a request without a {@link faultOf fault}, of a client that is admitted. */
+  async answer(request: ContentRequest): Promise<Answer> {
+    try {
+      return request.update === undefined
+        ? this.read(request)
+        : await this.apply(request, request.update);
+    } catch (error) {
+      if (isInvalid(error)) return refusal("badRequest", error.message);
+      if (error instanceof ValueLost) return refusal("unavailable", error.message);
+      throw error;
+    }
+  }
+
+  /** Rejects further requests, and those that wait for a hook. */
+  close(): void {
+    for (const reply of this.waiting ?? []) reply(STOPPING);
+    this.waiting = undefined;
+  }
+
+  private unlessClosed<T>(begin: (reply: (value: T) => void) => void): Promise<T | Hindrance> {
+    const { waiting } = this;
+    if (waiting === undefined) return Promise.resolve(STOPPING);
+    return new Promise((resolve) => {
+      waiting.add(resolve);
+      begin((value) => {
+        waiting.delete(resolve);
+        resolve(value);
+      });
+    });
+  }
+
+  private read({ name, query }: ContentRequest): Answer {
+    const { documents } = this;
+    const document = documents.documents.get(name);
+    if (document?.exists !== true) return refusal("notFound", `there is no document ${name}`);
+    const form = query.get("as") ?? "update";
+    if (form === "versions") return jsonAnswer(200, versionsOf(document));
+    const root = query.get("root") ?? undefined;
+    if (!query.has("version")) return FORMS[form]!(documents.read(name), root);
+    const version = document.versionAt(Number(query.get("version")));
+    if (version === undefined) return refusal("notFound", `${name} has no version of that time`);
+    return FORMS[form]!(documents.readVersion(name, version), root);
+  }
+
+  private async apply(
+    { name, query, author }: ContentRequest,
+    update: Uint8Array,
+  ): Promise<Answer> {
+    const { editing } = this.gateway;
+    // The update may have taken long to arrive.
+    if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
+    if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
+    const edit = { name, schema: Number(query.get("schema")), isFirst: true, update, author };
+    const outcome = await new Promise<EditOutcome>((reply) => editing.store(edit, reply));
+    switch (outcome.type) {
+      case "stored":
+        return jsonAnswer(200, { isWaiting: outcome.isWaiting });
+      case "full":
+        return refusal("full", "the storage is full");
+      case "invalid":
+        return refusal("badRequest", outcome.reason);
+      default:
+        return refusal(outcome.type, outcome.reason);
+    }
+  }
+}
+
+/** What is wrong with a request; "" if nothing is. Other parameters are for the hook that authenticates. */
+export function faultOf(name: string, query: URLSearchParams): string {
+  const form = query.get("as") ?? "update";
+  if (form !== "versions" && !Object.hasOwn(FORMS, form)) {
+    return '"as" must be update, json, text or versions';
+  }
+  if (query.has("root") && form !== "text") return '"root" needs as=text';
+  const wrong = ["version", "schema"].find((key) => !/^\d{1,15}$/.test(query.get(key) ?? "0"));
+  return wrong === undefined ? nameFault(name) : `"${wrong}" must be a whole number`;
+}
+
+export function refusal(code: keyof typeof STATUS, error: string): Answer {
+  return jsonAnswer(STATUS[code], { error, code });
+}
+
+function jsonAnswer(status: number, value: unknown): Answer {
+  // Its body is a string.
+  return json(status, value) as Answer;
+}

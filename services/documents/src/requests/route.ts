@@ -1,0 +1,78 @@
+/** `GET` and `PATCH /documents/NAME`. The pages and users that may open a document by WebSocket may use them. */
+
+import type { IncomingMessage } from "node:http";
+
+import { type AllowedPages, type HttpResponse, json, pageRefusal, readBytes } from "@quorate/http";
+
+import { roomOf } from "../wire/room-url.ts";
+import { type ContentRequests, faultOf, refusal } from "./content-requests.ts";
+
+export interface RouteOptions {
+  readonly pages: AllowedPages;
+  readonly requests: ContentRequests;
+  /** Maximum length of an update. */
+  readonly updateBytes: number;
+}
+
+const METHODS = ["GET", "HEAD", "PATCH"];
+/** Time for a writer to send an update. */
+const UPLOAD_MS = 600_000;
+
+/** @param end - The part of the URL after `/documents`. */
+export async function answerOverHttp(
+  request: IncomingMessage,
+  end: string,
+  options: RouteOptions,
+): Promise<HttpResponse> {
+  const fault = pageRefusal(request, options.pages);
+  if (fault !== undefined) return refusal("forbidden", fault);
+  const { origin } = request.headers;
+  const answer = await answerAllowed(request, end, options);
+  const headers = {
+    ...answer.headers,
+    // Also within the server of an application: the content comes from users, and may be private.
+    "Cache-Control": "no-store",
+    "X-Content-Type-Options": "nosniff",
+    ...(origin !== undefined && {
+      "Access-Control-Allow-Origin": origin,
+      "Access-Control-Allow-Credentials": "true",
+    }),
+  };
+  return { ...answer, headers };
+}
+
+async function answerAllowed(
+  request: IncomingMessage,
+  end: string,
+  { requests, updateBytes }: RouteOptions,
+): Promise<HttpResponse> {
+  const { method = "", headers } = request;
+  if (method === "OPTIONS") return preflight(request);
+  if (!METHODS.includes(method)) {
+    const error = `${method} is not allowed: GET reads a document, and PATCH applies an update`;
+    return { ...json(405, { error }), headers: { Allow: METHODS.join(", ") } };
+  }
+  const { name, parameters: query } = roomOf(end);
+  const fault = faultOf(name, query);
+  if (fault !== "") return refusal("badRequest", fault);
+  const token =
+    /^Bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1] ?? query.get("token") ?? "";
+  const credentials = { token, headers, parameters: Object.fromEntries(query) };
+  const admitted = await requests.admit(name, credentials);
+  if (admitted.type === "denied") return refusal("unauthorized", admitted.reason);
+  if (admitted.type !== "granted") return refusal("unavailable", admitted.reason);
+  if (method !== "PATCH") return requests.answer({ name, query });
+  if (!admitted.canWrite) return refusal("forbidden", "this client may only read");
+  const update = await readBytes(request, updateBytes, UPLOAD_MS);
+  if (!(update instanceof Uint8Array)) return json(update.status, { error: update.error });
+  return requests.answer({ name, query, update, author: admitted.author });
+}
+
+function preflight({ headers }: IncomingMessage): HttpResponse {
+  const allowed = {
+    "Access-Control-Allow-Methods": METHODS.join(", "),
+    "Access-Control-Allow-Headers": headers["access-control-request-headers"] ?? "",
+    "Access-Control-Max-Age": "600",
+  };
+  return { ...json(200, {}), headers: allowed };
+}
