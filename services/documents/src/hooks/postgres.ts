@@ -77,9 +77,10 @@ export function postgresHooks(
 }
 
 function merged(update: Uint8Array, stored: Uint8Array): Uint8Array {
-  const doc = copyOf(update);
-  if (includes(doc, stored)) return update;
-  doc.apply(stored);
+  if (includes(copyOf(update), stored)) return update;
+  // In this order, a late call does not bring back the bytes of deleted content.
+  const doc = copyOf(stored);
+  doc.apply(update);
   return doc.encode();
 }
 

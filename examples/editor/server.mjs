@@ -1,0 +1,84 @@
+// Shared notes: the application's own HTTP server, with Quorate's documents mounted into it. See README.md.
+
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+
+import { getSchema } from "@tiptap/core";
+import { StarterKit } from "@tiptap/starter-kit";
+import { prosemirrorJSONToYDoc } from "@tiptap/y-tiptap";
+import express from "express";
+import pg from "pg";
+import { Documents } from "quorate/node";
+import * as Y from "yjs";
+
+import { index, search } from "./search.mjs";
+import { addUser, logIn, logOut, userOf } from "./users.mjs";
+
+const { DATABASE_URL, HOST = "127.0.0.1", PORT = "3000", NAME = "n1", CLUSTER } = process.env;
+
+const db = new pg.Pool({ connectionString: DATABASE_URL }).on("error", console.error);
+await db.query(readFileSync("schema.sql", "utf8"));
+await addUser(db, "ann", "ann", "write");
+await addUser(db, "bob", "bob", "write");
+await addUser(db, "guest", "guest", "read");
+
+const heading = {
+  type: "heading",
+  attrs: { level: 1 },
+  content: [{ type: "text", text: "Untitled" }],
+};
+const template = { type: "doc", content: [heading, { type: "paragraph" }] };
+const schema = getSchema([StarterKit]);
+
+const documents = await Documents.start({
+  name: NAME,
+  dataDir: `data/${NAME}`,
+  flags: { host: HOST, cluster: CLUSTER },
+  authenticate: ({ headers }) => userOf(db, headers.cookie),
+  load: () => Y.encodeStateAsUpdate(prosemirrorJSONToYDoc(schema, template, "default")),
+  change: (change) => index(db, change),
+});
+
+const app = express().use(express.static("public"), express.json());
+app.use("/documents", documents.handler());
+
+app.post("/login", async ({ body }, response) => {
+  const id = await logIn(db, String(body?.name), String(body?.password));
+  if (id) response.cookie("login", id, { httpOnly: true, sameSite: "strict" });
+  response.status(id ? 200 : 401).json({});
+});
+
+app.use("/api", async ({ headers, method }, response, next) => {
+  const grant = await userOf(db, headers.cookie);
+  if (!grant) return response.sendStatus(401);
+  if (method === "POST" && grant.access !== "write") return response.sendStatus(403);
+  response.locals.grant = grant;
+  next();
+});
+app.get("/api/login", (_request, response) => response.json(response.locals.grant));
+app.delete("/api/login", async (_request, response) => {
+  await logOut(db, response.locals.grant.user);
+  // Editors that are still open lose their access, on all nodes.
+  await documents.revoke(response.locals.grant.user);
+  response.json({});
+});
+app.get("/api/notes", async ({ query }, response) =>
+  response.json(await search(db, query.words ?? "")),
+);
+app.post("/api/keep", async ({ body }, response) => {
+  await documents.keep(body.note, body.label);
+  response.json({});
+});
+app.post("/api/restore", async ({ body }, response) => {
+  await documents.restore(body.note, body.version);
+  response.json({});
+});
+
+const server = createServer(app);
+documents.mount(server);
+server.listen(Number(PORT), HOST, () =>
+  console.log(`open http://${HOST}:${server.address().port}`),
+);
+for (const signal of ["SIGINT", "SIGTERM"]) {
+  process.once(signal, () => void documents.stop().then(() => process.exit()));
+}

@@ -1,0 +1,69 @@
+/** Applications on the service documents, from the packed package. They share that and a PostgreSQL server. */
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import pg from "pg";
+import { postgresHooks } from "quorate/node";
+import * as Y from "yjs";
+
+import { InstalledPackage } from "../package/installed-package.ts";
+import { Application } from "./applications.fixture.ts";
+import { useExample } from "./example-editor.fixture.ts";
+import { moveAndReturn } from "./from-hocuspocus.fixture.ts";
+
+const installed = new InstalledPackage();
+const postgres = new PostgresServer();
+const url = postgres.url.replace("@", `:${postgres.password}@`);
+const db = new pg.Pool({ connectionString: url });
+
+before(() => Promise.all([installed.install(), postgres.start()]));
+after(async () => {
+  await db.end();
+  await postgres.remove();
+  installed.remove();
+});
+
+test("the example editor", (t) => {
+  return useExample(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
+});
+
+test("an application moves from Hocuspocus and back, as the guide says", (t) => {
+  return moveAndReturn(t, new Application(t, installed, "hocuspocus", url), db);
+});
+
+test("the hooks for PostgreSQL merge late and concurrent changes into a row that can be queried", async () => {
+  await db.query(`CREATE TABLE "Pages" (id text PRIMARY KEY, owner text, body bytea, tree jsonb, words text);
+    INSERT INTO "Pages" VALUES ('p', 'ann', '')`);
+  const columns = { name: "id", data: "body", json: "tree", text: "words" };
+  const { load, change } = postgresHooks(db, { table: "public.Pages", columns });
+  assert.deepEqual(
+    [await load({ document: "p" }), await load({ document: "q" })],
+    [undefined, undefined],
+  );
+  const doc = new Y.Doc();
+  const state = (edit: (text: Y.Text) => void) => {
+    edit(doc.getText("text"));
+    return { document: "p", update: Y.encodeStateAsUpdate(doc) };
+  };
+  const early = state((text) => text.insert(0, "secret \\u0000 \0"));
+  await change(state((text) => text.delete(0, 7)));
+  await change(early);
+  await Promise.all(
+    ["a", "b", "c"].map((key) => {
+      const other = new Y.Doc();
+      other.getMap("map").set(key, 1);
+      return change({ document: "p", update: Y.encodeStateAsUpdate(other) });
+    }),
+  );
+  const words = "\\u0000 \ufffd";
+  const { rows } = await db.query(`SELECT owner, tree, words FROM "Pages"`);
+  assert.deepEqual(rows, [
+    { owner: "ann", tree: { map: { a: 1, b: 1, c: 1 }, text: words }, words },
+  ]);
+  const stored = (await load({ document: "p" }))!;
+  assert.ok(!Buffer.from(stored).includes("secret"));
+  Y.applyUpdate(doc, stored);
+  assert.equal(doc.getMap("map").size, 3);
+});

@@ -1,0 +1,108 @@
+/** `examples/editor` as its README runs it: three copies, and people in real browsers. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import type { TestContext } from "node:test";
+
+import { NODE_PORTS, PORT_BASE } from "@quorate/testkit/addresses";
+import { CHROMIUM } from "@quorate/testkit/peers/installed";
+import { run } from "@quorate/testkit/programs";
+import { DEADLINE_MS, until } from "@quorate/testkit/wait";
+import { type Browser, chromium, type Page } from "playwright-core";
+
+import { COMMAND_MS, ROOT } from "../package/installed-package.ts";
+import type { Application } from "./applications.fixture.ts";
+
+const COPIES = [0, 1, 2];
+/** The text of the editor, without the names at the carets. */
+const TEXT = `document.querySelector("#editor .tiptap").editor.getText({ blockSeparator: "|" })`;
+
+export async function useExample(t: TestContext, application: Application): Promise<void> {
+  fs.cpSync(path.join(ROOT, "examples/editor"), application.directory, {
+    recursive: true,
+    filter: (file) => !/editor\/(node_modules|data)$/.test(file),
+  });
+  const built = await run(
+    "npm",
+    ["run", "prestart", "--prefix", application.directory],
+    "",
+    COMMAND_MS,
+  );
+  assert.equal(built.status, 0, built.stderr);
+  const { host } = application;
+  const CLUSTER = COPIES.map((at) => `n${at}=${host}:${PORT_BASE + 1 + at * NODE_PORTS}`).join();
+  const start = (at: number): Promise<void> => {
+    const variables = { NAME: `n${at}`, PORT: `${3000 + at}`, CLUSTER };
+    return application.start(`n${at}`, [process.execPath, "server.mjs"], variables);
+  };
+  await Promise.all(COPIES.map(start));
+  const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+  t.after(() => browser.close());
+  const open = (user: string, at: number) => logIn(browser, `http://${host}:${3000 + at}`, user);
+  const [ann, bob] = await Promise.all([open("ann", 0), open("bob", 1)]);
+  const shows = (text: string, ...pages: Page[]) =>
+    until(`all show ${text}`, async () => {
+      for (const page of pages) assert.equal(await page.evaluate(TEXT), text);
+      return true;
+    });
+
+  await t.test("a note that two people open together has its template once", async () => {
+    await shows("Untitled|", ann, bob);
+  });
+  const [title, line] = [" plan for the harbour festival", "Order lanterns and book the ferry"];
+  await t.test("two people type at different nodes while one is killed", async () => {
+    await Promise.all([ann.click("#editor h1"), bob.click("#editor p")]);
+    await ann.keyboard.press("End");
+    const typing = [
+      ann.keyboard.type(title, { delay: 80 }),
+      bob.keyboard.type(line, { delay: 80 }),
+    ];
+    await until(async () => (await ann.evaluate<string>(TEXT)).includes("Order"));
+    await application.kill("n1");
+    await bob.getByText("Offline").waitFor();
+    await Promise.all([...typing, start(1)]);
+    await shows(`Untitled${title}|${line}`, ann, bob);
+    await ann.locator("#editor p .collaboration-carets__label", { hasText: "bob" }).waitFor();
+    await bob.locator("#editor h1 .collaboration-carets__label", { hasText: "ann" }).waitFor();
+  });
+  const guest = await open("guest", 2);
+  await t.test("a reader at a third node finds the note by a word", async () => {
+    await guest.getByText("Read only").waitFor();
+    await guest.fill("#words", "ferries");
+    await guest.locator("#notes mark", { hasText: "ferry" }).waitFor();
+  });
+  await t.test("the history names the authors, shows a version and restores it", async () => {
+    await ann.getByLabel("Name this version").fill("First draft");
+    await ann.getByText("Keep").click();
+    const version = bob.locator("#versions button", { hasText: "First draft" });
+    await version.waitFor();
+    const history = await bob.innerText("#versions");
+    assert.ok(history.includes("ann") && history.includes("bob"), history);
+    await bob.keyboard.type(" twice");
+    await shows(`Untitled${title}|${line} twice`, ann, guest);
+    await version.click();
+    await bob.locator("#version").getByText(line, { exact: true }).waitFor();
+    await bob.click("#restore");
+    await shows(`Untitled${title}|${line}`, ann, bob, guest);
+  });
+  await t.test("logging out ends the access of an editor at another node", async () => {
+    const other = await open("ann", 2);
+    await ann.click("#logout");
+    await other.getByText("Log in").waitFor();
+    assert.equal((await fetch(`http://${host}:3002/documents/welcome?as=text`)).status, 401);
+  });
+}
+
+async function logIn(browser: Browser, url: string, user: string): Promise<Page> {
+  const page = await (await browser.newContext()).newPage();
+  // The machine may be busy, and nothing here depends on the time.
+  page.setDefaultTimeout(2 * DEADLINE_MS);
+  page.on("pageerror", (error) => assert.fail(`${user}: ${error.stack}`));
+  await page.goto(url);
+  await page.fill("#login [name=name]", user);
+  await page.fill("#login [name=password]", user);
+  await page.getByText("Log in").click();
+  await page.locator("#editor h1").waitFor();
+  return page;
+}
