@@ -6,33 +6,44 @@ import { Duplex } from "node:stream";
 import type { Channel, Far } from "@quorate/host";
 
 interface TunnelMethods {
+  /** The bytes of several writes, one behind the other. */
+  streamData(ids: readonly number[], lengths: readonly number[], bytes: Uint8Array): void;
   /** Resolves when the stream takes more. */
-  streamData(id: number, bytes: Uint8Array): Promise<void> | undefined;
+  streamReady(id: number): Promise<void> | undefined;
   streamEnd(id: number): void;
   streamAbort(id: number): void;
 }
 
 interface End {
   readonly stream: Duplex;
+  isFull?: boolean;
   onRead?: () => void;
 }
 
 /** A writer waits for the reader after this many bytes. */
 const WINDOW_BYTES = 128 << 10;
-/** Size of Node's pool of buffers. */
-const POOL_BYTES = 8 << 10;
 
 export class Tunnel {
   private readonly far: Far<TunnelMethods>;
   private readonly ends = new Map<number, End>();
+  /** The writes of this turn. They travel together, since a message to a thread costs more than one of a socket. */
+  private readonly writes: (readonly [id: number, bytes: Buffer])[] = [];
 
   constructor(channel: Channel) {
     const { ends } = this;
     this.far = channel.far();
     channel.serve<TunnelMethods>({
-      streamData: (id, bytes) => {
+      streamData: (ids, lengths, bytes) => {
+        let at = 0;
+        for (const [i, id] of ids.entries()) {
+          const part = bytes.subarray(at, (at += lengths[i]!));
+          const end = ends.get(id);
+          if (end !== undefined) end.isFull = !end.stream.push(part);
+        }
+      },
+      streamReady: (id) => {
         const end = ends.get(id);
-        if (end?.stream.push(bytes) !== false) return undefined;
+        if (end?.isFull !== true) return undefined;
         return new Promise((resolve) => (end.onRead = resolve));
       },
       streamEnd: (id) => void ends.get(id)?.stream.push(null),
@@ -46,30 +57,32 @@ export class Tunnel {
     let unconfirmed = 0;
     const write = (bytes: Buffer, onSent: () => void): void => {
       const part = bytes.subarray(0, WINDOW_BYTES);
-      // A message contains the whole buffer of a view.
-      const own = part.buffer.byteLength > part.length + POOL_BYTES ? new Uint8Array(part) : part;
+      if (this.writes.push([id, part]) === 1) setImmediate(() => this.flush());
       unconfirmed += part.length;
-      if (unconfirmed < WINDOW_BYTES) {
-        far.tell("streamData", id, own);
-        return onSent();
-      }
+      if (unconfirmed < WINDOW_BYTES) return onSent();
       unconfirmed = 0;
       const goOn = (): void => {
         if (part.length === bytes.length || stream.destroyed) onSent();
         else write(bytes.subarray(part.length), onSent);
       };
-      far.call("streamData", id, own).then(goOn, () => stream.destroy());
+      this.flush();
+      far.call("streamReady", id).then(goOn, () => stream.destroy());
     };
     const stream: Duplex = new Duplex({
-      read: () => end.onRead?.(),
+      read: () => {
+        end.isFull = false;
+        end.onRead?.();
+      },
       write: (bytes: Buffer, _encoding, done) => write(bytes, done),
       final: (done) => {
+        this.flush();
         far.tell("streamEnd", id);
         done();
       },
       destroy: (_error, done) => {
         ends.delete(id);
         end.onRead?.();
+        this.flush();
         if (!stream.writableFinished || !stream.readableEnded) far.tell("streamAbort", id);
         done(null);
       },
@@ -101,5 +114,17 @@ export class Tunnel {
 
   close(): void {
     for (const { stream } of this.ends.values()) stream.destroy();
+  }
+
+  private flush(): void {
+    const writes = this.writes.splice(0);
+    if (writes.length === 0) return;
+    const lengths = writes.map(([, { length }]) => length);
+    // Not from the pool: a message contains the whole buffer of a view.
+    const bytes = Buffer.allocUnsafeSlow(lengths.reduce((sum, length) => sum + length));
+    let at = 0;
+    for (const [, part] of writes) at += part.copy(bytes, at);
+    const ids = writes.map(([id]) => id);
+    this.far.tell("streamData", ids, lengths, bytes);
   }
 }
