@@ -7,18 +7,12 @@ import { type Doc, memoryOf } from "@quorate/crdt/document";
 
 import type { StoredDocument } from "./stored-document.ts";
 
-interface Use {
-  bytes: number;
-  /** Number of uses of all documents at the last one of this. */
-  at: number;
-}
-
 export class OpenDocuments {
   /** Bytes of memory for all open documents. */
   readonly limit: number;
-  private readonly uses = new Map<StoredDocument, Use>();
+  /** The estimated memory of each, in the order of their last use. */
+  private readonly uses = new Map<StoredDocument, number>();
   private readonly beforeClose: (document: StoredDocument) => void;
-  private count = 0;
   /** Their estimated memory. */
   bytes = 0;
 
@@ -35,12 +29,10 @@ export class OpenDocuments {
   /** The document, only for reading. Others are closed if all together are too large. */
   open(document: StoredDocument): Doc {
     const doc = document.open();
-    let use = this.uses.get(document);
-    if (use === undefined) this.uses.set(document, (use = { bytes: 0, at: 0 }));
     const bytes = memoryOf(doc, document.size);
-    this.bytes += bytes - use.bytes;
-    use.bytes = bytes;
-    use.at = ++this.count;
+    this.bytes += bytes - (this.uses.get(document) ?? 0);
+    this.uses.delete(document);
+    this.uses.set(document, bytes);
     if (this.bytes > this.limit) this.closeOthers(document);
     return doc;
   }
@@ -49,15 +41,17 @@ export class OpenDocuments {
   close(document: StoredDocument): void {
     this.beforeClose(document);
     document.close();
-    this.bytes -= this.uses.get(document)?.bytes ?? 0;
+    this.bytes -= this.uses.get(document) ?? 0;
     this.uses.delete(document);
   }
 
-  /** Closes the documents that were not used for longest. Not only one, since finding them takes time. */
+  /**
+   * Closes the documents that were not used for longest, and no more than necessary: their stored forms wait for the disk
+   * in memory that the allocator of the process does not return.
+   */
   private closeOthers(current: StoredDocument): void {
-    const all = [...this.uses].toSorted(([, one], [, other]) => one.at - other.at);
-    for (const [document] of all) {
-      if (document === current || this.bytes <= this.limit / 2) return;
+    for (const document of this.uses.keys()) {
+      if (document === current || this.bytes <= this.limit) return;
       this.close(document);
     }
   }
