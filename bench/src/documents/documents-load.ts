@@ -1,15 +1,21 @@
-/** People typing into shared documents, all connected with the protocol of y-websocket. */
+/** People typing into shared documents, each with a connection of its own. */
 
 import { bytes, encode, Reader, text, uint, Writer } from "@quorate/kernel";
+import * as Y from "yjs";
 
+import { GENERATED, readTrace } from "../crdt/crdt-traces.ts";
 import { WebSocketClient } from "./websocket.ts";
 
 /** The beginnings of messages of y-protocols. */
 const SYNC = 0;
+const AWARENESS = 1;
+const AUTH = 2;
 const STEP_1 = 0;
+const STEP_2 = 1;
 const UPDATE = 2;
 /** Connections that are opened at the same time. */
 const AT_ONCE = 50;
+const WRITERS = 10;
 const STEP_MS = 10;
 /** Edits of a client, for keys. */
 const CLOCKS = 2 ** 21;
@@ -23,6 +29,12 @@ export interface LoadSettings {
   /** Letters of each person in a second. */
   readonly lettersPerSecond: number;
   readonly content: Content;
+  /** The protocol of the connections. */
+  readonly provider: "y-websocket" | "hocuspocus";
+  /** Whether each letter is followed by the new place of its cursor. */
+  readonly hasCursors?: boolean;
+  /** Time after typing in which a server stores the documents. */
+  readonly storeMs?: number;
 }
 
 /** The ids of the letters on both sides of a cursor, all by one client. */
@@ -42,25 +54,45 @@ class Person {
   /** Resolves when the document has been received. */
   readonly opened: Promise<void>;
   private readonly client: number;
+  /** Begins each message of hocuspocus. */
+  private readonly address: Uint8Array;
   private clock = 0;
 
-  constructor(url: string, client: number, onUpdate: (key: number) => void) {
+  constructor(url: string, document: number, client: number, { provider }: LoadSettings, onUpdate: (key: number) => void) {
+    const name = `bench-${document}`;
+    const isHocuspocus = provider === "hocuspocus";
     this.client = client;
+    this.address = isHocuspocus ? encode(text, name) : new Uint8Array();
     let onDocument = (): void => {};
-    this.socket = new WebSocketClient(url, (message) => {
-      if (message[0] !== SYNC || message[1] === STEP_1) return;
-      if (message[1] === UPDATE) onUpdate(keyOf(message));
-      else onDocument();
+    this.socket = new WebSocketClient(isHocuspocus ? url : `${url}/${name}`, (whole) => {
+      const message = whole.subarray(this.address.length);
+      if (message[0] !== SYNC) return;
+      if (message[1] === STEP_1) this.send([SYNC, STEP_2], Buffer.of(0, 0));
+      else if (message[1] === STEP_2) onDocument();
+      else for (const key of keysOf(bytes.read(new Reader(message.subarray(2))))) onUpdate(key);
     });
     const received = new Promise<void>((resolve) => (onDocument = resolve));
     this.opened = this.socket.opened.then(() => {
-      this.socket.send(Buffer.of(SYNC, STEP_1, 1, 0));
+      // An empty token.
+      if (isHocuspocus) this.send([AUTH, 0], Buffer.of());
+      this.send([SYNC, STEP_1], Buffer.of(0));
       return received;
     });
   }
 
-  send(update: Uint8Array): void {
-    this.socket.send(Buffer.concat([Buffer.of(SYNC, UPDATE), encode(bytes, update)]));
+  send(types: readonly number[], payload: Uint8Array): void {
+    this.socket.send(Buffer.concat([this.address, Buffer.from(types), encode(bytes, payload)]));
+  }
+
+  /** Shows the cursor behind the last letter, as Tiptap does. */
+  moveCursor(): void {
+    const { client, clock } = this;
+    const place = { type: null, tname: "text", item: { client, clock: clock - 1 }, assoc: -1 };
+    const state = { user: { name: `User ${client}`, color: "#30bced" }, cursor: { anchor: place, head: place } };
+    const writer = new Writer();
+    for (const number of [1, client, clock]) uint.write(writer, number);
+    text.write(writer, JSON.stringify(state));
+    this.send([AWARENESS], writer.finish());
   }
 
   /** Types a letter, as an editor for Yjs sends it. Returns the key of the update. */
@@ -74,17 +106,65 @@ class Person {
     for (const number of [...origin, author, right]) uint.write(writer, number);
     text.write(writer, "x");
     writer.byte(NO_DELETIONS);
-    this.send(writer.finish());
+    this.send([SYNC, UPDATE], writer.finish());
     return client * CLOCKS + clock;
   }
 }
 
-/** The client and the clock of the first struct in an update. */
-function keyOf(message: Uint8Array): number {
-  const reader = new Reader(message.subarray(2));
-  // The length, and the numbers of clients and of structs.
-  for (let i = 0; i < 3; i++) uint.read(reader);
-  return uint.read(reader) * CLOCKS + uint.read(reader);
+/** The client and the clock of each letter in an update. Hocuspocus merges those that arrive together. */
+function keysOf(update: Uint8Array): readonly number[] {
+  if (update[0] === 1 && update[1] === 1) {
+    const reader = new Reader(update.subarray(2));
+    return [uint.read(reader) * CLOCKS + uint.read(reader)];
+  }
+  return Y.decodeUpdate(update).structs.map(({ id }) => id.client * CLOCKS + id.clock);
+}
+
+/** A text as one person writes it, with corrections, and a place in it for each of the others. */
+export function writtenText(people: number, edits: number): Content {
+  const doc = new Y.Doc();
+  const client = 0;
+  doc.clientID = client;
+  const text = doc.getText("text");
+  for (const { patches } of readTrace("", GENERATED).txns.slice(0, edits)) {
+    for (const [at, deleted, inserted] of patches) {
+      if (deleted > 0) text.delete(at, deleted);
+      if (inserted !== "") text.insert(at, inserted);
+    }
+  }
+  const clockAt = (index: number): number => {
+    return Y.createRelativePositionFromTypeIndex(text, index).item!.clock;
+  };
+  const places = Array.from({ length: people }, (_, person): Place => {
+    const at = Math.floor(((person + 0.5) * text.length) / people);
+    return [clockAt(at - 1), clockAt(at)];
+  });
+  return { client, update: Y.encodeStateAsUpdate(doc), places };
+}
+
+/** Gives each document its first content. */
+export async function fill(urls: readonly string[], settings: LoadSettings): Promise<void> {
+  let next = 0;
+  const write = async (): Promise<void> => {
+    while (next < settings.documents) {
+      let onStored = (): void => {};
+      const person = new Person(urls[next % urls.length]!, next++, 0, settings, () => onStored());
+      await person.opened;
+      person.send([SYNC, UPDATE], settings.content.update);
+      await new Promise<void>((resolve) => (onStored = resolve));
+      person.socket.close();
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, write));
+}
+
+/** Opens a document. Returns the milliseconds from connecting until its content has arrived. */
+export async function timeToOpen(url: string, document: number, settings: LoadSettings): Promise<number> {
+  const began = performance.now();
+  const person = new Person(url, document, 0, settings, () => {});
+  await person.opened;
+  person.socket.close();
+  return performance.now() - began;
 }
 
 export class DocumentLoad {
@@ -93,22 +173,19 @@ export class DocumentLoad {
   /** Updates that were sent, and have not reached all others. */
   private readonly pending = new Map<number, { readonly sentMs: number; left: number }>();
   private readonly delays: number[] = [];
+  /** Letters so far, by which people take turns. */
+  private typed = 0;
 
   /** @param urls - Of the documents' servers, which the people are spread over. */
   static async open(urls: readonly string[], settings: LoadSettings): Promise<DocumentLoad> {
     const people: Person[] = [];
     const load = new DocumentLoad(settings, people);
-    const { documents, peoplePerDocument, content } = settings;
+    const { documents, peoplePerDocument } = settings;
     for (let index = 0; index < documents * peoplePerDocument; index++) {
-      const url = `${urls[index % urls.length]!}/bench-${index % documents}`;
-      const person = new Person(url, index + 1, (key) => load.onUpdate(key));
-      people.push(person);
-      const isFirst = index < documents;
-      if (isFirst || people.length % AT_ONCE === 0) await person.opened;
-      if (!isFirst) continue;
-      load.pending.set(content.client * CLOCKS, { sentMs: performance.now(), left: 1 });
-      person.send(content.update);
-      await load.settled();
+      // The people of a document are at different servers.
+      const url = urls[index % urls.length]!;
+      const person = new Person(url, index % documents, index + 1, settings, (key) => load.onUpdate(key));
+      if (people.push(person) % AT_ONCE === 0) await person.opened;
     }
     await Promise.all(people.map(({ opened }) => opened));
     return load;
@@ -127,7 +204,7 @@ export class DocumentLoad {
     let letters = 0;
     for (let now = began; now - began < ms; now = performance.now()) {
       const due = Math.floor((now - began) * perMs);
-      for (; letters < due; letters++) this.typeOne(letters % this.people.length);
+      for (; letters < due; letters++) this.typeOne(this.typed++ % this.people.length);
       await new Promise((resolve) => setTimeout(resolve, STEP_MS));
     }
     await this.settled();
@@ -147,10 +224,11 @@ export class DocumentLoad {
     const sentMs = performance.now();
     const place = content.places[Math.floor(index / documents)]!;
     const key = this.people[index]!.type(content, place);
+    if (this.settings.hasCursors === true) this.people[index]!.moveCursor();
     this.pending.set(key, { sentMs, left: peoplePerDocument });
   }
 
-  /** Both servers send an update to its writer, too. */
+  /** All servers send an update to its writer, too. */
   private onUpdate(key: number): void {
     const pending = this.pending.get(key);
     if (pending === undefined || --pending.left > 0) return;

@@ -1,0 +1,130 @@
+/**
+ * A thousand open documents with three editors each, on a node of its own and on an embedded one, beside Hocuspocus 4 with its database extension on PostgreSQL: the
+ * time to open a stored document, and processor time and memory while people type. PostgreSQL's own time and memory are
+ * not counted.
+ *
+ *     npm run peers -- debian hocuspocus node-22
+ *     npm run bench -w bench -- hocuspocus
+ *
+ * All servers run on Node 22, which Hocuspocus needs. Each document begins with a text of 3,000 edits. Each editor types
+ * a letter in two seconds, and moves its cursor. `QUORATE_BENCH_NODES` is the size of the cluster (1),
+ * `QUORATE_BENCH_ROUNDS` the number of rounds (3), and `QUORATE_BENCH_MS` the length of one (10,000, the longest time for
+ * which Hocuspocus does not store a document).
+ */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { PostgresServer } from "@quorate/testkit/peers/postgres";
+import { Program } from "@quorate/testkit/programs";
+
+import { cpuSeconds, HOST, nextPortBase } from "../clusters.ts";
+import { percentile, report, type Row } from "../report.ts";
+import { fill, type LoadSettings, timeToOpen, writtenText } from "./documents-load.ts";
+import { measureTyping, rowOf, type Server, startNodes } from "./servers.ts";
+
+const NODES = Number(process.env["QUORATE_BENCH_NODES"] ?? 1);
+const PEOPLE = 3;
+const SETTINGS: LoadSettings = {
+  documents: 1000,
+  peoplePerDocument: PEOPLE,
+  lettersPerSecond: 0.5,
+  content: writtenText(PEOPLE, 3000),
+  provider: "hocuspocus",
+  hasCursors: true,
+  storeMs: 2500,
+};
+/** Time in which nodes close their idle documents. */
+const CLOSING_MS = 45_000;
+/** Documents that are opened one after another. */
+const OPENED = 200;
+
+/** With the default settings, except that editors may be silent while those of other servers type. */
+const HOCUSPOCUS = `
+const { createRequire } = require("node:module");
+const [folder, connectionString, address, port] = process.argv.slice(1);
+const peer = createRequire(folder + "/");
+const pool = new (peer("pg").Pool)({ connectionString });
+const database = new (peer("@hocuspocus/extension-database").Database)({
+  fetch: async ({ documentName }) =>
+    (await pool.query("SELECT data FROM documents WHERE name = $1", [documentName])).rows[0]?.data ?? null,
+  store: ({ documentName, state }) =>
+    pool.query("INSERT INTO documents VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET data = $2", [documentName, state]),
+});
+const server = new (peer("@hocuspocus/server").Server)({ address, port: Number(port), quiet: true, timeout: 3_600_000, extensions: [database] });
+pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)").then(() => server.listen()).then(() => console.log("listens"));
+`;
+
+/** A node in a program's own thread and HTTP server, as Hocuspocus is. */
+const EMBEDDED = `
+const [entry, dataDir, address, port] = process.argv.slice(1);
+import(entry).then(async ({ Documents }) => {
+  const documents = await Documents.start({ dataDir });
+  documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")));
+});
+`;
+
+async function startEmbedded(): Promise<Server> {
+  const data = mkdtempSync(path.join(tmpdir(), "documents-"));
+  const port = nextPortBase();
+  const entry = new URL("../../../package/dist/node/index.js", import.meta.url).href;
+  const child = new Program(process.execPath, ["-e", EMBEDDED, entry, data, HOST, `${port}`]);
+  const stop = async (): Promise<void> => {
+    await child.killed();
+    rmSync(data, { recursive: true });
+  };
+  await child.prints(/listens/);
+  return { name: "embedded", urls: [`ws://${HOST}:${port}/documents`], pids: [child.pid], stop };
+}
+
+async function startHocuspocus(): Promise<Server> {
+  const postgres = new PostgresServer();
+  await postgres.start();
+  const port = nextPortBase();
+  const url = postgres.url.replace("@", `:${postgres.password}@`);
+  const flags = ["-e", HOCUSPOCUS, peerFile("hocuspocus", ""), url, HOST, `${port}`];
+  const child = new Program(process.execPath, flags);
+  const stop = async (): Promise<void> => {
+    await child.killed();
+    await postgres.remove();
+  };
+  await child.prints(/listens/);
+  return { name: "Hocuspocus", urls: [`ws://${HOST}:${port}`], pids: [child.pid], stop };
+}
+
+/** Opens each of some documents at each server in turn. */
+async function measureOpening(servers: readonly Server[]): Promise<readonly Row[]> {
+  const times = servers.map(() => new Float64Array(OPENED));
+  const before = servers.map(({ pids }) => cpuSeconds(pids));
+  for (let document = 0; document < OPENED; document++) {
+    for (const [i, { urls }] of servers.entries()) times[i]![document] = await timeToOpen(urls[0]!, document, SETTINGS);
+  }
+  return servers.map(({ name, pids }, i) => ({
+    server: name,
+    "p50 ms": percentile(times[i]!, 0.5).toFixed(2),
+    ratio: (percentile(times[i]!, 0.5) / percentile(times.at(-1)!, 0.5)).toFixed(2),
+    "CPU ms": ((1000 * (cpuSeconds(pids) - before[i]!)) / OPENED).toFixed(2),
+  }));
+}
+
+// Nodes are started with the program of this process.
+process.execPath = peerFile("node-22", "env/bin/node");
+const servers: Server[] = [];
+try {
+  servers.push(await startNodes(NODES));
+  servers.push(await startEmbedded());
+  servers.push(await startHocuspocus());
+  await Promise.all(servers.map(({ urls }) => fill(urls, SETTINGS)));
+  await pause(CLOSING_MS);
+  report("opening a stored document", await measureOpening(servers));
+  const measured = await measureTyping(servers, SETTINGS, 10_000);
+  report(
+    "3,000 people type into 1,000 documents",
+    measured.map((each) => rowOf(each, measured.at(-1)!)),
+  );
+} finally {
+  await Promise.all(servers.map((server) => server.stop()));
+}
