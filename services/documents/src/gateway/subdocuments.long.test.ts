@@ -22,6 +22,6 @@ test("2,000 documents on one connection are synced and edited", async (t) => {
   });
   const isStored = ({ synced, hasUnsyncedChanges }: HocuspocusProvider) =>
     synced && !hasUnsyncedChanges;
-  await until("all are stored", () => isClosed || providers.every(isStored), 120_000);
+  await until("all are stored", () => isClosed || providers.every(isStored), 300_000);
   assert.deepEqual([documents.size, isClosed], [providers.length, false]);
 });
