@@ -18,6 +18,7 @@ const PUBLIC = `debug_getRawBlock debug_getRawHeader debug_getRawReceipts debug_
   eth_getBlockTransactionCountByNumber eth_getCode eth_getFilterChanges eth_getFilterLogs eth_getLogs eth_getProof
   eth_getRawTransactionByBlockHashAndIndex eth_getRawTransactionByBlockNumberAndIndex eth_getRawTransactionByHash
   eth_getStorageAt eth_getStorageValues eth_getTransactionByBlockHashAndIndex eth_getTransactionByBlockNumberAndIndex
+  eth_getTransactionBySenderAndNonce
   eth_getTransactionByHash eth_getTransactionCount eth_getTransactionReceipt eth_getUncleByBlockHashAndIndex
   eth_getUncleByBlockNumberAndIndex eth_getUncleCountByBlockHash eth_getUncleCountByBlockNumber eth_maxPriorityFeePerGas
   eth_newBlockFilter eth_newFilter eth_newPendingTransactionFilter eth_pendingTransactions eth_protocolVersion
@@ -25,11 +26,13 @@ const PUBLIC = `debug_getRawBlock debug_getRawHeader debug_getRawReceipts debug_
   net_peerCount net_version rpc_modules txpool_content txpool_contentFrom txpool_inspect txpool_status web3_clientVersion
   web3_sha3`;
 
-const CONTROLS = `autoImpersonateAccount dropTransaction getAutomine impersonateAccount metadata mine reset setBalance setCode
-  setCoinbase setLoggingEnabled setNextBlockBaseFeePerGas setNonce setPrevRandao setStorageAt stopImpersonatingAccount`;
-const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sign eth_signTransaction eth_signTypedData_v4 personal_sign
-  evm_increaseTime evm_mine evm_revert evm_setAutomine evm_setBlockGasLimit evm_setIntervalMining evm_setNextBlockTimestamp
-  evm_snapshot ${CONTROLS.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
+const CONTROLS = `addBalance autoImpersonateAccount dealERC20 dropAllTransactions dropTransaction dumpState getAutomine
+  getIntervalMining impersonateAccount loadState metadata nodeInfo removeBlockTimestampInterval removePoolTransactions reset
+  rollback setBalance setBlockTimestampInterval setCode setCoinbase setERC20Allowance setLoggingEnabled
+  setNextBlockBaseFeePerGas setNonce setPrevRandao setStorageAt stopImpersonatingAccount`;
+const EVM = `increaseTime mine revert setAutomine setBlockGasLimit setIntervalMining setNextBlockTimestamp setTime snapshot`;
+const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sendUnsignedTransaction eth_sign eth_signTransaction
+  eth_signTypedData_v4 personal_sign ${EVM.replaceAll(/\w+/g, "evm_$&")} ${`${CONTROLS} ${EVM}`.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
 const OPERATIONS = "blocks block account proof validators stake vote".replaceAll(
   /\w+/g,
   "/ethereum/$&",

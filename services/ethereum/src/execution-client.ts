@@ -39,6 +39,8 @@ export interface ChainSettings {
   readonly impersonation?: boolean;
   /** Default: all states are kept. */
   readonly history?: HistoryOptions;
+  /** Sees the calls of contracts in new blocks, in `eth_call`, and in an estimate that fails. */
+  readonly onMessage?: MachineOptions["onMessage"];
 }
 
 interface Draft {
@@ -57,12 +59,13 @@ export class ExecutionClient {
   /** For calls. The node limits their gas, and not EIP-7825. */
   readonly callRules: Rules;
   readonly chain: Chain;
+  readonly nodes: TrieNodes;
   readonly executor: Executor;
   readonly pool: TransactionPool;
+  readonly onMessage: ChainSettings["onMessage"];
   /** The next block, as far as it is known. A development chain controls it. */
   proposal: () => Proposal;
   private readonly store: Store;
-  private readonly nodes: TrieNodes;
   private readonly machine: Machine;
   private readonly history: StateHistory | undefined;
   private readonly slices = new Slices();
@@ -88,6 +91,7 @@ export class ExecutionClient {
     this.rules = rules;
     this.callRules = new Rules({ chainId, hardfork, anyGasLimit: true });
     this.chain = chain;
+    this.onMessage = settings.onMessage;
     this.store = store;
     this.nodes = nodes;
     this.machine = machine;
@@ -123,6 +127,7 @@ export class ExecutionClient {
       rules,
       nodes,
       ancestorOf: async (descendant, number) => chain?.ancestorOf(descendant, number),
+      onMessage: settings.onMessage,
     });
     const nothing = { hash: "0x", stateRoot: KECCAK256_RLP } as const;
     const genesis = await machine.run(nothing, true, (vm) => {

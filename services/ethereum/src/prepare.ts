@@ -37,6 +37,7 @@ function prepareDevelopment(
         tls,
         warnings: node.warnings,
         registry: node.metrics.registry,
+        onLog: (line) => logger.info(`console.log: ${line}`),
         onBug: (context, error) => logger.error({ err: error, context }, "a call has failed"),
       });
       return { ethereum: await chain.listen(listenAt("ethereum")) };

@@ -35,7 +35,8 @@ export class Chain {
   /** Equal to the first block until the consensus protocol reports others. */
   safe: ExecutedBlock;
   finalized: ExecutedBlock;
-  readonly genesis: ExecutedBlock;
+  /** Only a development chain replaces it, with a saved state. */
+  genesis: ExecutedBlock;
   private readonly blocks: BlockStore;
   private readonly nodes: TrieNodes;
   private readonly changes = new OneAtATime();
@@ -159,6 +160,7 @@ export class Chain {
         this.blocks.marking("finalized", finalized.hash),
         ...others,
       ]);
+      if (change.added[0]?.block.isGenesis() === true) this.genesis = change.added[0];
       this.head = head;
       this.safe = safe;
       this.finalized = finalized;
@@ -174,6 +176,9 @@ export class Chain {
     let old = this.head;
     let next = head;
     while (old.hash !== next.hash) {
+      if (numberOf(old) + numberOf(next) === 0) {
+        return { removed: [...removed, old], added: [next, ...added.toReversed()] };
+      }
       if (numberOf(old) >= numberOf(next)) {
         removed.push(old);
         old = await this.known(parentOf(old));

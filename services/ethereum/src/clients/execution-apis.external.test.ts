@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 
 import { Dispatcher } from "../rpc/dispatcher.ts";
 import { Filters } from "../rpc/filters.ts";
@@ -17,7 +18,35 @@ const DIRECTORY = process.env["QUORATE_EXECUTION_APIS"];
 const HOW = `This suite needs data from outside:
   git clone --depth 1 https://github.com/ethereum/execution-apis DIR
   QUORATE_EXECUTION_APIS=DIR/tests npm run test:full -- execution-apis`;
-const SIMULATIONS = "eth_simulateV1";
+
+const OLD_RECEIPT = "receipts before Byzantium have a state root; chains here begin later";
+const NO_BUILDING = "the method, which serves tests of execution clients, is not available";
+/** With their reasons, for the version of 7 August 2026. */
+const EXPECTED_FAILURES: Readonly<Record<string, string>> = {
+  "debug_getRawReceipts/get-block-n": OLD_RECEIPT,
+  "eth_config/get-config": "it lists several hardforks; chains here have one",
+  "eth_feeHistory/fee-history":
+    "blocks before Cancun have no fee for blobs; chains here begin later",
+  "eth_getBlockReceipts/get-block-receipts-by-hash": OLD_RECEIPT,
+  "eth_getBlockReceipts/get-block-receipts-n": OLD_RECEIPT,
+  "eth_getTransactionReceipt/get-legacy-contract": OLD_RECEIPT,
+  "eth_getTransactionReceipt/get-legacy-input": OLD_RECEIPT,
+  "eth_getTransactionReceipt/get-legacy-receipt": OLD_RECEIPT,
+  "eth_simulateV1/ethSimulate-blobs":
+    "the override blobBaseFee is refused: blob fees are not simulated",
+  "eth_simulateV1/ethSimulate-empty-with-block-num-set-firstblock":
+    "blocks before the merge are not simulated",
+  "eth_simulateV1/ethSimulate-overflow-nonce":
+    "the highest nonce is refused, also without validation",
+  "eth_simulateV1/ethSimulate-override-ecrecover":
+    "the first call of a moved precompiled contract costs 2,500 gas less",
+  "eth_simulateV1/ethSimulate-use-as-many-features-as-possible":
+    "logIndex does not count the logs of failed calls",
+  "testing_buildBlockV1/build-block-empty-transactions": NO_BUILDING,
+  "testing_buildBlockV1/build-block-from-mempool": NO_BUILDING,
+  "testing_buildBlockV1/build-block-invalid-transaction": NO_BUILDING,
+  "testing_buildBlockV1/build-block-with-transactions": NO_BUILDING,
+};
 
 interface Response {
   readonly result?: unknown;
@@ -26,8 +55,11 @@ interface Response {
 
 type Answer = (request: string) => Promise<Response>;
 
-/** Whether all answers of a conversation are as expected. */
-async function passes(file: string, answer: Answer): Promise<boolean> {
+/** The first wrong answer of a conversation and the right one; undefined if all are right. */
+async function differenceOf(
+  file: string,
+  answer: Answer,
+): Promise<readonly [unknown, unknown] | undefined> {
   const lines = readFileSync(file, "utf8").split("\n");
   // Then only the form of the answer is given.
   const isExample = lines.some((line) => line.startsWith("// speconly"));
@@ -37,46 +69,36 @@ async function passes(file: string, answer: Answer): Promise<boolean> {
     if (!line.startsWith("<< ")) continue;
     const wanted = JSON.parse(line.slice(3)) as Response;
     const { result, error } = await answer(request);
-    if (error?.code !== wanted.error?.code) return false;
-    if (!isExample && !isSame(result, wanted.result)) return false;
+    if (error?.code !== wanted.error?.code) return [error, wanted.error];
+    if (!isExample && !isDeepStrictEqual(result, wanted.result)) return [result, wanted.result];
   }
-  return true;
+  return undefined;
 }
 
-function isSame(a: unknown, b: unknown): boolean {
-  try {
-    assert.deepEqual(a, b);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-test("most of the public tests for JSON-RPC pass", async () => {
+test("the public tests for JSON-RPC pass, except for the expected failures", async (t) => {
   const directory = DIRECTORY ?? assert.fail(HOW);
   const client = await importChain(directory);
   const filters = new Filters(client);
+  t.after(() => filters.close());
   const send = client.pool.add.bind(client.pool);
   const methods = rpcMethods({ client, send, version: "quorate", peers: () => 0 }, filters);
   const dispatcher = new Dispatcher({ methods, onBug: () => {} });
   const answer = async (request: string): Promise<Response> => {
     return JSON.parse((await dispatcher.answer(request, ""))!) as Response;
   };
-  const passed = { simulations: 0, others: 0 };
-  const failed: string[] = [];
-  const folders = readdirSync(directory, { withFileTypes: true }).filter((each) =>
-    each.isDirectory(),
-  );
-  for (const { name } of folders) {
-    for (const file of readdirSync(path.join(directory, name))) {
-      const isPassed = await passes(path.join(directory, name, file), answer);
-      if (!isPassed) failed.push(`${name}/${file}`);
-      else if (name === SIMULATIONS) passed.simulations++;
-      else passed.others++;
-    }
+  const files = readdirSync(directory, { recursive: true, encoding: "utf8" });
+  const names = files
+    .filter((file) => file.endsWith(".io"))
+    .map((file) => file.slice(0, -".io".length));
+  const missing = Object.keys(EXPECTED_FAILURES).filter((name) => !names.includes(name));
+  assert.deepEqual(missing, [], "the directory has the tests that are listed");
+  for (const name of names.toSorted()) {
+    const reason = EXPECTED_FAILURES[name];
+    await t.test(reason === undefined ? name : `${name} fails as expected: ${reason}`, async () => {
+      const difference = await differenceOf(path.join(directory, `${name}.io`), answer);
+      if (reason !== undefined)
+        assert.ok(difference, "it passes: remove it from the expected failures");
+      else if (difference !== undefined) assert.deepEqual(...difference);
+    });
   }
-  filters.close();
-  const report = `${JSON.stringify(passed)}\n${failed.join("\n")}`;
-  if (process.env["QUORATE_REPORT"] !== undefined) console.log(report);
-  assert.ok(passed.others >= 125 && passed.simulations >= 85, report);
 });

@@ -30,7 +30,8 @@ export async function startNode(t: TestContext, options: DevelopmentOptions = {}
 /** A call without a client. Errors are returned. */
 export async function call(url: string, method: string, ...params: readonly unknown[]) {
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
-  const response = await fetch(url, { method: "POST", body });
+  const headers = { "Content-Type": "application/json" };
+  const response = await fetch(url, { method: "POST", headers, body });
   return (await response.json()) as {
     readonly result?: unknown;
     readonly error?: { readonly code: number; readonly message: string; readonly data?: Hex };

@@ -4,46 +4,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import {
-  type Account,
   BaseError,
   concat,
   ContractFunctionRevertedError,
   createPublicClient,
-  createTestClient,
-  defineChain,
   fromRlp,
   type Hex,
-  http,
   InsufficientFundsError,
   NonceTooLowError,
   parseEther,
-  publicActions,
   toBlobs,
   toRlp,
-  walletActions,
   webSocket,
 } from "viem";
 
 import { alice, bob, startNode } from "./node.fixture.ts";
 import { TOKEN } from "./token.fixture.ts";
-
-function viemChain(url: string) {
-  return defineChain({
-    id: 31_337,
-    name: "development",
-    nativeCurrency: { name: "Ether", symbol: "ETH", decimals: 18 },
-    rpcUrls: { default: { http: [url] } },
-    blockTime: 200,
-  });
-}
-
-/** One client with the actions of all three kinds. */
-function viemClient(url: string, account: Account = alice) {
-  const chain = viemChain(url);
-  return createTestClient({ mode: "anvil", chain, transport: http(url), account })
-    .extend(publicActions)
-    .extend(walletActions);
-}
+import { viemChain, viemClient } from "./viem.fixture.ts";
 
 test("ether is transferred, and the receipt has what the client needs", async (t) => {
   const { url } = await startNode(t);

@@ -3,6 +3,8 @@
  * and state. It uses no consensus protocol, and all its blocks are final.
  */
 
+import { randomBytes, randomInt } from "node:crypto";
+
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Address, createZeroAddress } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
@@ -13,48 +15,63 @@ import { nextBaseFee, type Proposal } from "../chain/executor.ts";
 import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { Rejection } from "../pool/rejection.ts";
-import { refused } from "../rpc/errors.ts";
+import { invalidParams } from "../rpc/errors.ts";
+import { reachable } from "../storage/state-pruning.ts";
+import { Clock, type ClockState } from "./clock.ts";
+import type { SavedState } from "./saved-state.ts";
 
-/** What a snapshot restores besides the blocks. */
+/** What a test has chosen for new blocks. */
+interface Choices {
+  coinbase: Address;
+  gasLimit?: bigint;
+  /** These two hold for the next block only. */
+  baseFeePerGas?: bigint | undefined;
+  random?: Uint8Array | undefined;
+}
+
 interface Snapshot {
   readonly head: ExecutedBlock;
-  readonly offset: number;
-  readonly next: Next;
+  readonly waiting: readonly TypedTransaction[];
+  readonly clock: ClockState;
+  readonly choices: Readonly<Choices>;
 }
 
-/** Settings for the next block only. */
-interface Next {
-  timestamp?: number;
-  baseFeePerGas?: bigint;
-  random?: Uint8Array;
-}
+/** In milliseconds; each one is drawn from this range. */
+export type Interval = readonly [shortest: number, longest: number];
 
 export class DevelopmentChain {
   /** Whether each transaction gets a block at once. */
   automine = true;
-  coinbase: Address = createZeroAddress();
-  gasLimit: bigint | undefined;
-  next: Next = {};
-  /** Seconds by which the chain is ahead of the clock. */
-  offset = 0;
+  interval: Interval | undefined;
+  choices: Choices = { coinbase: createZeroAddress() };
+  clock: Clock = new Clock();
+  /** Changes when the chain is replaced: tools then forget what they have deployed. */
+  instance: Uint8Array = randomBytes(32);
   private readonly client: ExecutionClient;
+  private readonly genesis: ExecutedBlock;
   private readonly onError: (error: unknown) => void;
   private readonly turns = new OneAtATime();
   private readonly snapshots = new Map<number, Snapshot>();
   /** Numbers are not given again: a test could restore the snapshot of another one. */
   private lastSnapshot = 0;
-  private interval: NodeJS.Timeout | undefined;
+  private timer: NodeJS.Timeout | undefined;
 
   /** @param onError - Called if a block that nothing waits for could not be created. */
   constructor(client: ExecutionClient, onError: (error: unknown) => void) {
     this.client = client;
+    this.genesis = client.chain.genesis;
     this.onError = onError;
     client.proposal = () => this.proposal();
   }
 
+  /** That of the head. */
+  get timestamp(): number {
+    return Number(this.client.chain.head.block.header.timestamp);
+  }
+
   /** Puts a transaction into the pool and, by default, into a block. @throws Rejection */
   async send(tx: TypedTransaction): Promise<Hex> {
-    const baseFee = this.next.baseFeePerGas ?? nextBaseFee(this.client.chain.head);
+    const baseFee = this.choices.baseFeePerGas ?? nextBaseFee(this.client.chain.head);
     if (this.automine && feeCapOf(tx) < baseFee) {
       const fees = `maxFeePerGas: ${feeCapOf(tx)}, baseFee: ${baseFee}`;
       throw new Rejection(`max fee per gas less than block base fee: ${fees}`);
@@ -64,35 +81,31 @@ export class DevelopmentChain {
     return hash;
   }
 
-  /** Creates blocks, the first one with all transactions that fit. */
-  mine(count: number = 1, intervalSeconds: number = 1): Promise<void> {
+  /**
+   * Creates blocks, the first one with all transactions that fit.
+   * @param intervalSeconds - Between them; 0 leaves that to the clock.
+   */
+  mine(count: number = 1, intervalSeconds: number = 0): Promise<void> {
     return this.turns.run(async () => {
       for (let i = 0; i < count; i++) {
-        if (i > 0 && intervalSeconds > 1) {
-          const { timestamp } = this.client.chain.head.block.header;
-          this.next.timestamp = Number(timestamp) + intervalSeconds;
+        if (i > 0 && intervalSeconds > 0) {
+          this.clock.setNext(this.timestamp + intervalSeconds, this.timestamp);
         }
         await this.propose(this.candidates());
       }
     });
   }
 
-  /** Creates a block at an interval; 0 ends that. */
-  mineEvery(milliseconds: number): void {
-    clearInterval(this.interval);
-    if (milliseconds === 0) return;
-    this.interval = setInterval(() => void this.mine().catch(this.onError), milliseconds);
-  }
-
-  /** @throws RpcError if it is not later than that of the head. */
-  setNextTimestamp(timestamp: number): void {
-    const last = Number(this.client.chain.head.block.header.timestamp);
-    if (timestamp <= last) {
-      throw refused(
-        `Timestamp ${timestamp} is lower than or equal to previous block's timestamp ${last}`,
-      );
-    }
-    this.next.timestamp = timestamp;
+  /** Creates blocks at an interval; undefined ends that. */
+  mineEvery(interval: Interval | undefined): void {
+    clearTimeout(this.timer);
+    this.interval = interval;
+    if (interval === undefined) return;
+    const onDue = (): void => {
+      this.mineEvery(interval);
+      this.mine().catch(this.onError);
+    };
+    this.timer = setTimeout(onDue, randomInt(interval[0], interval[1] + 1));
   }
 
   /** Changes accounts without a transaction. */
@@ -100,12 +113,21 @@ export class DevelopmentChain {
     return this.turns.run(() => this.client.edit(work));
   }
 
+  /** Drops the waiting transactions of a sender, or all. */
+  dropWaiting(sender?: Address): void {
+    for (const tx of this.waiting()) {
+      if (sender?.equals(tx.getSenderAddress()) ?? true) this.client.pool.drop(hashOf(tx));
+    }
+  }
+
   /** @returns the number of the snapshot, from 1. */
-  snapshot(): number {
-    const { offset, next, client } = this;
-    const { head } = client.chain;
-    this.snapshots.set(++this.lastSnapshot, { head, offset, next: { ...next } });
-    return this.lastSnapshot;
+  snapshot(): Promise<number> {
+    return this.turns.run(async () => {
+      const { head } = this.client.chain;
+      const chosen = { clock: this.clock.save(), choices: { ...this.choices } };
+      this.snapshots.set(++this.lastSnapshot, { head, waiting: this.waiting(), ...chosen });
+      return this.lastSnapshot;
+    });
   }
 
   /** Restores a snapshot, and deletes it and later ones. */
@@ -114,10 +136,20 @@ export class DevelopmentChain {
       const snapshot = this.snapshots.get(id);
       if (snapshot === undefined) return false;
       for (const each of this.snapshots.keys()) if (each >= id) this.snapshots.delete(each);
-      this.offset = snapshot.offset;
-      this.next = snapshot.next;
-      await this.restore(snapshot.head);
+      this.clock.restore(snapshot.clock);
+      this.choices = snapshot.choices;
+      await this.restore(snapshot.head, snapshot.waiting);
       return true;
+    });
+  }
+
+  /** Removes the last blocks and their transactions. @throws RpcError if there are fewer. */
+  rollback(depth: number): Promise<void> {
+    return this.turns.run(async () => {
+      const { chain } = this.client;
+      const height = numberOf(chain.head);
+      if (depth > height) throw invalidParams(`invalid depth: the head is block ${height}`);
+      await this.restore((await chain.at(height - depth))!, this.waiting());
     });
   }
 
@@ -125,22 +157,63 @@ export class DevelopmentChain {
   reset(): Promise<void> {
     return this.turns.run(async () => {
       this.snapshots.clear();
-      this.offset = 0;
-      this.next = {};
-      await this.restore(this.client.chain.genesis);
+      this.clock = new Clock();
+      this.choices = { coinbase: createZeroAddress() };
+      this.instance = randomBytes(32);
+      await this.restore(this.genesis, []);
+    });
+  }
+
+  save(): Promise<SavedState> {
+    return this.turns.run(async () => {
+      const { chain, nodes } = this.client;
+      const blocks: ExecutedBlock[] = [];
+      for (let i = 0; i <= numberOf(chain.head); i++) blocks.push((await chain.at(i))!);
+      const values = new Map<string, Uint8Array>();
+      for (const key of await reachable(
+        nodes,
+        blocks.map(({ stateRoot }) => stateRoot),
+      )) {
+        const value = await nodes.peek(key);
+        if (value !== undefined) values.set(key, value);
+      }
+      return { blocks, nodes: [...values], clock: this.clock.save() };
+    });
+  }
+
+  /** Replaces the chain, and empties the pool. Earlier snapshots stay valid. */
+  load(state: SavedState): Promise<void> {
+    return this.turns.run(async () => {
+      const { chain, nodes } = this.client;
+      for (const [key, value] of state.nodes) await nodes.put(key, value);
+      for (const block of state.blocks) await chain.add(block);
+      this.clock.restore(state.clock);
+      this.instance = randomBytes(32);
+      await this.restore(state.blocks.at(-1)!, []);
     });
   }
 
   close(): void {
-    clearInterval(this.interval);
+    this.mineEvery(undefined);
   }
 
-  private async restore(head: ExecutedBlock): Promise<void> {
+  private waiting(): readonly TypedTransaction[] {
+    const all = [...this.client.pool.content().values()];
+    return all.flatMap(({ pending, queued }) => pending.concat(queued));
+  }
+
+  private async restore(head: ExecutedBlock, waiting: readonly TypedTransaction[]): Promise<void> {
     const { chain, pool } = this.client;
     // The state may have been changed since.
     await chain.add(head);
     await chain.adopt(head.hash, { safe: head.hash, finalized: head.hash });
     pool.clear();
+    for (const tx of waiting) {
+      // Its sender may be unable to pay in this state.
+      await pool.add(tx).catch((error: unknown) => {
+        if (!(error instanceof Rejection)) throw error;
+      });
+    }
   }
 
   /** A block for each transaction that can be executed. */
@@ -158,9 +231,8 @@ export class DevelopmentChain {
     const { chain, executor } = this.client;
     const proposal = this.proposal();
     const block = await executor.build(chain.head, proposal, candidates);
-    // Time continues from a timestamp that was set.
-    if (this.next.timestamp !== undefined) this.offset = this.next.timestamp - clock();
-    this.next = {};
+    this.clock.onBlock(proposal.timestamp);
+    this.choices = { ...this.choices, baseFeePerGas: undefined, random: undefined };
     await chain.add(block);
     await chain.adopt(block.hash, { safe: block.hash, finalized: block.hash });
     return block;
@@ -169,24 +241,19 @@ export class DevelopmentChain {
   /** The next block may have another base fee than usual. */
   private candidates(): readonly TypedTransaction[] {
     const { chain, pool } = this.client;
-    return pool.executable(this.next.baseFeePerGas ?? nextBaseFee(chain.head));
+    return pool.executable(this.choices.baseFeePerGas ?? nextBaseFee(chain.head));
   }
 
   private proposal(): Proposal {
-    const { head } = this.client.chain;
-    const { timestamp = clock() + this.offset, baseFeePerGas, random } = this.next;
+    const { coinbase, gasLimit, baseFeePerGas, random } = this.choices;
     return {
-      timestamp: Math.max(timestamp, Number(head.block.header.timestamp) + 1),
-      coinbase: this.coinbase,
-      random: random ?? randomAt(numberOf(head) + 1),
+      timestamp: this.clock.timestampAfter(this.timestamp),
+      coinbase,
+      random: random ?? randomAt(numberOf(this.client.chain.head) + 1),
       baseFeePerGas,
-      gasLimit: this.gasLimit,
+      gasLimit,
     };
   }
-}
-
-function clock(): number {
-  return Math.floor(Date.now() / 1000);
 }
 
 /** Different in each block, and the same in each run of a test. */

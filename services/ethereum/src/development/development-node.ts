@@ -16,8 +16,10 @@ import type { RpcNode } from "../rpc/method.ts";
 import { settings } from "../settings.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./accounts.ts";
+import { ConsoleLog } from "./console-log.ts";
 import { DevelopmentChain } from "./development-chain.ts";
 import { developmentMethods } from "./methods.ts";
+import { REQUEST_BYTES } from "./saved-state.ts";
 import { Wallet } from "./wallet.ts";
 
 export interface DevelopmentOptions {
@@ -33,6 +35,8 @@ export interface DevelopmentOptions {
   readonly warnings?: PeerWarnings | undefined;
   /** For metrics. */
   readonly registry?: Registry | undefined;
+  /** A line of Solidity's `console.log`. Default: printed. */
+  readonly onLog?: (line: string) => void;
   /** An error of the node itself. Default: printed. */
   readonly onBug?: (context: string, error: unknown) => void;
 }
@@ -50,7 +54,12 @@ export class DevelopmentNode {
   private readonly chain: DevelopmentChain;
   private readonly endpoint: Endpoint;
 
-  private constructor(client: ExecutionClient, wallet: Wallet, options: DevelopmentOptions) {
+  private constructor(
+    client: ExecutionClient,
+    wallet: Wallet,
+    log: ConsoleLog,
+    options: DevelopmentOptions,
+  ) {
     const { origins = DEFAULTS.ethereumOrigins, tls, warnings, registry, onBug = print } = options;
     this.client = client;
     this.chain = new DevelopmentChain(client, (error) => onBug("mining", error));
@@ -60,8 +69,17 @@ export class DevelopmentNode {
       version: VERSION,
       peers: () => 0,
     };
-    const methods = developmentMethods(node, this.chain, wallet);
-    this.endpoint = new Endpoint({ node, methods, origins, tls, warnings, registry, onBug });
+    const methods = developmentMethods(node, this.chain, wallet, log);
+    this.endpoint = new Endpoint({
+      node,
+      methods,
+      origins,
+      tls,
+      warnings,
+      registry,
+      onBug,
+      requestBytes: REQUEST_BYTES,
+    });
   }
 
   /**
@@ -78,9 +96,10 @@ export class DevelopmentNode {
       gasLimit: GAS_LIMIT,
       baseFeePerGas: GWEI,
     };
-    const settings = { chainId, hardfork, genesis, impersonation: true };
+    const log = new ConsoleLog(options.onLog ?? console.log);
+    const settings = { chainId, hardfork, genesis, impersonation: true, onMessage: log.onMessage };
     const client = await ExecutionClient.open(new MemoryStore(), settings);
-    return new DevelopmentNode(client, wallet, options);
+    return new DevelopmentNode(client, wallet, log, options);
   }
 
   /** @throws ListenError */

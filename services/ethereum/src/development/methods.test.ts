@@ -6,6 +6,7 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 import { numberOf } from "../chain/executed-block.ts";
 import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
 import { DEVELOPMENT_KEYS, keysByAddress } from "./accounts.ts";
+import { ConsoleLog } from "./console-log.ts";
 import { DevelopmentChain } from "./development-chain.ts";
 import { developmentMethods } from "./methods.ts";
 import { Wallet } from "./wallet.ts";
@@ -41,7 +42,12 @@ test("transactions that an account sends at the same time get different nonces",
   const chain = new DevelopmentChain(client, (error) => assert.ifError(error));
   const send = (tx: TypedTransaction) => chain.send(tx);
   const node = { client, send, version: "", peers: () => 0 };
-  const methods = developmentMethods(node, chain, new Wallet(keysByAddress(DEVELOPMENT_KEYS)));
+  const methods = developmentMethods(
+    node,
+    chain,
+    new Wallet(keysByAddress(DEVELOPMENT_KEYS)),
+    new ConsoleLog(() => {}),
+  );
   const transaction = { from: alice.address, to: bob.address };
   // In one turn of the event loop, as a WebSocket delivers them.
   await Promise.all([1, 2, 3].map(() => methods["eth_sendTransaction"]!([transaction])));

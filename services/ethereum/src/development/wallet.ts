@@ -24,12 +24,16 @@ export class Wallet {
     const key = this.keys.get(sender.toString());
     if (key !== undefined) return withSender(tx.sign(key), sender);
     if (!this.impersonatesAll && !this.impersonated.has(sender.toString())) return undefined;
-    // Not a real signature, but different for each sender, and so the hash of the transaction.
-    return withSender(tx.addSignature(0n, bytesToBigInt(sender.bytes), 1n, true), sender);
+    return impersonate(tx, sender);
   }
 
   /** Undefined for an account that is not in the wallet. */
   keyOf(signer: Address): Uint8Array | undefined {
     return this.keys.get(signer.toString());
   }
+}
+
+/** The signature is not a real one, but different for each sender, and so is the hash of the transaction. */
+export function impersonate(tx: TypedTransaction, sender: Address): TypedTransaction {
+  return withSender(tx.addSignature(0n, bytesToBigInt(sender.bytes), 1n, true), sender);
 }

@@ -10,6 +10,7 @@
 import { setImmediate as otherEvents } from "node:timers/promises";
 
 import type { Common } from "@ethereumjs/common";
+import type { Message } from "@ethereumjs/evm";
 import { MerklePatriciaTrie } from "@ethereumjs/mpt";
 import { Caches, MerkleStateManager } from "@ethereumjs/statemanager";
 import { hexToBytes, ValueEncoding } from "@ethereumjs/util";
@@ -31,6 +32,8 @@ export interface MachineOptions {
   readonly limitMs?: number;
   /** Resolves when a long execution may continue. Default: after other events. */
   readonly pause?: () => Promise<unknown>;
+  /** Called before each transaction and each call of a contract. */
+  readonly onMessage?: ((message: Message) => void) | undefined;
 }
 
 /** Where work begins: a state, and the latest block that BLOCKHASH returns. */
@@ -156,6 +159,8 @@ export class Machine {
       const units = this.work.sliceMs > SLICE_MS ? UNITS : CALL_UNITS;
       void Promise.resolve(this.count(units)).then(resolve);
     });
+    if (this.options.onMessage !== undefined)
+      vm.evm.events?.on("beforeMessage", this.options.onMessage);
     limitRounds(vm);
     const { limitMs = Infinity } = this.options;
     const leftMs = (): number => limitMs - this.work.spentMs - this.work.sliceMs;

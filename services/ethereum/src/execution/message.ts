@@ -6,12 +6,13 @@ import {
   type HeaderData,
   valuesArrayToHeaderData,
 } from "@ethereumjs/block";
+import type { Message as Call } from "@ethereumjs/evm";
 import { type AccessList, createTx, TransactionType, type TypedTransaction } from "@ethereumjs/tx";
 import type { Address, EOACode7702AuthorizationListItem } from "@ethereumjs/util";
 import { runTx, type RunTxResult, type VM } from "@ethereumjs/vm";
 
 import type { Rules } from "./rules.ts";
-import { maximumCost } from "./transactions.ts";
+import { type Hex, maximumCost } from "./transactions.ts";
 
 /** The fields of a transaction, all but the sender optional. */
 export interface Message {
@@ -26,6 +27,12 @@ export interface Message {
   readonly maxPriorityFeePerGas?: bigint | undefined;
   readonly accessList?: AccessList | undefined;
   readonly authorizationList?: EOACode7702AuthorizationListItem[] | undefined;
+  /** Of the transaction, if the node completes it. */
+  readonly type?: bigint | undefined;
+  readonly chainId?: bigint | undefined;
+  /** For BLOBHASH. A call does not pay for blobs. */
+  readonly blobHashes?: Hex[] | undefined;
+  readonly hasBlobs?: boolean;
 }
 
 const DELEGATION = Uint8Array.of(0xef, 0x01, 0x00);
@@ -45,6 +52,10 @@ export function transactionOf(message: Message, gasLimit: bigint, common: Rules)
 function created(message: Message, gasLimit: bigint, common: Rules): TypedTransaction {
   const { to, value = 0n, data = new Uint8Array(0), nonce = 0n } = message;
   const { gasPrice, maxFeePerGas, maxPriorityFeePerGas, accessList, authorizationList } = message;
+  const { chainId = common.chainId() } = message;
+  if (chainId !== common.chainId()) {
+    throw new Error(`chainId does not match node's (have=${chainId}, want=${common.chainId()})`);
+  }
   const shared = { value, data, nonce, gasLimit, ...(to && { to }) };
   const options = { common, freeze: false };
   if (gasPrice !== undefined && authorizationList === undefined) {
@@ -86,6 +97,8 @@ export interface MessageRun {
   /** Without a limit for the gas of a transaction, unless a real one would be the same. */
   readonly rules: Rules;
   readonly reportAccessList?: boolean;
+  /** Called for the message and for each call that it makes. */
+  readonly onMessage?: ((call: Call) => void) | undefined;
 }
 
 /** A message cannot be executed, in the words of go-ethereum. */
@@ -110,7 +123,15 @@ export async function runMessage(vm: VM, message: Message, run: MessageRun): Pro
     throw new MessageRefused(`insufficient funds for gas * price + value: ${amounts}`);
   }
   const options = { skipNonce: true, skipBlockGasLimitValidation: true, reportAccessList };
-  return asAnySender(vm, from, () => runTx(vm, { tx, block, ...options }));
+  const execute = () => asAnySender(vm, from, () => runTx(vm, { tx, block, ...options }));
+  const { blobHashes } = message;
+  if (blobHashes === undefined && run.onMessage === undefined) return execute();
+  const onMessage = (call: Call): void => {
+    if (blobHashes !== undefined) call.blobVersionedHashes = blobHashes;
+    run.onMessage?.(call);
+  };
+  vm.evm.events?.on("beforeMessage", onMessage);
+  return execute().finally(() => vm.evm.events?.off("beforeMessage", onMessage));
 }
 
 /**

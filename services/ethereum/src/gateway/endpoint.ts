@@ -20,6 +20,8 @@ export interface EndpointOptions {
   readonly origins: AllowedOrigins;
   readonly tls?: PortTls | undefined;
   readonly warnings?: PeerWarnings | undefined;
+  /** Default 5 MiB. */
+  readonly requestBytes?: number;
   readonly registry?: Registry | undefined;
   /** An error of this program in a method. */
   readonly onBug: (method: string, error: unknown) => void;
@@ -32,7 +34,7 @@ export class Endpoint {
   /** Number of calls by method and error code; 0 stands for success. */
   private readonly calls = new Map<string, number>();
 
-  constructor({ node, methods, origins, tls, warnings, registry, onBug }: EndpointOptions) {
+  constructor({ node, methods, registry, onBug, ...port }: EndpointOptions) {
     const { client } = node;
     this.filters = new Filters(client);
     const dispatcher = new Dispatcher({
@@ -43,7 +45,7 @@ export class Endpoint {
         this.calls.set(key, (this.calls.get(key) ?? 0) + 1);
       },
     });
-    this.server = new RpcServer({ client, dispatcher, origins, tls, warnings });
+    this.server = new RpcServer({ client, dispatcher, ...port });
     this.metrics = registry && this.observe(registry, node);
   }
 

@@ -26,6 +26,8 @@ export interface RpcServerOptions {
   readonly origins: AllowedOrigins;
   readonly tls?: PortTls | undefined;
   readonly warnings?: PeerWarnings | undefined;
+  /** Default 5 MiB. */
+  readonly requestBytes?: number | undefined;
 }
 
 const REQUEST_BYTES = 5 << 20;
@@ -59,7 +61,7 @@ export class RpcServer {
     this.pages = { origins, extensions: true, remedy: "see --ethereum-origins" };
     this.sockets = new WebSocketPort({
       pages: this.pages,
-      messageBytes: REQUEST_BYTES,
+      messageBytes: options.requestBytes ?? REQUEST_BYTES,
       unsent: this.unread.budget,
       backlogBytes: UNSENT_BYTES,
       onConnection: (socket, request) => this.serve(socket, clientOf(request)),
@@ -117,7 +119,7 @@ export class RpcServer {
     }
     if (this.fault !== "") return end(response, 503, `${this.fault}\n`);
     if (method !== "POST") return end(response, 200, "");
-    const text = await readText(request, REQUEST_BYTES);
+    const text = await readText(request, this.options.requestBytes ?? REQUEST_BYTES);
     if (typeof text !== "string") {
       response.setHeader("Connection", "close");
       return end(response, text.status, `${text.error}\n`);

@@ -12,7 +12,9 @@ import { required } from "./parameters.ts";
 export function callMethods({ client }: RpcNode): Methods {
   return {
     eth_call: async ([message, ...context]) => {
-      const result = await runCall(client, readMessage(message), context);
+      const result = await runCall(client, readMessage(message), context, {
+        onMessage: client.onMessage,
+      });
       return bytesToHex(outputOf(result));
     },
     eth_estimateGas: async ([message, ...context]) => {
@@ -20,7 +22,9 @@ export function callMethods({ client }: RpcNode): Methods {
     },
     eth_createAccessList: async ([message, ...context]) => {
       const given = readMessage(message);
-      const { accessList = [], execResult } = await runCall(client, given, context, true);
+      const { accessList = [], execResult } = await runCall(client, given, context, {
+        reportAccessList: true,
+      });
       // The addresses that every transaction may use are free without a list.
       const free = new Set([given.from.toString(), given.to?.toString()]);
       const useful = accessList.filter(({ address, storageKeys }) => {

@@ -10,6 +10,7 @@ import {
   emptyBlock,
   type Message,
   MessageRefused,
+  type MessageRun,
   runMessage,
   transactionOf,
 } from "../execution/message.ts";
@@ -61,12 +62,12 @@ export function runCall(
   client: ExecutionClient,
   message: Message,
   context: Context,
-  reportAccessList: boolean = false,
+  options: Pick<MessageRun, "reportAccessList" | "onMessage"> = {},
 ): Promise<RunTxResult> {
   const { callRules: rules } = client;
   const gas = gasOf(message);
   return onBlock(client, message, context, (vm, block) => {
-    return runMessage(vm, message, { block, gas, rules, reportAccessList });
+    return runMessage(vm, message, { block, gas, rules, ...options });
   });
 }
 
@@ -102,7 +103,13 @@ export async function estimate(
       await vm.stateManager.revert();
       return result;
     };
-    return { found: await estimateGas(attempt, minimum, maximum), maximum };
+    const found = await estimateGas(attempt, minimum, maximum);
+    const { onMessage } = client;
+    // No transaction will follow that prints its `console.log`.
+    if (found.type !== "gas" && onMessage !== undefined) {
+      await runMessage(vm, message, { block, gas: maximum, rules, onMessage });
+    }
+    return { found, maximum };
   });
   if (found.type === "gas") return found.gas;
   if (found.result.execResult.exceptionError?.error === "out of gas") {

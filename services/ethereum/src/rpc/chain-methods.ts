@@ -8,7 +8,8 @@ import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { findBlock } from "./block-parameter.ts";
 import { formatBlock, formatReceipt, formatTransaction, hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
-import { bytes, hash, quantity, required } from "./parameters.ts";
+import { address, bytes, hash, quantity, required } from "./parameters.ts";
+import { sentTransaction } from "./sent-transaction.ts";
 
 export function chainMethods({ client, version, peers, catchUp }: RpcNode): Methods {
   const { chain, pool, rules } = client;
@@ -46,6 +47,9 @@ export function chainMethods({ client, version, peers, catchUp }: RpcNode): Meth
       if (found !== undefined) return at(found.block, found.index);
       const waiting = pool.get(key);
       return waiting === undefined ? null : formatTransaction(waiting);
+    },
+    eth_getTransactionBySenderAndNonce: ([sender, nonce]) => {
+      return sentTransaction(client, address(sender, "address"), quantity(nonce, "nonce"));
     },
     eth_getTransactionByBlockHashAndIndex: async (params) => {
       return at(await byHash(params), Number(quantity(required(params, 1), "index")));

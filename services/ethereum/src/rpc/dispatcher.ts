@@ -6,6 +6,7 @@ import { hasMoreValues } from "@quorate/net";
 
 import { CODES, invalidParams, RpcError, unknownMethod } from "./errors.ts";
 import type { Method, Methods } from "./method.ts";
+import { remedyFor } from "./missing-methods.ts";
 import { Rejection } from "../pool/rejection.ts";
 
 export interface DispatcherOptions {
@@ -109,7 +110,7 @@ export class Dispatcher {
     const { methods, onCall } = this.options;
     const implementation = lookUp(own, method) ?? lookUp(methods, method);
     try {
-      if (implementation === undefined) throw unknownMethod(method);
+      if (implementation === undefined) throw unknownMethod(method, remedyFor(method));
       const result = await implementation(positional(call.params), client);
       onCall?.(method, 0);
       return id === undefined ? undefined : success(id, result);

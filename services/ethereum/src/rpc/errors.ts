@@ -29,8 +29,10 @@ export class RpcError extends Error {
   }
 }
 
-export function unknownMethod(method: string): RpcError {
-  return new RpcError(CODES.method, `the method ${method} does not exist/is not available`);
+/** @param remedy - What to use instead. */
+export function unknownMethod(method: string, remedy?: string): RpcError {
+  const text = `the method ${method} does not exist/is not available`;
+  return new RpcError(CODES.method, remedy === undefined ? text : `${text}: ${remedy}`);
 }
 
 export function invalidParams(message: string): RpcError {

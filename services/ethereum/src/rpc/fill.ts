@@ -5,7 +5,8 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 import { nextBaseFee } from "../chain/executor.ts";
 import { type Message, transactionOf } from "../execution/message.ts";
 import type { ExecutionClient } from "../execution-client.ts";
-import { estimate, lowest } from "./calls.ts";
+import { asRpcError, estimate, lowest } from "./calls.ts";
+import { invalidParams, refused } from "./errors.ts";
 import { suggestedTip } from "./suggested-tip.ts";
 
 /** An unsigned transaction. Its fee has no margin: clients add one of their own. */
@@ -13,15 +14,28 @@ export async function complete(
   client: ExecutionClient,
   message: Message,
 ): Promise<TypedTransaction> {
-  const { from, gasPrice } = message;
+  const { from, type, hasBlobs } = message;
+  if (hasBlobs === true)
+    throw refused("the node cannot complete a transaction with blobs: sign it in the client");
   const state = client.stateAfter(client.chain.head);
   const next = client.pool.nextNonce(from, (await state.account(from)).nonce);
-  const tip = message.maxPriorityFeePerGas ?? suggestedTip(client);
-  const maxFeePerGas = message.maxFeePerGas ?? nextBaseFee(client.chain.head) + tip;
-  const fees =
-    gasPrice === undefined
-      ? { maxFeePerGas, maxPriorityFeePerGas: lowest(tip, maxFeePerGas) }
-      : { gasPrice };
   const gas = message.gas ?? (await estimate(client, message, []));
-  return transactionOf({ ...message, ...fees, nonce: message.nonce ?? next }, gas, client.rules);
+  const filled = { ...message, ...feesOf(client, message), nonce: message.nonce ?? next };
+  if (type === 1n) filled.accessList ??= [];
+  try {
+    const tx = transactionOf(filled, gas, client.rules);
+    if (type === undefined || BigInt(tx.type) === type) return tx;
+    throw invalidParams(`invalid type: the other fields are those of type ${tx.type}`);
+  } catch (error) {
+    throw asRpcError(error);
+  }
+}
+
+function feesOf(client: ExecutionClient, message: Message): Partial<Message> {
+  const { type, gasPrice, maxFeePerGas, maxPriorityFeePerGas, authorizationList } = message;
+  const tip = maxPriorityFeePerGas ?? gasPrice ?? suggestedTip(client);
+  const cap = maxFeePerGas ?? gasPrice ?? nextBaseFee(client.chain.head) + tip;
+  const hasOnePrice = type === undefined ? gasPrice !== undefined : type < 2n;
+  if (hasOnePrice && authorizationList === undefined) return { gasPrice: cap };
+  return { gasPrice: undefined, maxFeePerGas: cap, maxPriorityFeePerGas: lowest(tip, cap) };
 }

@@ -9,22 +9,15 @@ import type { HeadChange } from "../chain/chain.ts";
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { hashOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
-import { type LogFilter, logsOf } from "./log-filter.ts";
+import { type LogRange, logsOf } from "./log-filter.ts";
 import { refused } from "./errors.ts";
 import { FilterBudget } from "./filter-budget.ts";
-
-/** The number of a block, or a tag that is resolved for each search. */
-export type Height = number | "latest" | "safe" | "finalized";
+import { formatTransaction } from "./format.ts";
 
 export type FilterKind =
   | { readonly type: "blocks" }
-  | { readonly type: "transactions" }
-  | {
-      readonly type: "logs";
-      readonly filter: LogFilter;
-      readonly from: Height;
-      readonly to: Height;
-    };
+  | { readonly type: "transactions"; readonly isFull: boolean }
+  | ({ readonly type: "logs" } & LogRange);
 
 interface Open {
   readonly kind: FilterKind;
@@ -51,7 +44,12 @@ export class Filters {
       chain.onHead((change) => this.onHead(change)),
       pool.onAdded((tx) => {
         const hashes = [hashOf(tx)];
-        this.push("transactions", () => hashes);
+        let full: readonly unknown[] | undefined;
+        this.push("transactions", (kind) => {
+          return kind.type === "transactions" && kind.isFull
+            ? (full ??= [formatTransaction(tx)])
+            : hashes;
+        });
       }),
     ];
   }
@@ -102,9 +100,7 @@ export class Filters {
   private onHead(change: HeadChange): void {
     this.removeIdle();
     this.push("blocks", () => change.added.map(({ hash }) => hash));
-    this.push("logs", (kind) =>
-      kind.type === "logs" ? changedLogs(between(change, kind.from, kind.to), kind.filter) : [],
-    );
+    this.push("logs", (kind) => (kind.type === "logs" ? changedLogs(change, kind) : []));
   }
 
   private push(
@@ -129,22 +125,16 @@ export class Filters {
   }
 }
 
-/** The part of a change within a range. A tag such as `latest` moves with the chain, so it is no bound. */
-function between(change: HeadChange, from: Height, to: Height): HeadChange {
+/** Removed logs, the last one first, then added ones. `latest` moves with the chain, so it is no bound. */
+export function changedLogs(
+  change: HeadChange,
+  { filter, from, to }: LogRange,
+): readonly unknown[] {
   const isWithin = (block: ExecutedBlock): boolean =>
     (typeof from !== "number" || numberOf(block) >= from) &&
     (typeof to !== "number" || numberOf(block) <= to);
-  return {
-    ...change,
-    removed: change.removed.filter(isWithin),
-    added: change.added.filter(isWithin),
-  };
-}
-
-/** Removed logs, the last one first, then added ones. */
-export function changedLogs({ removed, added }: HeadChange, filter: LogFilter): readonly unknown[] {
   return [
-    ...removed.flatMap((block) => logsOf(block, filter, true).toReversed()),
-    ...added.flatMap((block) => logsOf(block, filter)),
+    ...change.removed.filter(isWithin).flatMap((block) => logsOf(block, filter, true).toReversed()),
+    ...change.added.filter(isWithin).flatMap((block) => logsOf(block, filter)),
   ];
 }

@@ -22,6 +22,11 @@ export function hex(value: bigint | number): Hex {
   return `0x${value.toString(16)}`;
 }
 
+/** A number as 32 bytes. */
+export function word(value: bigint): Hex {
+  return `0x${value.toString(16).padStart(64, "0")}`;
+}
+
 /** @param pending - The block has not been proposed: it has no hash, but a number. */
 export function formatBlock(
   executed: ExecutedBlock,

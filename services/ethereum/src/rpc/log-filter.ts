@@ -5,7 +5,7 @@ import type { Log } from "@ethereumjs/evm";
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { invalidParams } from "./errors.ts";
 import { formatLog, type RpcLog } from "./format.ts";
-import { bytes, type Fields } from "./parameters.ts";
+import { bytes, fields, type Fields, quantity } from "./parameters.ts";
 
 /** An address or a topic, with a character for each byte. */
 type Key = string;
@@ -17,6 +17,15 @@ export interface LogFilter {
   readonly topics: readonly ReadonlySet<Key>[];
 }
 
+/** The number of a block, or a tag that is resolved for each search. */
+export type Height = number | "latest" | "safe" | "finalized";
+
+export interface LogRange {
+  readonly filter: LogFilter;
+  readonly from: Height;
+  readonly to: Height;
+}
+
 /** The address of a log, then its topics. */
 type LogKeys = readonly Key[];
 
@@ -25,6 +34,41 @@ const POSITIONS = 4;
 
 /** Thousands of filters examine the logs of each new block. */
 const keysOfBlocks = new WeakMap<ExecutedBlock, readonly LogKeys[]>();
+
+export function readLogRange(given: Fields): LogRange {
+  const [from, to] = [readHeight(given["fromBlock"]), readHeight(given["toBlock"])];
+  return { filter: readLogFilter(given), from, to };
+}
+
+/** For a filter or subscription, which gets the logs of each new block at once. */
+export function readLiveRange(value: unknown): LogRange {
+  const given = fields(value, "filter");
+  const range = readLogRange(given);
+  if (range.to === "safe" || range.to === "finalized") {
+    throw invalidParams(`invalid toBlock: only eth_getLogs can end at the ${range.to} block`);
+  }
+  if ((given["blockHash"] ?? null) !== null) {
+    throw invalidParams("invalid blockHash: only eth_getLogs reads a single block");
+  }
+  return range;
+}
+
+function readHeight(value: unknown): Height {
+  switch (value) {
+    case "earliest":
+      return 0;
+    case "safe":
+    case "finalized":
+      return value;
+    case undefined:
+    case null:
+    case "latest":
+    case "pending":
+      return "latest";
+    default:
+      return Number(quantity(value, "block"));
+  }
+}
 
 export function readLogFilter(given: Fields): LogFilter {
   const { address = null } = given;

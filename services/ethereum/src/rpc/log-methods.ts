@@ -7,11 +7,11 @@ import { numberOf } from "../chain/executed-block.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { findBlock } from "./block-parameter.ts";
 import { invalidParams, refused } from "./errors.ts";
-import type { Filters, Height } from "./filters.ts";
+import type { Filters } from "./filters.ts";
 import type { RpcLog } from "./format.ts";
-import { type LogFilter, logsOf, readLogFilter } from "./log-filter.ts";
+import { type Height, type LogRange, logsOf, readLiveRange, readLogRange } from "./log-filter.ts";
 import type { Methods, RpcNode } from "./method.ts";
-import { fields, quantity, required } from "./parameters.ts";
+import { fields, flag, optional, required } from "./parameters.ts";
 
 /** Logs of one answer: more would fill the memory. */
 const LOGS = 50_000;
@@ -22,10 +22,8 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
   return {
     eth_getLogs: async (params) => {
       const given = fields(required(params, 0), "filter");
-      const filter = readLogFilter(given);
-      if (given["blockHash"] === undefined) {
-        return search(client, filter, readHeight(given["fromBlock"]), readHeight(given["toBlock"]));
-      }
+      const range = readLogRange(given);
+      if (given["blockHash"] === undefined) return search(client, range);
       if (given["fromBlock"] !== undefined || given["toBlock"] !== undefined) {
         throw invalidParams(
           "cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other",
@@ -33,21 +31,21 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
       }
       const block = await findBlock(client, { blockHash: given["blockHash"] });
       if (block === undefined) throw refused("unknown block");
-      return logsOf(block, filter);
+      return logsOf(block, range.filter);
     },
     eth_newFilter: (params, address) => {
-      const given = fields(required(params, 0), "filter");
-      const [from, to] = [readHeight(given["fromBlock"]), readHeight(given["toBlock"])];
-      return filters.add({ type: "logs", filter: readLogFilter(given), from, to }, address);
+      return filters.add({ type: "logs", ...readLiveRange(required(params, 0)) }, address);
     },
     eth_newBlockFilter: (_params, address) => filters.add({ type: "blocks" }, address),
-    eth_newPendingTransactionFilter: (_params, address) =>
-      filters.add({ type: "transactions" }, address),
+    eth_newPendingTransactionFilter: ([full], address) => {
+      const isFull = optional(flag, full, "full transactions") ?? false;
+      return filters.add({ type: "transactions", isFull }, address);
+    },
     eth_getFilterChanges: (params) => filters.take(params[0]),
     eth_getFilterLogs: (params) => {
       const kind = filters.kindOf(params[0]);
       if (kind.type !== "logs") throw refused("filter not found");
-      return search(client, kind.filter, kind.from, kind.to);
+      return search(client, kind);
     },
     eth_uninstallFilter: (params) => filters.remove(params[0]),
   };
@@ -55,9 +53,7 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
 
 async function search(
   { chain }: ExecutionClient,
-  filter: LogFilter,
-  from: Height,
-  to: Height,
+  { filter, from, to }: LogRange,
 ): Promise<readonly RpcLog[]> {
   const first = heightOf(chain, from);
   const last = heightOf(chain, to);
@@ -85,21 +81,4 @@ async function search(
 function heightOf(chain: Chain, height: Height): number {
   if (typeof height === "number") return height;
   return numberOf(height === "latest" ? chain.head : chain[height]);
-}
-
-function readHeight(value: unknown): Height {
-  switch (value) {
-    case "earliest":
-      return 0;
-    case "safe":
-    case "finalized":
-      return value;
-    case undefined:
-    case null:
-    case "latest":
-    case "pending":
-      return "latest";
-    default:
-      return Number(quantity(value, "block"));
-  }
 }

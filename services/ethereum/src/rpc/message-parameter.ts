@@ -9,10 +9,12 @@ import {
 } from "@ethereumjs/util";
 
 import type { Message } from "../execution/message.ts";
+import type { Hex } from "../execution/transactions.ts";
 import { address, bytes, fields, hash, list, optional, quantity } from "./parameters.ts";
 import { invalidParams } from "./errors.ts";
 
 const ENTRIES = 10_000;
+const BLOB_FIELDS = ["blobs", "blobVersionedHashes"];
 
 export function readMessage(value: unknown): Message {
   const given = fields(value, "transaction");
@@ -45,7 +47,15 @@ export function readMessage(value: unknown): Message {
     maxPriorityFeePerGas,
     accessList: optional(accessList, given["accessList"], "accessList"),
     authorizationList: optional(authorizations, given["authorizationList"], "authorizationList"),
+    type: optional(quantity, given["type"], "type"),
+    chainId: optional(quantity, given["chainId"], "chainId"),
+    blobHashes: optional(hashes, given["blobVersionedHashes"], "blobVersionedHashes"),
+    hasBlobs: BLOB_FIELDS.some((name) => [given[name] ?? []].flat().length > 0),
   };
+}
+
+function hashes(value: unknown, name: string): Hex[] {
+  return list(value, name, ENTRIES).map((each) => hash(each, name));
 }
 
 function accessList(value: unknown, name: string): AccessList {

@@ -4,13 +4,21 @@ import type { Address } from "@ethereumjs/util";
 
 import type { AccountOverride, Slot } from "../execution/overrides.ts";
 import { invalidParams } from "./errors.ts";
-import { address, bytes, fields, optional, quantity } from "./parameters.ts";
+import { address, bytes, fields, optional, options, quantity } from "./parameters.ts";
 
 const ENTRIES = 10_000;
+const ACCOUNT_FIELDS = [
+  "balance",
+  "nonce",
+  "code",
+  "state",
+  "stateDiff",
+  "movePrecompileToAddress",
+];
 
 export function readOverrides(value: unknown): readonly AccountOverride[] {
   return entries(value, "state overrides").map(([key, given]) => {
-    const account = fields(given, "state override");
+    const account = options(given, "state override", ACCOUNT_FIELDS);
     const state = optional(slots, account["state"], "state");
     const stateDiff = optional(slots, account["stateDiff"], "stateDiff");
     if (state !== undefined && stateDiff !== undefined) {
@@ -47,7 +55,15 @@ const HEADER_FIELDS = {
   timestamp: "timestamp",
   gasLimit: "gasLimit",
   baseFeePerGas: "baseFeePerGas",
+  baseFee: "baseFeePerGas",
 } as const;
+const BLOCK_FIELDS = [
+  ...Object.keys(HEADER_FIELDS),
+  "feeRecipient",
+  "coinbase",
+  "prevRandao",
+  "random",
+];
 
 export interface BlockOverrides {
   number?: bigint;
@@ -59,7 +75,7 @@ export interface BlockOverrides {
 }
 
 export function readBlockOverrides(value: unknown): BlockOverrides {
-  const given = optional(fields, value, "block overrides") ?? {};
+  const given = options(value, "block overrides", BLOCK_FIELDS);
   const header: BlockOverrides = {};
   for (const [name, field] of Object.entries(HEADER_FIELDS)) {
     if (given[name] !== undefined) header[field] = quantity(given[name], name);

@@ -22,7 +22,7 @@ export function quantity(value: unknown, name: string): bigint {
 
 /** @param length - The number of bytes; any if undefined. */
 export function bytes(value: unknown, name: string, length?: number): Uint8Array {
-  if (typeof value !== "string" || !/^0x([0-9a-f]{2})*$/i.test(value)) {
+  if (typeof value !== "string" || value.length % 2 === 1 || !/^0x[0-9a-f]*$/i.test(value)) {
     throw invalidParams(`invalid ${name}: bytes must be hexadecimal, with two digits each`);
   }
   const result = hexToBytes(value as Hex);
@@ -50,6 +50,20 @@ export function fields(value: unknown, name: string): Fields {
   return value as Fields;
 }
 
+/** An object that may be missing. An unknown option is an error, unless it is null: it would have no effect. */
+export function options(value: unknown, name: string, known: readonly string[]): Fields {
+  const given = optional(fields, value, name) ?? {};
+  const unknown = Object.keys(given).find((key) => given[key] !== null && !known.includes(key));
+  if (unknown === undefined) return given;
+  const others = known.length === 0 ? "" : `; supported are ${known.join(", ")}`;
+  throw invalidParams(`invalid ${name}: "${unknown}" is not supported${others}`);
+}
+
+export function flag(value: unknown, name: string): boolean {
+  if (typeof value !== "boolean") throw invalidParams(`invalid ${name}: it must be true or false`);
+  return value;
+}
+
 export function list(value: unknown, name: string, limit: number): readonly unknown[] {
   if (!Array.isArray(value)) throw invalidParams(`invalid ${name}: it must be a list`);
   if (value.length > limit) throw invalidParams(`invalid ${name}: more than ${limit} items`);
@@ -72,4 +86,13 @@ export function required(params: readonly unknown[], index: number): unknown {
     throw invalidParams(`missing value for required argument ${index}`);
   }
   return value;
+}
+
+/** The same as {@link quantity}, or decimal text, which some clients send to development chains. */
+export function wholeNumber(value: unknown, name: string): number {
+  const isDecimal = typeof value === "string" && /^\d+$/.test(value);
+  const number = isDecimal ? Number(value) : Number(quantity(value, name));
+  if (!Number.isSafeInteger(number))
+    throw invalidParams(`invalid ${name}: the number is too large`);
+  return number;
 }

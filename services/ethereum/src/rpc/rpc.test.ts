@@ -232,3 +232,25 @@ test("the limit for storage keys holds for all accounts of a call together", asy
     [bob.address]: [],
   });
 });
+
+test("a transaction is found by its sender and nonce, in a block or in the pool", async (t) => {
+  const { node, url } = await startNode(t);
+  const find = (nonce: number) =>
+    call(url, "eth_getTransactionBySenderAndNonce", alice.address, nonce);
+  const send = async (from: string) =>
+    (await call(url, "eth_sendTransaction", { from, to: from })).result;
+  await call(url, "evm_setAutomine", false);
+  const hashes: unknown[] = [];
+  for (const blocks of [1, 0, 4, 1, 0]) {
+    await send(bob.address);
+    hashes.push(await send(alice.address));
+    await call(url, "anvil_mine", blocks);
+  }
+  for (const [nonce, hash] of hashes.entries()) {
+    assert.deepEqual(await find(nonce), await call(url, "eth_getTransactionByHash", hash));
+  }
+  assert.equal((await find(5)).result, null);
+  await node.client.chain.forgetStates(3);
+  assert.match((await find(0)).error!.message, /were deleted/);
+  assert.notEqual((await find(3)).result, null);
+});

@@ -10,13 +10,12 @@ import { invalidParams, refused } from "./errors.ts";
 import { FilterBudget } from "./filter-budget.ts";
 import { changedLogs } from "./filters.ts";
 import { formatHeader, formatTransaction } from "./format.ts";
-import { type LogFilter, readLogFilter } from "./log-filter.ts";
+import { type LogRange, readLiveRange } from "./log-filter.ts";
 import type { Methods } from "./method.ts";
-import { fields } from "./parameters.ts";
 
 type Kind =
   | { readonly type: "newHeads" }
-  | { readonly type: "logs"; readonly filter: LogFilter }
+  | ({ readonly type: "logs" } & LogRange)
   | { readonly type: "newPendingTransactions"; readonly isFull: boolean };
 
 const SUBSCRIPTIONS = 1000;
@@ -84,7 +83,7 @@ export class Subscriptions {
         });
       case "logs":
         return chain.onHead((change) => {
-          for (const log of changedLogs(change, kind.filter)) notify(log);
+          for (const log of changedLogs(change, kind)) notify(log);
         });
       case "newPendingTransactions":
         return pool.onAdded((tx) => notify(kind.isFull ? formatTransaction(tx) : hashOf(tx)));
@@ -107,10 +106,7 @@ function readKind(type: unknown, options: unknown): Kind {
     case "newHeads":
       return { type };
     case "logs":
-      return {
-        type,
-        filter: readLogFilter(options === undefined ? {} : fields(options, "filter")),
-      };
+      return { type, ...readLiveRange(options ?? {}) };
     case "newPendingTransactions":
       return { type, isFull: options === true };
     default:

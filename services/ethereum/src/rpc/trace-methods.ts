@@ -5,86 +5,74 @@ import type { RunTxResult, VM } from "@ethereumjs/vm";
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import { BlockExecution } from "../execution/block-execution.ts";
 import { asAnySender, runMessage } from "../execution/message.ts";
-import { traceCalls, type Tracer, traceSteps } from "../execution/tracer.ts";
 import { hashOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { checkState, findBlock } from "./block-parameter.ts";
-import { gasOf, onBlock } from "./calls.ts";
-import { invalidParams, refused } from "./errors.ts";
+import { asRpcError, gasOf, onBlock } from "./calls.ts";
+import { refused } from "./errors.ts";
 import { readMessage } from "./message-parameter.ts";
 import type { Methods, RpcNode } from "./method.ts";
-import { fields, type Fields, hash, optional, quantity, required } from "./parameters.ts";
+import { hash, required } from "./parameters.ts";
+import { readTraceOptions, type TraceOptions } from "./trace-options.ts";
 
 export function traceMethods({ client }: RpcNode): Methods {
   const blockTraces = async (params: readonly unknown[]) => {
     const block = await findBlock(client, required(params, 0));
     if (block === undefined) throw refused(`block ${String(params[0])} not found`);
     if (block.block.isGenesis()) throw refused("genesis is not traceable");
-    const traces = await traceBlock(client, block, readOptions(params[1]));
+    const traces = await traceBlock(client, block, readTraceOptions(params[1]));
     return block.block.transactions.map((tx, i) => ({ txHash: hashOf(tx), result: traces[i] }));
   };
   return {
     debug_traceTransaction: async (params) => {
       const found = await client.chain.find(hash(required(params, 0), "transaction hash"));
       if (found === undefined) throw refused("transaction not found");
-      const traces = await traceBlock(client, found.block, readOptions(params[1]), found.index);
+      const traces = await traceBlock(
+        client,
+        found.block,
+        readTraceOptions(params[1]),
+        found.index,
+      );
       return traces[found.index];
     },
     debug_traceBlockByNumber: blockTraces,
     debug_traceBlockByHash: blockTraces,
     debug_traceCall: ([given, reference, options]) => {
       const message = readMessage(given);
-      const traced = readOptions(options);
-      const context = [reference, traced["stateOverrides"], traced["blockOverrides"]];
+      const traced = readTraceOptions(options, ["stateOverrides", "blockOverrides"]);
+      const context = [reference, traced.given["stateOverrides"], traced.given["blockOverrides"]];
       const gas = gasOf(message);
       return onBlock(client, message, context, (vm, block) => {
         const run = { block, gas, rules: client.callRules };
-        return record(tracerOf(vm, traced), gas, () => runMessage(vm, message, run));
+        return record(vm, traced, gas, () => runMessage(vm, message, run));
       });
     },
   };
 }
 
-function readOptions(value: unknown): Fields {
-  const options = optional(fields, value, "trace options") ?? {};
-  const { tracer } = options;
-  if (tracer === undefined || tracer === "" || tracer === "callTracer") return options;
-  throw invalidParams('the tracers are "callTracer" and, without a name, that of all steps');
-}
-
-function tracerOf(vm: VM, options: Fields): Tracer {
-  if (options["tracer"] === "callTracer") return traceCalls(vm);
-  const limit = optional(quantity, options["limit"], "limit");
-  return traceSteps(vm, {
-    disableStack: options["disableStack"] === true,
-    disableStorage: options["disableStorage"] === true,
-    enableMemory: options["enableMemory"] === true,
-    limit: limit === undefined || limit === 0n ? undefined : Number(limit),
-  });
-}
-
 async function record(
-  tracer: Tracer,
+  vm: VM,
+  { start, timeoutMs }: TraceOptions,
   gas: bigint,
   run: () => Promise<RunTxResult>,
 ): Promise<unknown> {
-  try {
-    return tracer.result(await run(), gas);
-  } finally {
-    tracer.stop();
-  }
+  const deadlineMs = performance.now() + timeoutMs;
+  const tracer = start(vm);
+  const result = await run().finally(tracer.stop);
+  if (performance.now() > deadlineMs) throw refused("execution timeout");
+  return tracer.result(result, gas);
 }
 
 /** Executes a block again. @param only - Index of the only transaction to trace. */
 function traceBlock(
   client: ExecutionClient,
   executed: ExecutedBlock,
-  options: Fields,
+  options: TraceOptions,
   only?: number,
 ): Promise<readonly unknown[]> {
   const { header, transactions, common } = executed.block;
   checkState(client, Number(header.number) - 1);
-  return client.replay(executed, async (vm) => {
+  const replayed = client.replay(executed, async (vm) => {
     const execution = await BlockExecution.begin(vm, common, header, executed.offenders);
     const traces: unknown[] = [];
     for (const [index, tx] of transactions.entries()) {
@@ -94,8 +82,11 @@ function traceBlock(
         return asAnySender(vm, tx.getSenderAddress(), () => execution.include(tx));
       };
       const isTraced = only === undefined || index === only;
-      traces.push(isTraced ? await record(tracerOf(vm, options), tx.gasLimit, run) : await run());
+      traces.push(isTraced ? await record(vm, options, tx.gasLimit, run) : await run());
     }
     return traces;
+  });
+  return replayed.catch((error: unknown) => {
+    throw asRpcError(error);
   });
 }

@@ -11,7 +11,7 @@ import {
   readBlockOverrides,
   readOverrides,
 } from "../rpc/override-parameters.ts";
-import { fields, list, optional } from "../rpc/parameters.ts";
+import { list, optional, options } from "../rpc/parameters.ts";
 import { FAULTS } from "./faults.ts";
 
 export interface PlannedBlock {
@@ -36,7 +36,7 @@ export function planBlocks(value: unknown, base: BlockHeader): readonly PlannedB
   let { number, timestamp } = base;
   let calls = 0;
   for (const given of list(value, "blockStateCalls", CALLS)) {
-    const block = fields(given, "block");
+    const block = options(given, "block", ["blockOverrides", "stateOverrides", "calls"]);
     const { number: wanted = number + 1n, ...header } = readBlockOverrides(block["blockOverrides"]);
     if (wanted <= number) throw disorder(FAULTS.blockNumber, "block numbers", wanted, number);
     if (wanted > base.number + BLOCKS) throw new RpcError(FAULTS.limit, "too many blocks");

@@ -55,10 +55,11 @@ export async function pruneStates(
   }
 }
 
-async function reachable(
+/** The keys of the nodes and the code that states contain. */
+export async function reachable(
   nodes: TrieNodes,
   roots: readonly Uint8Array[],
-  isStopped: () => boolean,
+  isStopped: () => boolean = () => false,
 ): Promise<ReadonlySet<string>> {
   const found = new Set<string>();
   const open = roots.map((root): Reference => {

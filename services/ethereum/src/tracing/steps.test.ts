@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { RunTxResult, VM } from "@ethereumjs/vm";
 
-import { traceSteps } from "./tracer.ts";
+import { traceSteps } from "./steps.ts";
 
 test("a trace has a limit for the stacks that it shows", () => {
   let step: (event: object) => void = () => {};

@@ -1,0 +1,16 @@
+/** Methods of other nodes that this one lacks, and what to do instead. */
+
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /^trace_/,
+    "use debug_traceTransaction, debug_traceBlockByNumber or debug_traceCall with the callTracer",
+  ],
+  [/^(anvil|hardhat)_reorg$/, "with --chain dev, use anvil_rollback and then mine other blocks"],
+  [/^(anvil|hardhat)_setChainId$/, "start the node with --chain-id"],
+  [/^(anvil|hardhat)_setMinGasPrice$/, "with --chain dev, use anvil_setNextBlockBaseFeePerGas"],
+  [/^(anvil|hardhat)_setRpcUrl$/, "this node cannot fork another chain"],
+];
+
+export function remedyFor(method: string): string | undefined {
+  return REMEDIES.find(([names]) => names.test(method))?.[1];
+}

@@ -1,0 +1,36 @@
+/** Finds the transaction of a sender with a nonce. There is no index: the nonce of the account shows the block. */
+
+import type { Address } from "@ethereumjs/util";
+
+import { numberOf } from "../chain/executed-block.ts";
+import type { ExecutionClient } from "../execution-client.ts";
+import { checkState } from "./block-parameter.ts";
+import { formatTransaction } from "./format.ts";
+
+/** Null if neither a block nor the pool has one. @throws RpcError if the states that show the block were deleted. */
+export async function sentTransaction(
+  client: ExecutionClient,
+  sender: Address,
+  nonce: bigint,
+): Promise<unknown> {
+  const { chain, pool } = client;
+  const { pending = [], queued = [] } = pool.content().get(sender.toString()) ?? {};
+  const waiting = [...pending, ...queued].find((tx) => tx.nonce === nonce);
+  if (waiting !== undefined) return formatTransaction(waiting);
+  let [low, high] = [chain.oldestState, numberOf(chain.head)];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    // The chain may have become shorter meanwhile.
+    const block = (await chain.at(middle)) ?? chain.head;
+    if ((await client.stateAfter(block).account(sender)).nonce > nonce) high = middle;
+    else low = middle + 1;
+  }
+  const executed = (await chain.at(low)) ?? chain.head;
+  for (const [index, tx] of executed.block.transactions.entries()) {
+    if (tx.nonce === nonce && tx.getSenderAddress().equals(sender)) {
+      return formatTransaction(tx, { executed, index });
+    }
+  }
+  if (low > 0) checkState(client, low - 1);
+  return null;
+}

@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { atEnd } from "@quorate/testkit/cleanup";
+import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
+
+import { startNode } from "../clients/node.fixture.ts";
+import { runScenario } from "./scenario.fixture.ts";
+
+/** Without what the guide lists as different: the gas of the top frame, and the index of logs. */
+function comparable(trace: unknown): unknown {
+  const text = JSON.stringify({ ...(trace as object), gas: undefined });
+  return JSON.parse(text, (key, value: unknown) => (key === "index" ? undefined : value));
+}
+
+test("the callTracer and the prestateTracer give the traces of anvil", async (t) => {
+  const anvil = await EthereumPeer.anvil(["--silent"]);
+  atEnd(t, () => anvil.stop());
+  const [ours, theirs] = [
+    await runScenario((await startNode(t)).url),
+    await runScenario(anvil.url),
+  ];
+  for (const options of [
+    { tracer: "callTracer", tracerConfig: { withLog: true } },
+    { tracer: "prestateTracer" },
+    { tracer: "prestateTracer", tracerConfig: { diffMode: true } },
+  ]) {
+    assert.deepEqual(comparable(await ours(options)), comparable(await theirs(options)));
+  }
+});

@@ -1,0 +1,194 @@
+/**
+ * The tree of calls: the `callTracer`.
+ *
+ * The messages of the virtual machine are not enough. They do not tell a STATICCALL from a CALL within one, and there is none for
+ * SELFDESTRUCT or for a call that fails before it begins. So the instructions decide what a frame is.
+ */
+
+import type { EVMResult, InterpreterStep, Message } from "@ethereumjs/evm";
+import { bytesToHex, setLengthRight } from "@ethereumjs/util";
+import type { VM } from "@ethereumjs/vm";
+
+import { revertReason } from "../execution/revert-reason.ts";
+import type { Hex } from "../execution/transactions.ts";
+import { hex, word } from "../rpc/format.ts";
+import { forwardedGas, SENDING, type Tracer } from "./tracer.ts";
+
+export interface CallOptions {
+  readonly onlyTopCall?: boolean | undefined;
+  readonly withLog?: boolean | undefined;
+}
+
+export interface Call {
+  readonly type: string;
+  readonly from: Hex;
+  to?: Hex;
+  readonly value?: Hex;
+  readonly gas: Hex;
+  gasUsed: Hex;
+  readonly input: Hex;
+  output?: Hex;
+  error?: string;
+  revertReason?: string;
+  calls?: Call[];
+  logs?: Log[];
+}
+
+interface Log {
+  readonly address: Hex;
+  readonly topics: readonly Hex[];
+  readonly data: Hex;
+  /** The number of calls that the frame has made before. */
+  readonly position: Hex;
+}
+
+interface Frame {
+  readonly call: Call;
+  /** The last instruction, unless it has sent a message. It may still fail. */
+  last: InterpreterStep | undefined;
+}
+
+const LOG0 = 0xa0;
+const LOG4 = 0xa4;
+const MAXIMUM_DEPTH = 1024;
+const STIPEND = 2300n;
+
+/** Where go-ethereum has other words than the library. */
+const ERRORS: Readonly<Record<string, string>> = {
+  revert: "execution reverted",
+  "static state change": "write protection",
+  "create collision": "contract address collision",
+};
+
+export function traceCalls({ evm }: VM, { onlyTopCall, withLog }: CallOptions): Tracer {
+  const open: Frame[] = [];
+  let root: Call | undefined;
+  const onSuccess = ({ call, last }: Frame): void => {
+    if (last === undefined) return;
+    const { code } = last.opcode;
+    if (withLog === true && code >= LOG0 && code <= LOG4) addLog(call, last);
+    const inner = withoutMessage(last);
+    if (inner !== undefined && onlyTopCall !== true) (call.calls ??= []).push(inner);
+  };
+  const onStep = (step: InterpreterStep): void => {
+    const frame = open.at(-1)!;
+    onSuccess(frame);
+    frame.last = step;
+  };
+  const onMessage = (message: Message): void => {
+    const parent = open.at(-1);
+    const call = callOf(message, parent?.last);
+    open.push({ call, last: undefined });
+    root ??= call;
+    if (parent === undefined) return;
+    parent.last = undefined;
+    if (onlyTopCall !== true) (parent.call.calls ??= []).push(call);
+  };
+  const onEnd = (result: EVMResult): void => {
+    const frame = open.pop()!;
+    if (result.execResult.exceptionError === undefined) onSuccess(frame);
+    finish(frame.call, result);
+  };
+  evm.events?.on("step", onStep).on("beforeMessage", onMessage).on("afterMessage", onEnd);
+  return {
+    stop: () => {
+      evm.events?.off("step", onStep).off("beforeMessage", onMessage).off("afterMessage", onEnd);
+    },
+    result: ({ totalGasSpent }, gas) => ({ ...root, gas: hex(gas), gasUsed: hex(totalGasSpent) }),
+  };
+}
+
+/** @param step - The instruction that has sent the message; undefined for that of the transaction. */
+function callOf(message: Message, step: InterpreterStep | undefined): Call {
+  const { caller, to, value, data, gasLimit } = message;
+  const type = step?.opcode.name ?? (to === undefined ? "CREATE" : "CALL");
+  return {
+    type,
+    // The `caller` of a DELEGATECALL is that of the calling contract.
+    from: (step?.address ?? caller).toString(),
+    ...(to && { to: message.codeAddress.toString() }),
+    ...(type !== "STATICCALL" && { value: hex(value) }),
+    gas: hex(gasLimit),
+    gasUsed: "0x0",
+    input: bytesToHex(data),
+  };
+}
+
+/** The frame of an instruction that has ended without a message, if it has one. */
+function withoutMessage(step: InterpreterStep): Call | undefined {
+  const { opcode, stack, address, account } = step;
+  const type = opcode.name;
+  if (type !== "SELFDESTRUCT") return SENDING.test(type) ? unsent(step) : undefined;
+  const transfer = { from: address.toString(), to: addressOf(stack.at(-1)!) };
+  return {
+    type,
+    ...transfer,
+    value: hex(account.balance),
+    gas: "0x0",
+    gasUsed: "0x0",
+    input: "0x",
+  };
+}
+
+/** A call or creation for which the contract lacks the ether, or that is nested too deeply. */
+function unsent(step: InterpreterStep): Call {
+  const { opcode, stack, address, depth } = step;
+  const type = opcode.name;
+  const operands = stack.toReversed();
+  const [, to] = type.startsWith("CREATE") ? [] : operands.splice(0, 2);
+  const value = type === "STATICCALL" || type === "DELEGATECALL" ? undefined : operands.shift()!;
+  const stipend = to !== undefined && (value ?? 0n) > 0n ? STIPEND : 0n;
+  return {
+    type,
+    from: address.toString(),
+    ...(to !== undefined && { to: addressOf(to) }),
+    ...(value !== undefined && { value: hex(value) }),
+    gas: hex(forwardedGas(step) + stipend),
+    gasUsed: "0x0",
+    input: read(step, operands[0]!, operands[1]!),
+    error: depth >= MAXIMUM_DEPTH ? "max call depth exceeded" : "insufficient balance for transfer",
+  };
+}
+
+function addLog(call: Call, step: InterpreterStep): void {
+  const [offset, length, ...rest] = step.stack.toReversed();
+  (call.logs ??= []).push({
+    address: step.address.toString(),
+    topics: rest.slice(0, step.opcode.code - LOG0).map(word),
+    data: read(step, offset!, length!),
+    position: hex(call.calls?.length ?? 0),
+  });
+}
+
+function finish(call: Call, { execResult, createdAddress }: EVMResult): void {
+  const { executionGasUsed, returnValue, exceptionError } = execResult;
+  call.gasUsed = hex(executionGasUsed);
+  if (returnValue.length > 0) call.output = bytesToHex(returnValue);
+  if (exceptionError === undefined) {
+    if (createdAddress !== undefined) call.to = createdAddress.toString();
+    return;
+  }
+  const { error } = exceptionError;
+  call.error = error.startsWith("invalid JUMP")
+    ? "invalid jump destination"
+    : (ERRORS[error] ?? error);
+  const reason = error === "revert" ? revertReason(returnValue) : undefined;
+  if (reason !== undefined) call.revertReason = reason;
+  dropLogs(call);
+}
+
+/** The logs of a failed call are in no receipt. */
+function dropLogs(call: Call): void {
+  delete call.logs;
+  for (const inner of call.calls ?? []) if (inner.error === undefined) dropLogs(inner);
+}
+
+/** Only for an instruction that has succeeded, and so has paid for the length. */
+function read({ memory }: InterpreterStep, offset: bigint, length: bigint): Hex {
+  const present = memory.subarray(Number(offset), Number(offset + length));
+  return bytesToHex(setLengthRight(present, Number(length)));
+}
+
+function addressOf(operand: bigint): Hex {
+  return `0x${word(operand).slice(-40)}`;
+}
