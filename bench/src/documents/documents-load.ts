@@ -38,7 +38,7 @@ export interface LoadSettings {
 }
 
 /** The ids of the letters on both sides of a cursor, all by one client. */
-export type Place = readonly [left: number, right: number];
+type Place = readonly [left: number, right: number];
 
 /** What each document contains before. */
 export interface Content {
