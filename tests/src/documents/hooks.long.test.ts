@@ -14,7 +14,7 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { NAMES, withCluster } from "@quorate/testkit/cluster";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
-import { SharedDocument, yjsReplica } from "quorate/documents";
+import { DocumentClient, SharedDocument, yjsReplica } from "quorate/documents";
 import { type DocumentChange, hookHandler, type Hooks } from "quorate/node";
 import * as Y from "yjs";
 
@@ -24,9 +24,12 @@ const KEY = "k".repeat(32);
 
 function open(t: TestContext, endpoints: readonly string[], token: string) {
   const yjs = new Y.Doc();
-  const copy = new SharedDocument({ endpoints, name: "letter", doc: yjsReplica(Y, yjs), token });
+  const messages: string[] = [];
+  const onStateless = (payload: string): void => void messages.push(payload);
+  const doc = yjsReplica(Y, yjs);
+  const copy = new SharedDocument({ endpoints, name: "letter", doc, token, onStateless });
   t.after(() => copy.close());
-  return { copy, text: yjs.getText("text") };
+  return { copy, messages, text: yjs.getText("text") };
 }
 
 async function folder(t: TestContext): Promise<string> {
@@ -61,6 +64,7 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
       return Y.encodeStateAsUpdate(doc);
     },
     change: (change) => (isDown ? assert.fail(`down ${++refusals}`) : changes.push(change)),
+    stateless: ({ user, payload }) => ({ toOthers: `${user}: ${payload}` }),
   });
   await withCluster({ services: "documents", flags }, async (cluster) => {
     const anns = NAMES.map((name) => open(t, [cluster.http(name)], "ann"));
@@ -68,19 +72,26 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
     for (const { text } of anns) assert.equal(text.toJSON(), "Dear ");
     anns[0]!.text.insert(5, "Bob");
     await until(() => refusals > 0);
+    const content = new DocumentClient({ endpoints: [cluster.http("n3")], token: "ann" });
+    assert.equal(await content.text("letter"), "Dear Bob");
+    anns[0]!.copy.sendStateless("look");
+    await until(() => anns.slice(1).every(({ messages }) => messages[0] === "ann: look"));
 
     banned.add("ann");
     const revoked = await quorate("documents", "revoke", "ann", "--endpoints", cluster.http("n2"));
     assert.match(revoked.stdout, /revoked/, revoked.stderr);
     for (const { text } of anns) text.insert(0, "spam");
     await until(() => anns.every(({ copy }) => copy.status === "refused"));
+    // The answer comes before the node has read the update.
+    await assert.rejects(content.apply("letter", new Uint8Array(20 << 20)), { code: "refused" });
 
     await cluster.process(await cluster.leader()).killed();
     isDown = false;
-    const { users, update } = await until("the new leader delivers", () => changes[0]);
+    const { users, update, json } = await until("the new leader delivers", () => changes[0]);
     const delivered = new Y.Doc();
     Y.applyUpdate(delivered, update);
     assert.deepEqual([users, delivered.getText("text").toJSON()], [["ann"], "Dear Bob"]);
+    assert.deepEqual(json, { text: "Dear Bob" });
   });
 });
 
