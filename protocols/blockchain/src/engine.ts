@@ -16,6 +16,8 @@
  * Duties of execution:
  *
  * - It sends `clock` after each start, before anything else: processes have no time of day.
+ * - It answers `build`, however long that takes, unless the chain has reached that height. One answer serves several requests
+ *   with the same parent and offenders. The engine may discard the payload.
  * - It answers each `validate` once, in any order. The verdict depends only on the block and its ancestors, and is the
  *   same on every node. A block that was valid stays valid, also if its state has been deleted since.
  * - It keeps the final blocks, and the state after the last of them, on stable storage, and then says so with `archived`.

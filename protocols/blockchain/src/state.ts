@@ -31,6 +31,14 @@ export interface StakeState {
   readonly validators: readonly Seat[];
   /** Validators that have voted twice. They never return. */
   readonly expelled: readonly Address[];
+  /** Former validators that can still be punished for their last votes. */
+  readonly departed: readonly Departure[];
+}
+
+export interface Departure {
+  readonly address: Address;
+  /** Of the last block on which it could vote. */
+  readonly height: number;
 }
 
 export interface WorkState {

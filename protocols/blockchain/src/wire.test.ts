@@ -37,6 +37,7 @@ const STATES: readonly ConsensusState[] = [
     height: 3,
     validators: [{ address: "a", power: 5, priority: -7, missed: 1 }],
     expelled: ["x"],
+    departed: [{ address: "y", height: 2 }],
   },
   { type: "work", work: 2n ** 90n, height: 3, bits: 0x1d00ffff, periodFrom: 1, recent: [1, 2] },
 ];

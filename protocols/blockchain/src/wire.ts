@@ -16,7 +16,7 @@ import {
   union,
 } from "@quorate/kernel";
 
-import type { AuthorityState, ConsensusState } from "./state.ts";
+import type { AuthorityState, ConsensusState, Departure } from "./state.ts";
 import type { Block, BlockId, Proof, Signed } from "./block.ts";
 import type { Validator, Seal, SignerVote, Equivocation, Vote } from "./seals.ts";
 import type { Message, Proposal, Record } from "./messages.ts";
@@ -99,6 +99,7 @@ export const stateCodec: Codec<ConsensusState> = union<ConsensusState>({
         struct<Seat>({ address: text, power: POWER, priority: int, missed: NUMBER }),
       ),
       expelled: list(text),
+      departed: list(struct<Departure>({ address: text, height: NUMBER })),
     },
   ],
   work: [3, { work: BIG, height: NUMBER, bits: NUMBER, periodFrom: NUMBER, recent: list(NUMBER) }],

@@ -1,6 +1,7 @@
 /**
  * Proof of authority, after Clique (EIP-225): signers take turns. The signer in turn proposes as soon as the period has
- * passed; the others wait a random time longer, and propose only if no block arrives.
+ * passed; the others wait a random time longer, and propose only if no block arrives. That time grows with the time
+ * that execution needs for a block.
  */
 
 import type { Entry } from "../block-tree.ts";
@@ -8,7 +9,7 @@ import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
 import { CHAIN_DEFAULTS, type ChainConfig, checkSettings } from "../config.ts";
 import type { EngineRequest, EngineResponse } from "../engine.ts";
 import type { Block } from "../block.ts";
-import type { Address, Crypto } from "../crypto.ts";
+import type { Address, Crypto, Hash } from "../crypto.ts";
 import { type First, genesisBlock, hashOf, stateHashOf } from "../hashing.ts";
 import type { AuthoritySeal, SignerVote } from "../seals.ts";
 import { AuthorityRules, endsEpoch, isInTurn, isUseful, maySign } from "./rules.ts";
@@ -35,6 +36,7 @@ export const AUTHORITY_DEFAULTS: typeof CHAIN_DEFAULTS &
 };
 
 type Given = Pick<AuthorityConfig, "crypto" | "genesis" | "peers"> & Partial<AuthorityConfig>;
+type Built = Extract<EngineRequest, { readonly type: "built" }>;
 
 /**
  * Signers take turns, and the heaviest chain wins (Clique).
@@ -46,6 +48,10 @@ type Given = Pick<AuthorityConfig, "crypto" | "genesis" | "peers"> & Partial<Aut
 export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig> {
   /** Votes of this node. Each is cast again until the signers have changed. */
   private votes: readonly SignerVote[] = [];
+  /** Since when execution is building a payload. */
+  private building: { readonly parent: Hash; readonly sinceMs: number } | undefined;
+  /** A slow payload, which waits for the block of the signer in turn. */
+  private held: { readonly built: Built; readonly untilMs: number } | undefined;
 
   constructor(config: Given) {
     const all = { ...AUTHORITY_DEFAULTS, ...config };
@@ -63,14 +69,21 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     const { periodS, wiggleMs } = this.config;
     const signer = this.proposerOfNext(ctx);
     if (signer === undefined) return;
-    const { state, block } = this.tree.head;
+    const { hash, state, block } = this.tree.head;
+    if (this.held?.built.parent !== hash) this.held = undefined;
+    if (this.held !== undefined) {
+      return ctx.setTimer("propose", Math.max(0, this.held.untilMs - ctx.now));
+    }
     const due = this.untilNext(ctx, periodS);
     if (isInTurn(state, block.height + 1, signer)) ctx.setTimer("propose", due);
     else ctx.setTimer("propose", due + wiggleMs, state.signers.length * wiggleMs);
   }
 
   protected onOwnTimer(ctx: Ctx): void {
-    this.build(ctx);
+    const { held } = this;
+    this.held = undefined;
+    if (held?.built.parent === this.tree.head.hash) this.sign(ctx, held.built);
+    else this.build(ctx);
   }
 
   protected onOwnRequest(ctx: Ctx, request: OwnRequest): EngineResponse {
@@ -102,14 +115,29 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     const earliest = block.timestamp + this.config.periodS;
     const timestamp = Math.max(earliest, Math.floor(this.unixMs(ctx)! / 1000));
     const height = block.height + 1;
+    if (this.building?.parent !== parent) this.building = { parent, sinceMs: ctx.now };
     // Eager: a question depends on no record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer, offenders: [] });
   }
 
-  private onBuilt(
-    ctx: Ctx,
-    { parent, timestamp, payload }: Extract<EngineRequest, { readonly type: "built" }>,
-  ): EngineResponse {
+  /** The signer in turn may be slower than this one, and every node would have to execute both blocks (authority-L1). */
+  private onBuilt(ctx: Ctx, built: Built): EngineResponse {
+    const { signer, wiggleMs } = this.config;
+    const { hash, block, state } = this.tree.head;
+    // An earlier answer may be held already.
+    const isWanted = built.parent === hash && this.held?.built.parent !== hash;
+    if (!isWanted || signer === undefined) return "refused";
+    const tookMs = this.building?.parent === hash ? ctx.now - this.building.sinceMs : 0;
+    this.building = undefined;
+    if (tookMs <= wiggleMs || isInTurn(state, block.height + 1, signer.address)) {
+      return this.sign(ctx, built);
+    }
+    this.held = { built, untilMs: ctx.now + Math.ceil(tookMs / 2) };
+    this.schedule(ctx);
+    return "done";
+  }
+
+  private sign(ctx: Ctx, { parent, timestamp, payload }: Built): EngineResponse {
     const { crypto, signer } = this.config;
     const { hash, block, state } = this.tree.head;
     // The head may have changed since.

@@ -5,7 +5,7 @@ import { CHAIN_DEFAULTS, type ChainConfig } from "../config.ts";
 export interface StakeConfig extends ChainConfig {
   /** Least time between two blocks, in seconds. */
   readonly periodS: number;
-  /** How long validators wait for a proposal in the first round. Too low: rounds end without a block. */
+  /** How long validators wait for a proposal in the first round, besides the time for its execution. Too low: rounds end without a block. */
   readonly proposeMs: number;
   /** How long they wait for further votes once two thirds have voted differently. */
   readonly voteMs: number;

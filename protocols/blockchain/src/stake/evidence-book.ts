@@ -1,7 +1,10 @@
 /** Proofs that validators have voted twice, until a block contains them. */
 
-import type { Validator, Equivocation } from "../seals.ts";
+import type { Entry } from "../block-tree.ts";
+import type { Equivocation, StakeSeal } from "../seals.ts";
 import type { Address } from "../crypto.ts";
+import type { StakeState } from "../state.ts";
+import { absentFrom, isPunishable } from "./rules.ts";
 
 const MOST = 16;
 
@@ -19,15 +22,13 @@ export class EvidenceBook {
     return this.all.some(({ first }) => first.voter === voter);
   }
 
-  /** Proofs from the height `oldest` on and before `height`, against one of these validators. Forgets those that no later block may contain. */
-  between(
-    oldest: number,
-    height: number,
-    validators: readonly Validator[],
-  ): readonly Equivocation[] {
+  /** The seal of the block after `parent`, with the proofs of its last `evidenceBlocks` heights. Forgets those that no later block may contain. */
+  seal(parent: Entry<StakeState>, evidenceBlocks: number): StakeSeal {
+    const { state, updates } = parent;
     this.all = this.all.filter(({ first }) => {
-      return first.height >= oldest && validators.some(({ address }) => address === first.voter);
+      return first.height > state.height - evidenceBlocks && isPunishable(state, first.voter);
     });
-    return this.all.filter(({ first }) => first.height < height);
+    const evidence = this.all.filter(({ first }) => first.height <= state.height);
+    return { type: "stake", updates, evidence, absent: absentFrom(parent) };
   }
 }

@@ -8,6 +8,7 @@ import type { EngineRequest, EngineVocabulary } from "../engine.ts";
 import { fakeCrypto, fakeSigner } from "../fake-crypto.ts";
 import { hashOf } from "../hashing.ts";
 import type { Message } from "../messages.ts";
+import type { Validator } from "../seals.ts";
 import type { StakeConfig } from "./config.ts";
 import { stakeGenesis } from "./genesis.ts";
 import { ProofOfStake } from "./proof-of-stake.ts";
@@ -20,6 +21,8 @@ class Validators {
   readonly simulation: Simulation<EngineVocabulary, ProofOfStake>;
   /** Whether the execution layer accepts blocks; undefined while it does not answer. */
   isValid: boolean | undefined = true;
+  /** The changes of validators by the first block. */
+  updates: readonly Validator[] = [];
   /** Number of proposals. */
   proposed = 0;
   /** Each with the node that has banned a peer, and that peer. */
@@ -52,7 +55,8 @@ class Validators {
           this.ask(node, { type: "built", parent, timestamp, payload: new Uint8Array() });
         }
         if (output.type === "validate" && isValid !== undefined) {
-          this.ask(node, { type: "verdict", hash: output.hash, isValid });
+          const updates = output.block.height === 1 ? this.updates : [];
+          this.ask(node, { type: "verdict", hash: output.hash, isValid, updates });
         }
       },
     });
@@ -151,4 +155,23 @@ test("a peer that sends wrong signatures is ignored, and costs one verification 
   assert.deepEqual(bans.toSorted(), ["a d", "b d", "c d"]);
   assert.equal(wrong, 15);
   assert.ok(simulation.process("a")!.head.height > 10);
+});
+
+/** Votes twice on the second block. */
+class DoubleVoter extends ProofOfStake {
+  protected override broadcast(ctx: Ctx, message: Message): void {
+    if (message.type !== "votes" || message.height !== 2) return super.broadcast(ctx, message);
+    const other = this.signedVote({ kind: "prevote", height: 2, round: 0, hash: "other" });
+    super.broadcast(ctx, { ...message, votes: [...message.votes, other] });
+  }
+}
+
+test("a validator that votes twice on its last block is expelled", () => {
+  const validators = new Validators(["a", "b", "c", "d"], {}, (config, self) => {
+    return self === "d" ? new DoubleVoter(config) : new ProofOfStake(config);
+  });
+  validators.updates = [{ address: "d", power: 0 }];
+  validators.simulation.runFor(10_000);
+  const { expelled, departed } = validators.simulation.process("a")!.tree.head.state;
+  assert.deepEqual([expelled, departed], [["d"], []]);
 });

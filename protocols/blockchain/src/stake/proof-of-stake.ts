@@ -29,7 +29,7 @@ import type { Message, Proposal, Record } from "../messages.ts";
 import type { StakeSeal, Vote, VoteKind } from "../seals.ts";
 import { STAKE_DEFAULTS, type StakeConfig } from "./config.ts";
 import { EarlyMessages, type HeightMessage } from "./early-messages.ts";
-import { absentFrom, isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
+import { isSameUpdates, offendersOf, StakeRules } from "./rules.ts";
 import type { StakeState } from "../state.ts";
 import { EvidenceBook } from "./evidence-book.ts";
 import { ProposalBook } from "./proposal-book.ts";
@@ -77,7 +77,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   votes: VoteBook = new VoteBook();
   /** Timeouts that have begun in this round. */
   private timing: Set<VoteKind> = new Set();
-  /** Of the block for which this node has asked execution. */
+  /** Whether the timeout for a proposal has expired in this round. */
+  private isOverdue = false;
+  /** Of the block that execution is building. */
   private draft: StakeSeal | undefined;
 
   constructor(config: Given) {
@@ -155,6 +157,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.round = round;
     this.step = "propose";
     this.timing.clear();
+    this.isOverdue = false;
     this.draft = undefined;
     // A block that may still be decided is locked by a correct validator.
     this.proposals.forget(round, [this.valid?.hash, this.locked?.hash]);
@@ -182,18 +185,20 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.decide(ctx);
   }
 
-  /** Lines 22 to 33. */
+  /** Lines 22 to 33, and 57 to 60. The timeout has no effect while this node's execution is at work (stake-L1). */
   private prevote(ctx: Ctx): void {
-    const { round } = this;
-    const known = this.proposals.of(round);
-    if (this.step !== "propose" || known === undefined) return;
+    if (this.step !== "propose") return;
+    const known = this.proposals.of(this.round);
+    if (known === undefined) {
+      if (this.isOverdue && this.draft === undefined) this.cast(ctx, "prevote", "");
+      return;
+    }
     const { hash } = known;
     const { validRound } = known.proposal;
-    if (validRound >= 0 && !this.hasQuorum(validRound, "prevote", hash)) return;
     const isValid = this.proposals.isValid(hash);
-    if (isValid === undefined) return;
-    this.step = "prevote";
-    this.cast(ctx, "prevote", isValid && this.isFree(hash, validRound) ? hash : "");
+    const isBacked = validRound < 0 || this.hasQuorum(validRound, "prevote", hash);
+    if (isValid === undefined || !(isBacked || this.isOverdue)) return;
+    this.cast(ctx, "prevote", isValid && isBacked && this.isFree(hash, validRound) ? hash : "");
   }
 
   /** Whether the lock allows a prevote for a block that had a quorum in `validRound`. */
@@ -214,7 +219,6 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.locked = { hash, round };
     const block = this.proposals.block(hash)!;
     this.write(ctx, { type: "lock", block, votes: votes.for(round, "prevote", hash) });
-    this.step = "precommit";
     this.cast(ctx, "precommit", hash);
   }
 
@@ -222,7 +226,6 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private precommitNone(ctx: Ctx): void {
     if (this.step !== "prevote") return;
     if (!this.hasQuorum(this.round, "prevote", "")) return;
-    this.step = "precommit";
     this.cast(ctx, "precommit", "");
   }
 
@@ -271,12 +274,12 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
         return this.startRound(ctx, this.lastRound());
       case "proposeTimeout":
         if (this.step !== "propose") return;
-        this.step = "prevote";
-        this.cast(ctx, "prevote", "");
+        this.isOverdue = true;
+        // The proposer may still be building: it gets as much time as this node needs for a block.
+        if (this.proposals.of(this.round) === undefined) this.build(ctx);
         return this.progress(ctx);
       case "prevoteTimeout":
         if (this.step !== "prevote") return;
-        this.step = "precommit";
         this.cast(ctx, "precommit", "");
         return this.progress(ctx);
       case "precommitTimeout":
@@ -296,17 +299,20 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   // Proposals.
 
   private makeProposal(ctx: Ctx): void {
-    const { valid, round, height, voter } = this;
-    if (voter === undefined) return;
+    const { valid, round } = this;
     // Made before a restart.
     if (this.proposals.of(round)?.isOwn === true) return this.resend(ctx);
-    if (valid !== undefined) {
-      return this.propose(ctx, this.proposals.block(valid.hash)!, valid.round);
-    }
+    if (valid === undefined) return this.build(ctx);
+    this.propose(ctx, this.proposals.block(valid.hash)!, valid.round);
+  }
+
+  private build(ctx: Ctx): void {
+    const { height, voter } = this;
+    if (voter === undefined || this.draft !== undefined) return;
     const { hash: parent, block } = this.tree.head;
     const now = Math.floor(this.unixMs(ctx)! / 1000);
     const timestamp = Math.max(block.timestamp + this.config.periodS, now);
-    this.draft = this.seal();
+    this.draft = this.evidence.seal(this.tree.head, this.config.evidenceBlocks);
     const offenders = offendersOf(this.draft);
     // Eager: a question depends on no record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer: voter, offenders });
@@ -321,18 +327,11 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const { crypto } = this.config;
     const payloadHash = crypto.hash(payload);
     const stateHash = stateHashOf(crypto, this.tree.head.state);
-    const proof = { round: 0, signatures: [] };
-    const header = { parent, height, timestamp, proposer, payloadHash, stateHash, seal, proof };
-    this.propose(ctx, { ...header, payload }, -1);
+    const header = { parent, height, timestamp, proposer, payloadHash, stateHash, seal };
+    const block = { ...header, proof: { round: 0, signatures: [] }, payload };
+    if (proposerOf(this.seats, this.round) === proposer) this.propose(ctx, block, -1);
     this.progress(ctx);
     return "done";
-  }
-
-  private seal(): StakeSeal {
-    const { head } = this.tree;
-    const oldest = this.height - this.config.evidenceBlocks;
-    const evidence = this.evidence.between(oldest, this.height, this.seats);
-    return { type: "stake", updates: head.updates, evidence, absent: absentFrom(head) };
   }
 
   private propose(ctx: Ctx, block: Block, validRound: number): void {
@@ -389,9 +388,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   // Votes.
 
-  /** Votes once in each step of a round: after a restart, the vote on the disk is sent again. */
+  /** Enters a step, and votes once in it: after a restart, the vote on the disk is sent again. */
   private cast(ctx: Ctx, kind: VoteKind, hash: Hash): void {
     const { voter, height, round } = this;
+    this.step = kind;
     if (voter === undefined) return;
     let [vote] = this.votes.of(round, kind, voter);
     if (vote === undefined) {

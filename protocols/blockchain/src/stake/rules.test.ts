@@ -91,6 +91,17 @@ test("a validator that has voted twice is expelled for good", () => {
   assert.match(follow({}, { evidence }, { evidence }), /stake-R4/, "only once");
 });
 
+test("a validator that has left can be punished for as long as the others", () => {
+  const evidence = [{ first: voteOf("b", "x"), second: voteOf("b", "y") }];
+  const [leaves, returns] = [0, 1].map((power) => ({ updates: [{ address: "b", power }] }));
+  const idle = (count: number) => Array.from({ length: count }, () => ({}));
+  assert.equal(follow(leaves!, { evidence }, returns!), "a1 c1 d1");
+  assert.equal(follow(leaves!, ...idle(9), { evidence }, returns!), "a1 c1 d1");
+  assert.match(follow(leaves!, ...idle(10), { evidence }), /stake-R4/);
+  assert.match(follow(leaves!, { evidence }, { evidence }), /stake-R4/, "only once");
+  assert.match(follow(leaves!, returns!, { evidence }, { evidence }), /stake-R4/, "only once");
+});
+
 test("no correct validator can be accused", () => {
   for (const [first, second] of [
     [voteOf("b", "x"), voteOf("b", "x")],

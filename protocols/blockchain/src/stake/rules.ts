@@ -12,7 +12,7 @@ import type { Address, Crypto, Hash } from "../crypto.ts";
 import type { Rules } from "../rules.ts";
 import { isQuorum, rotate, type Seat, updated } from "./validators.ts";
 import { isEquivocation, votedHash } from "./votes.ts";
-import type { StakeState } from "../state.ts";
+import type { Departure, StakeState } from "../state.ts";
 
 export interface StakeRulesConfig {
   readonly crypto: Crypto;
@@ -34,7 +34,7 @@ export class StakeRules implements Rules<StakeState> {
   initial({ seal }: Header): StakeState {
     const validators = seal.type === "stake" ? updated([], seal.updates) : [];
     if (validators.length === 0) throw new RangeError("the first block must list the validators");
-    return stateOf(0, validators, []);
+    return stateOf(0, validators, [], []);
   }
 
   next(before: StakeState, header: Header): StakeState | string {
@@ -44,7 +44,7 @@ export class StakeRules implements Rules<StakeState> {
     if (!validators.some(({ address }) => address === proposer)) {
       return `stake-R1: ${proposer} is no validator`;
     }
-    const fault = this.faultOf(validators, height, seal);
+    const fault = this.faultOf(before, height, seal);
     if (fault !== undefined) return fault;
     const offenders = offendersOf(seal);
     const { seats } = rotate(validators);
@@ -59,26 +59,30 @@ export class StakeRules implements Rules<StakeState> {
     ];
     const after = updated(counted, updates);
     // A chain without validators would have ended.
-    return stateOf(height, after.length === 0 ? counted : after, gone);
+    const staying = after.length === 0 ? counted : after;
+    const departed = [...before.departed, ...validators.map(({ address }) => ({ address, height }))]
+      .filter((each) => each.height > height - this.config.evidenceBlocks)
+      .filter(({ address }) => !gone.includes(address))
+      .filter(({ address }) => !staying.some((seat) => seat.address === address));
+    return stateOf(height, staying, gone, departed);
   }
 
   private faultOf(
-    validators: readonly Seat[],
+    before: StakeState,
     height: number,
     { absent, evidence }: StakeSeal,
   ): string | undefined {
     const { crypto, chain, evidenceBlocks } = this.config;
-    if (!isQuorum(validators, ({ address }) => !absent.includes(address))) {
+    if (!isQuorum(before.validators, ({ address }) => !absent.includes(address))) {
       return "stake-R3: more than two thirds have committed the parent";
     }
     const offenders = new Set<Address>();
     for (const each of evidence) {
       const { voter, height: at } = each.first;
       const isCurrent = at < height && at >= height - evidenceBlocks;
-      const isValidator = validators.some(({ address }) => address === voter);
       if (
         !isCurrent ||
-        !isValidator ||
+        !isPunishable(before, voter) ||
         offenders.has(voter) ||
         !isEquivocation(crypto, chain, each)
       ) {
@@ -109,6 +113,11 @@ export class StakeRules implements Rules<StakeState> {
   validatorsOf({ validators }: StakeState): readonly Validator[] {
     return validators.map(({ address, power }) => ({ address, power }));
   }
+}
+
+/** Whether a block after this state may have evidence against an account: leaving must not avert the punishment. */
+export function isPunishable({ validators, departed }: StakeState, voter: Address): boolean {
+  return [...validators, ...departed].some(({ address }) => address === voter);
 }
 
 export function offendersOf({ evidence }: StakeSeal): readonly Address[] {
@@ -149,6 +158,7 @@ function stateOf(
   height: number,
   validators: readonly Seat[],
   expelled: readonly Address[],
+  departed: readonly Departure[],
 ): StakeState {
-  return Object.freeze({ type: "stake", height, validators, expelled });
+  return Object.freeze({ type: "stake", height, validators, expelled, departed });
 }

@@ -1,0 +1,95 @@
+/** Blocks that take much longer to execute than the period and the timeouts. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Simulation } from "@quorate/lab";
+
+import { authorityGenesis, ProofOfAuthority } from "./authority/proof-of-authority.ts";
+import type { Engine, EngineRequest, EngineVocabulary } from "./engine.ts";
+import { fakeCrypto as crypto, fakeSigner } from "./fake-crypto.ts";
+import { stakeGenesis } from "./stake/genesis.ts";
+import { ProofOfStake } from "./stake/proof-of-stake.ts";
+
+const NODES = ["a", "b", "c", "d"];
+const FIRST = { timestamp: 0, payload: new Uint8Array() };
+const SLOW_MS = 20_000;
+
+function configOf(self: string) {
+  return { crypto, signer: fakeSigner(self), peers: NODES.filter((node) => node !== self) };
+}
+
+function signer(self: string): Engine {
+  const genesis = authorityGenesis(crypto, NODES, FIRST);
+  return new ProofOfAuthority({ ...configOf(self), genesis });
+}
+
+function validator(self: string): Engine {
+  const powers = NODES.map((address) => ({ address, power: 1 }));
+  return new ProofOfStake({ ...configOf(self), genesis: stakeGenesis(crypto, powers, FIRST) });
+}
+
+/** Runs a chain with a slow first block. Returns the nodes that have proposed one, and the lowest head. */
+function run(create: (self: string) => Engine, slowMs: (node: string) => number, down?: string) {
+  const proposers: string[] = [];
+  const ask = (node: string, request: EngineRequest) => simulation.request(node, request, () => {});
+  const simulation = new Simulation<EngineVocabulary, Engine>({
+    seed: 1,
+    nodes: NODES,
+    create,
+    onNote: (node, note) => {
+      if (note.type === "proposed" && note.height === 1) proposers.push(node);
+    },
+    onOutput: (node, output) => {
+      if (output.type === "build") {
+        const { parent, timestamp, height } = output;
+        answer(node, height === 1, { type: "built", parent, timestamp, payload: FIRST.payload });
+      } else if (output.type === "validate") {
+        const { hash, block } = output;
+        // Execution keeps the results of its blocks.
+        const isNew = block.proposer !== node && !executed.has(node + hash);
+        executed.add(node + hash);
+        answer(node, isNew && block.height === 1, { type: "verdict", hash, isValid: true });
+      }
+    },
+  });
+  const executed = new Set<string>();
+  let due: readonly { atMs: number; node: string; request: EngineRequest }[] = [];
+  const answer = (node: string, isSlow: boolean, request: EngineRequest): void => {
+    if (isSlow) due = [...due, { atMs: simulation.now + slowMs(node), node, request }];
+    else ask(node, request);
+  };
+  const running = NODES.filter((node) => node !== down);
+  if (down !== undefined) simulation.crash(down);
+  for (const node of running) ask(node, { type: "clock", unixMs: 0 });
+  while (simulation.now < 4 * SLOW_MS) {
+    simulation.runFor(100);
+    const ready = due.filter(({ atMs }) => atMs <= simulation.now);
+    due = due.filter((each) => !ready.includes(each));
+    for (const { node, request } of ready) ask(node, request);
+  }
+  const height = Math.min(...running.map((node) => simulation.process(node)!.head.height));
+  return { proposers, height };
+}
+
+test("validators decide on a slow block in its first round", () => {
+  const { proposers, height } = run(validator, () => SLOW_MS);
+  assert.deepEqual(proposers, ["a"]);
+  assert.ok(height > 10);
+});
+
+test("the next validator proposes a slow block if the first is down", () => {
+  const { proposers, height } = run(validator, () => SLOW_MS, "a");
+  assert.deepEqual(proposers, ["b"]);
+  assert.ok(height > 1);
+});
+
+test("no block competes with a slow one of the signer in turn, although the others are faster", () => {
+  const { proposers, height } = run(signer, (node) => (node === "b" ? 1.3 : 1) * SLOW_MS);
+  assert.deepEqual(proposers, ["b"]);
+  assert.ok(height > 10);
+});
+
+test("another signer proposes a slow block if the one in turn is down", () => {
+  assert.ok(run(signer, () => SLOW_MS, "b").height > 1);
+});
