@@ -23,7 +23,7 @@ const PUBLIC = `debug_getRawBlock debug_getRawHeader debug_getRawReceipts debug_
   eth_getUncleByBlockNumberAndIndex eth_getUncleCountByBlockHash eth_getUncleCountByBlockNumber eth_maxPriorityFeePerGas
   eth_newBlockFilter eth_newFilter eth_newPendingTransactionFilter eth_pendingTransactions eth_protocolVersion
   eth_sendRawTransaction eth_sendRawTransactionSync eth_simulateV1 eth_syncing eth_uninstallFilter net_listening
-  net_peerCount net_version rpc_modules txpool_content txpool_contentFrom txpool_inspect txpool_status web3_clientVersion
+  net_peerCount net_version rpc_modules txpool_content txpool_contentFrom txpool_dropReason txpool_inspect txpool_status web3_clientVersion
   web3_sha3`;
 
 const CONTROLS = `addBalance autoImpersonateAccount dealERC20 dropAllTransactions dropTransaction dumpState getAutomine

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { RLP } from "@ethereumjs/rlp";
-import { createTx } from "@ethereumjs/tx";
 import { createAddressFromString, hexToBytes } from "@ethereumjs/util";
 import { createVM, runBlock } from "@ethereumjs/vm";
 
@@ -13,7 +12,6 @@ import {
   addresses,
   extend,
   genesis,
-  keys,
   open,
   proposal,
   rules,
@@ -143,23 +141,8 @@ test("a transaction that no block can contain leaves the pool", async () => {
   const { block } = await client.executor.build(head, proposal(head), client.candidates());
   assert.deepEqual(block.transactions.map(hashOf), [hashOf(good)]);
   assert.deepEqual(client.candidates(), [good]);
-});
-
-test("a transaction that would stop the chain leaves the pool, and small ones are in the block", async () => {
-  const client = await open();
-  const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 9n };
-  // JUMPDEST, PUSH0, JUMP
-  const loop = { type: 2, nonce: 0, data: "0x5b5f56", gasLimit: 16_000_000n, ...fees } as const;
-  const [slow, small] = [
-    createTx(loop, { common: rules }).sign(keys[0]!),
-    transfer(1, 0, addresses[2]!),
-  ];
-  for (const tx of [slow, small]) await client.pool.add(tx);
-  const { head } = client.chain;
-  const time = { beginMs: 10_000, abortMs: 20 };
-  const { block } = await client.executor.build(head, proposal(head), client.candidates(), time);
-  assert.deepEqual(block.transactions.map(hashOf), [hashOf(small)]);
-  assert.deepEqual(client.candidates(), [small]);
+  const message = "invalid sender address, address is not EOA";
+  assert.deepEqual(pool.dropped(hashOf(bad)), { reason: "invalid", message });
 });
 
 test("a transaction that is checked while a block arrives can be executed", async () => {

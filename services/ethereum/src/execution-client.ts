@@ -6,18 +6,13 @@
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
-import {
-  type Account,
-  type Address,
-  bytesToHex,
-  createZeroAddress,
-  KECCAK256_RLP,
-} from "@ethereumjs/util";
+import { type Account, type Address, bytesToHex, KECCAK256_RLP } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
 import { Chain } from "./chain/chain.ts";
 import { type ExecutedBlock, parentOf } from "./chain/executed-block.ts";
 import { Executor, nextBaseFee, type Proposal } from "./chain/executor.ts";
+import { Predecessors } from "./chain/predecessors.ts";
 import { createGenesis } from "./execution/genesis.ts";
 import type { Genesis } from "./execution/genesis-state.ts";
 import { CallMachines, Slices } from "./execution/call-machines.ts";
@@ -46,6 +41,7 @@ export interface ChainSettings {
 interface Draft {
   readonly nodes: TrieNodes;
   readonly calls: CallMachines;
+  readonly executor: Executor;
 }
 
 /** Maximum duration of a call that no block contains. */
@@ -53,6 +49,8 @@ const CALL_MS = 5000;
 const CACHED_ACCOUNTS = 10_000;
 /** Maximum time to build the block that JSON-RPC calls `pending`. */
 const PENDING_MS = 200;
+/** For the waiting transactions of a sender, which may fill several blocks. */
+const ANY_GAS = 2n ** 62n;
 
 export class ExecutionClient {
   readonly rules: Rules;
@@ -75,6 +73,7 @@ export class ExecutionClient {
   private pendingBlock:
     | { readonly key: string; readonly block: Promise<ExecutedBlock> }
     | undefined;
+  private predecessors: Predecessors | undefined;
   /** The state of pending blocks, which is never stored. */
   private readonly drafts = new WeakMap<ExecutedBlock, Draft>();
 
@@ -106,13 +105,14 @@ export class ExecutionClient {
       impersonation: settings.impersonation ?? false,
       get: (hash) => chain.get(hash),
       waiting: (hash) => this.pool.get(hash),
-      onUnacceptable: (hash) => this.pool.drop(hash),
+      onUnacceptable: (hash, message) => this.pool.drop(hash, { reason: "invalid", message }),
     });
     this.calls = new CallMachines(this.callsOn(nodes));
     const { history } = settings;
     this.history = history && new StateHistory(chain, store, nodes, history);
     chain.onHead((change) => {
       this.headAccounts.clear();
+      this.predecessors = undefined;
       return this.pool.onHead(change);
     });
   }
@@ -196,9 +196,26 @@ export class ExecutionClient {
     const state = bytesToHex(head.stateRoot);
     const key = [head.hash, state, this.pool.changes, ...Object.values(proposal)].join(" ");
     if (this.pendingBlock?.key !== key) {
-      this.pendingBlock = { key, block: this.draft(head, proposal) };
+      const block = this.preview(this.draft(), head, proposal, this.candidates(), PENDING_MS);
+      this.pendingBlock = { key, block };
     }
     return this.pendingBlock.block;
+  }
+
+  /**
+   * A block after the head, with the state after the transactions of a sender that wait before a nonce. Undefined if there are none.
+   * @param nonce - Default: the next unused one.
+   */
+  afterWaiting(sender: Address, nonce?: bigint): Promise<ExecutedBlock> | undefined {
+    const waiting = this.pool.before(sender, nonce);
+    if (waiting.length === 0) return undefined;
+    const { head } = this.chain;
+    this.predecessors ??= new Predecessors((transactions, earlier) => {
+      const draft = earlier === undefined ? this.draft() : this.drafts.get(earlier)!;
+      const parent = { ...head, stateRoot: (earlier ?? head).stateRoot };
+      return this.preview(draft, parent, { ...this.proposal(), gasLimit: ANY_GAS }, transactions);
+    });
+    return this.predecessors.after(sender.toString(), waiting);
   }
 
   private headAccount(address: Address): Promise<Account> {
@@ -212,13 +229,23 @@ export class ExecutionClient {
     return account;
   }
 
-  private async draft(head: ExecutedBlock, proposal: Proposal): Promise<ExecutedBlock> {
+  private draft(): Draft {
     const nodes = this.nodes.temporary();
-    const calls = this.callsOn(nodes);
-    const block = await this.executor
-      .on(new Machine(calls))
-      .build(head, proposal, this.candidates(), { beginMs: PENDING_MS });
-    this.drafts.set(block, { nodes, calls: new CallMachines(calls) });
+    const options = this.callsOn(nodes);
+    const executor = this.executor.on(new Machine(options));
+    return { nodes, calls: new CallMachines(options), executor };
+  }
+
+  /** Builds a block that is never stored. */
+  private async preview(
+    draft: Draft,
+    parent: ExecutedBlock,
+    proposal: Proposal,
+    candidates: readonly TypedTransaction[],
+    beginMs: number = Infinity,
+  ): Promise<ExecutedBlock> {
+    const block = await draft.executor.build(parent, proposal, candidates, { beginMs });
+    this.drafts.set(block, draft);
     return block;
   }
 
@@ -244,8 +271,9 @@ export class ExecutionClient {
   }
 }
 
+/** Proposer and random value are unknown. Zeros in their place would cost a contract less gas to store. */
 function proposalAfter({ block: { header } }: ExecutedBlock): Proposal {
   const now = Math.floor(Date.now() / 1000);
   const timestamp = Math.max(now, Number(header.timestamp) + 1);
-  return { timestamp, coinbase: createZeroAddress(), random: new Uint8Array(32) };
+  return { timestamp, coinbase: header.coinbase, random: header.hash() };
 }

@@ -45,12 +45,11 @@ export interface Proposal {
   readonly gasLimit?: bigint | undefined;
 }
 
-/** The time for a block. Default: unlimited. */
-export interface BuildTime {
-  /** No transaction is begun after this time. */
-  readonly beginMs: number;
-  /** The transaction that runs after this processor time is aborted, and leaves the pool: it would stop the chain. */
-  readonly abortMs?: number;
+export interface BuildOptions {
+  /** Ends the work with its reason. */
+  readonly signal?: AbortSignal;
+  /** Only for previews: no transaction is begun after so many milliseconds. */
+  readonly beginMs?: number;
 }
 
 export interface ExecutorOptions {
@@ -62,8 +61,10 @@ export interface ExecutorOptions {
   /** A transaction in the pool: it need not be decoded and verified again. */
   readonly waiting: (hash: Hex) => TypedTransaction | undefined;
   /** A transaction can be in no block. */
-  readonly onUnacceptable: (hash: Hex) => void;
+  readonly onUnacceptable: (hash: Hex, reason: string) => void;
 }
+
+type Start = BlockStart & { readonly number: bigint; readonly baseFeePerGas: bigint };
 
 export type Verdict =
   | { readonly type: "valid"; readonly block: ExecutedBlock }
@@ -79,9 +80,6 @@ const BLOCK_BYTES = 8 << 20;
 /** Of a block, for its header and the lengths of its parts. */
 const HEADER_BYTES = 2048;
 const EXTRA_BYTES = 32;
-
-/** Enough for most transactions. Calls of contracts, which take the longest for their gas, need some 0.1 s for it. */
-const SMALL_GAS = 200_000;
 
 /** A transaction that must not be in a block, although it looked right. */
 class Unacceptable extends Error {
@@ -102,13 +100,13 @@ export class Executor {
     this.options = options;
   }
 
-  /** An executor that works on another machine. */
+  /** An executor for previews, on another machine. They drop no transaction: the real block may differ. */
   on(machine: Machine): Executor {
-    return new Executor({ ...this.options, machine });
+    return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
   }
 
   /**
-   * Builds a block on `parent`.
+   * Builds a block on `parent`. Gas and size decide what fits into it, however long it takes.
    *
    * @param candidates - In order of preference; those of one sender in the order of their nonces.
    */
@@ -116,16 +114,12 @@ export class Executor {
     parent: ExecutedBlock,
     proposal: Proposal,
     candidates: readonly TypedTransaction[],
-    { beginMs, abortMs }: BuildTime = { beginMs: Infinity },
+    { signal, beginMs = Infinity }: BuildOptions = {},
   ): Promise<ExecutedBlock> {
     const { rules, machine, impersonation } = this.options;
     const start = startOf(parent, proposal, rules);
-    const excluded = new Set<Hex>();
-    let mostGas = Infinity;
+    let accepted = candidates;
     for (;;) {
-      const accepted = candidates.filter((tx) => {
-        return tx.gasLimit <= mostGas && !excluded.has(hashOf(tx));
-      });
       const work = async (vm: VM): Promise<ExecutedBlock> => {
         const execution = await BlockExecution.begin(vm, rules, start, proposal.offenders);
         const include = (tx: TypedTransaction) => {
@@ -136,23 +130,20 @@ export class Executor {
         return execution.seal();
       };
       try {
-        this.built = await machine.run(parent, true, work, abortMs);
+        this.built = await machine.run(parent, true, work, signal);
         return this.built;
       } catch (error) {
-        if (error instanceof ExecutionTimeout && mostGas > SMALL_GAS) {
-          // The end of the block was too late.
-          mostGas = SMALL_GAS;
-          continue;
-        }
+        signal?.throwIfAborted();
         if (!(error instanceof Unacceptable)) throw error;
-        excluded.add(error.transaction);
-        const { cause } = error;
-        const isSlow = cause instanceof ExecutionTimeout;
-        // There may be more of them, and little time is left.
-        if (isSlow) mostGas = SMALL_GAS;
-        // A failed read of the disk or an exceeded time limit does not make the transaction invalid.
-        const isPassing = cause instanceof ReadFailure || (isSlow && abortMs === undefined);
-        if (!isPassing) this.options.onUnacceptable(error.transaction);
+        const { transaction, cause } = error;
+        const index = accepted.findIndex((tx) => hashOf(tx) === transaction);
+        // Only the machine of a preview has a time limit. The preview ends before the slow transaction.
+        const isLate = cause instanceof ExecutionTimeout;
+        accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
+        // A failed read of the disk does not make the transaction invalid.
+        if (isLate || cause instanceof ReadFailure) continue;
+        // The library appends its own state in parentheses.
+        this.options.onUnacceptable(transaction, textOf(cause).split(" (")[0]!);
       }
     }
   }
@@ -197,7 +188,7 @@ export class Executor {
       return { type: "invalid", reason: `the header differs from the result ${block.hash}` };
     } catch (error) {
       if (error instanceof ReadFailure) throw error;
-      return { type: "invalid", reason: error instanceof Error ? error.message : String(error) };
+      return { type: "invalid", reason: textOf(error) };
     }
   }
 
@@ -216,9 +207,13 @@ export class Executor {
       });
       return { header, transactions };
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return textOf(error);
     }
   }
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** Whether a header begins with the fields that were decided before its transactions. */
@@ -243,7 +238,7 @@ export function nextBaseFee({ block: { header } }: ExecutedBlock): bigint {
 }
 
 /** The fields of the next header that follow from the parent and the proposer. */
-function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules): BlockStart {
+export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules): Start {
   const { header } = parent.block;
   return {
     parentHash: header.hash(),

@@ -19,11 +19,12 @@ import { decode, encode, invariant, OneAtATime, unreachable } from "@quorate/ker
 import { type Address, createAddressFromString } from "@ethereumjs/util";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import { type BuildTime, encodePayload, type Proposal } from "../chain/executor.ts";
+import { encodePayload, type Proposal } from "../chain/executor.ts";
 import type { Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { powersIn } from "../staking/contract.ts";
 import type { Change, Store } from "../storage/store.ts";
+import { BlockBuilder, type Build } from "./block-builder.ts";
 
 export interface OpenExecution {
   readonly client: ExecutionClient;
@@ -44,8 +45,6 @@ export interface LinkOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** For a block that this node proposes. Every other node needs the same time to execute it, before the round ends. */
-const BUILD_TIME: BuildTime = { beginMs: 300, abortMs: 1000 };
 /** Interval at which a miner includes new transactions in its block. */
 const REFRESH_MS = 500;
 /** Length of an execution hash in front of a stored block. */
@@ -62,6 +61,7 @@ export class ConsensusLink {
   isFollowing = false;
   private readonly options: LinkOptions;
   private readonly turns = new OneAtATime();
+  private readonly builder: BlockBuilder;
   private archived = 0;
   /** The last valid block, which most outputs of the engine concern. */
   private valid: ValidBlock | undefined;
@@ -74,13 +74,25 @@ export class ConsensusLink {
 
   constructor(options: LinkOptions) {
     this.options = options;
+    this.builder = new BlockBuilder({
+      build: (wanted, signal) => this.build(wanted, signal),
+      onBuilt: ({ parent, timestamp }, payload) => {
+        options.ask({ type: "built", parent, timestamp, payload });
+      },
+      onError: options.onFatal,
+    });
   }
 
   onOutput(output: EngineOutput): void {
-    const handle = async (): Promise<void> => {
-      if (!this.isClosed) await this.handle(output);
-    };
-    this.turns.run(handle).catch(this.options.onFatal);
+    this.inTurn(async () => {
+      await this.handle(output);
+      this.builder.resume();
+    });
+  }
+
+  /** A nonce waits for the blocks that are being executed: a slow one would get a competitor from every miner. */
+  onMined(header: Hash, nonce: number): void {
+    this.inTurn(() => this.options.ask({ type: "mined", header, nonce }));
   }
 
   /** Ignores further outputs. Resolves when the data is no longer in use. */
@@ -89,17 +101,26 @@ export class ConsensusLink {
     return this.turns.run(() => {
       this.unwatch?.();
       clearTimeout(this.refreshing);
-      return Promise.resolve();
+      return this.builder.close();
     });
+  }
+
+  private inTurn(work: () => Promise<void> | void): void {
+    const run = async (): Promise<void> => {
+      if (!this.isClosed) await work();
+    };
+    this.turns.run(run).catch(this.options.onFatal);
   }
 
   private async handle(output: EngineOutput): Promise<void> {
     switch (output.type) {
       case "build":
-        return this.build(output);
+        return this.builder.request(output);
       case "validate":
+        this.builder.pause();
         return this.validate(output);
       case "head":
+        this.builder.onHead(output.head.height);
         return this.follow(output);
       case "read":
         return this.read(output);
@@ -110,14 +131,14 @@ export class ConsensusLink {
     }
   }
 
-  private async build(wanted: Extract<EngineOutput, { readonly type: "build" }>): Promise<void> {
+  private async build(wanted: Build, signal: AbortSignal): Promise<Uint8Array> {
     const { parent, timestamp, proposer, offenders } = wanted;
     const { client } = await this.options.execution;
     const base = await this.executed(parent);
     const coinbase = createAddressFromString(proposer);
     const proposal = { ...proposalOf(parent, timestamp, coinbase), offenders };
-    const block = await client.executor.build(base, proposal, client.candidates(), BUILD_TIME);
-    this.options.ask({ type: "built", parent, timestamp, payload: encodePayload(block) });
+    const block = await client.executor.build(base, proposal, client.candidates(), { signal });
+    return encodePayload(block);
   }
 
   private async mine(wanted: Extract<EngineOutput, { readonly type: "mine" }>): Promise<void> {

@@ -4,13 +4,20 @@ import { test, type TestContext } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { Executor } from "../chain/executor.ts";
-import { call } from "../clients/node.fixture.ts";
+import { alice, call } from "../clients/node.fixture.ts";
 import type { EngineKind } from "./engines.ts";
 import { addressOf } from "./identity.ts";
 import { keyOf, type Running, startNetwork, transfer, CHAIN_MS } from "./network.fixture.ts";
 
 function isIn(url: string, hash: unknown): () => Promise<boolean> {
   return async () => (await call(url, "eth_getTransactionReceipt", hash)).result !== null;
+}
+
+/** Sends a transaction that each node needs seconds for: a loop that uses the most gas that a transaction can have. */
+async function sendSlow(url: string, nonce: number): Promise<unknown> {
+  const fields = { data: "0x5b5f56", gas: 16_000_000n, gasPrice: 3_000_000_000n } as const;
+  const raw = await alice.signTransaction({ ...fields, nonce, chainId: 31_337 });
+  return (await call(url, "eth_sendRawTransaction", raw)).result;
 }
 
 async function run(t: TestContext, kind: EngineKind): Promise<void> {
@@ -22,11 +29,13 @@ async function run(t: TestContext, kind: EngineKind): Promise<void> {
   await fourth!.stop();
   const two = await transfer(second!.url, 1);
   await until("three validators go on", isIn(third!.url, two), CHAIN_MS);
+  const slow = await sendSlow(first!.url, 2);
+  await until("a block has a slow transaction", isIn(third!.url, slow), CHAIN_MS);
   const again = await network.start("n4");
   await until("the fourth catches up", isIn(again.url, two), CHAIN_MS);
   const follower = await network.start("n5");
   await until("a new node has executed all blocks", isIn(follower.url, two), CHAIN_MS);
-  const three = await transfer(follower.url, 2);
+  const three = await transfer(follower.url, 3);
   await until("its transactions reach the validators", isIn(first!.url, three), CHAIN_MS);
   const blocks = [first!, again, follower].map(async ({ url }) => {
     return (await call(url, "eth_getTransactionReceipt", two)).result;

@@ -130,9 +130,7 @@ export class NetworkNode {
     this.engine = engine;
     this.genesis = genesisHash;
     this.expelled = expelled;
-    this.miner = new Miner((header, nonce) => {
-      this.consensus.request({ type: "mined", header, nonce }, () => {});
-    });
+    this.miner = new Miner((header, nonce) => this.link.onMined(header, nonce));
     this.link = new ConsensusLink({
       execution: this.execution,
       genesis: genesisHash,

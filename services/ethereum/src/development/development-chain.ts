@@ -14,6 +14,7 @@ import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { nextBaseFee, type Proposal } from "../chain/executor.ts";
 import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
+import { UNPAYABLE } from "../pool/drop.ts";
 import { Rejection } from "../pool/rejection.ts";
 import { invalidParams } from "../rpc/errors.ts";
 import { reachable } from "../storage/state-pruning.ts";
@@ -223,7 +224,7 @@ export class DevelopmentChain {
       if (tx === undefined) return;
       const { block } = await this.propose([tx]);
       // An earlier transaction has spent what this one needs.
-      if (block.transactions.length === 0) this.client.pool.drop(hashOf(tx));
+      if (block.transactions.length === 0) this.client.pool.drop(hashOf(tx), UNPAYABLE);
     }
   }
 

@@ -10,6 +10,10 @@ import type { VM } from "@ethereumjs/vm";
 /** A shorter input takes little time, and a limit costs the start of a thread. */
 const LONG_BYTES = 1024;
 
+/** BLAKE2F (EIP-152) has a short input, which begins with the number of rounds. Each takes some 0.3 µs. */
+const BLAKE2F = "9".padStart(40, "0");
+const MANY_ROUNDS = 10_000;
+
 const CALL = new Script("run()");
 let context: { run?: () => unknown } | undefined;
 
@@ -24,7 +28,7 @@ export function interruptPrecompiles(
 ): void {
   for (const [address, contract] of evm.precompiles) {
     evm.precompiles.set(address, (input) => {
-      if (input.data.length < LONG_BYTES || leftMs() === Infinity) return contract(input);
+      if (!isLong(address, input.data) || leftMs() === Infinity) return contract(input);
       context ??= createContext({});
       context.run = () => contract(input);
       try {
@@ -38,4 +42,9 @@ export function interruptPrecompiles(
       }
     });
   }
+}
+
+function isLong(address: string, data: Uint8Array): boolean {
+  if (address !== BLAKE2F || data.length < 4) return data.length >= LONG_BYTES;
+  return new DataView(data.buffer, data.byteOffset).getUint32(0) >= MANY_ROUNDS;
 }

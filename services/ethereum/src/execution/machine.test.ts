@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createAddressFromString, hexToBytes, KECCAK256_RLP } from "@ethereumjs/util";
+import type { VM } from "@ethereumjs/vm";
 import { blake2b } from "@noble/hashes/blake2.js";
 import { PAIRING_CONTRACT, pairingInput } from "@quorate/testkit/pairings";
 
@@ -26,6 +27,17 @@ test("calls without a loop are aborted at the time limit, too", async () => {
     return vm.evm.runCall({ to, gasLimit: 50_000_000n });
   });
   await assert.rejects(run, ExecutionTimeout);
+});
+
+test("a signal ends a loop, and the machine runs further work", async () => {
+  const controller = new AbortController();
+  const machine = create({ pause: () => Promise.resolve(controller.abort(new Error("enough"))) });
+  const run = (code: `0x${string}`, signal?: AbortSignal) => {
+    const work = (vm: VM) => vm.evm.runCode({ code: hexToBytes(code), gasLimit: 50_000_000n });
+    return machine.run(base, false, work, signal);
+  };
+  await assert.rejects(run("0x5b5f56", controller.signal), /enough/);
+  assert.equal((await run("0x5b")).executionGasUsed, 1n);
 });
 
 test("a call is aborted at the time limit inside a precompiled contract", async () => {
@@ -55,7 +67,7 @@ test("other events run between calls of slow precompiled contracts", async () =>
   assert.ok(pauses > 0);
 });
 
-test("BLAKE2F computes the twelve rounds of BLAKE2b, and fails for more", async () => {
+test("BLAKE2F computes the twelve rounds of BLAKE2b, and as many as its gas and the time limit allow", async () => {
   const address = createAddressFromString(`0x${"9".padStart(40, "0")}`);
   /** The last block of a message: vector 5 of EIP-152. */
   const input = (rounds: string): Uint8Array => {
@@ -72,6 +84,9 @@ test("BLAKE2F computes the twelve rounds of BLAKE2b, and fails for more", async 
   });
   const [twelve, thirteen] = results.map(({ execResult }) => execResult);
   assert.deepEqual(twelve!.returnValue, blake2b(Buffer.from("abc")));
-  assert.equal(thirteen!.executionGasUsed, 1_000_000n);
-  assert.ok(thirteen!.exceptionError !== undefined);
+  assert.deepEqual([thirteen!.executionGasUsed, thirteen!.exceptionError], [13n, undefined]);
+  const long = create({ limitMs: 50 }).run(base, false, (vm) => {
+    return vm.evm.runCall({ to: address, data: input("02000000"), gasLimit: 50_000_000n });
+  });
+  await assert.rejects(long, ExecutionTimeout);
 });

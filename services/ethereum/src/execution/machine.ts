@@ -18,7 +18,6 @@ import { createVM, type VM } from "@ethereumjs/vm";
 import { OneAtATime } from "@quorate/kernel";
 
 import type { TrieNodes } from "../storage/trie-nodes.ts";
-import { limitRounds } from "./blake2.ts";
 import { interruptPrecompiles } from "./interruption.ts";
 import { Precompiles } from "./overrides.ts";
 import type { Hex } from "./transactions.ts";
@@ -76,7 +75,7 @@ export class Machine {
   private units = 0;
   private work = new Stopwatch();
   private isLate = false;
-  private limitMs = Infinity;
+  private signal: AbortSignal | undefined;
 
   constructor(options: MachineOptions) {
     this.options = options;
@@ -88,16 +87,17 @@ export class Machine {
    * @param keep - Whether the changes are written to the trie. `work` has computed its new root then.
    * Otherwise they are reverted. If such work computes a root, the machine must not be used again: the caches of
    * EthereumJS 10.1.3 keep the reverted values (findings/ethereumjs-reverted-write-still-read.sh).
-   * @param limitMs - As in the options, but a precompiled contract that has begun runs to its end.
+   * @param signal - Ends the work with its reason, at the next loop pass or call.
    */
   run<T>(
     base: Base,
     keep: boolean,
     work: (vm: VM) => Promise<T>,
-    limitMs: number = this.options.limitMs ?? Infinity,
+    signal?: AbortSignal,
   ): Promise<T> {
     return this.turns.run(async () => {
-      this.limitMs = limitMs;
+      signal?.throwIfAborted();
+      this.signal = signal;
       try {
         const running = await this.prepare(base);
         await running.state.checkpoint();
@@ -161,7 +161,6 @@ export class Machine {
     });
     if (this.options.onMessage !== undefined)
       vm.evm.events?.on("beforeMessage", this.options.onMessage);
-    limitRounds(vm);
     const { limitMs = Infinity } = this.options;
     const leftMs = (): number => limitMs - this.work.spentMs - this.work.sliceMs;
     interruptPrecompiles(vm, leftMs, () => new ExecutionTimeout("execution aborted"));
@@ -184,10 +183,11 @@ export class Machine {
 
   /**
    * Pauses after enough work.
-   * @throws ExecutionTimeout, and never rejects: the events of the library do not handle that
+   * @throws ExecutionTimeout or the reason of the signal, and never rejects: the events of the library do not handle that
    */
   private count(units: number): Promise<void> | undefined {
     if (this.isLate) throw new ExecutionTimeout("execution aborted");
+    this.signal?.throwIfAborted();
     this.units += units;
     if (this.units < UNITS) return undefined;
     this.units = 0;
@@ -195,11 +195,11 @@ export class Machine {
   }
 
   private async pause(): Promise<void> {
-    const { pause = otherEvents } = this.options;
+    const { pause = otherEvents, limitMs = Infinity } = this.options;
     this.work.stop();
     await pause();
     this.work.start();
-    this.isLate = this.work.spentMs > this.limitMs;
+    this.isLate = this.work.spentMs > limitMs;
   }
 }
 

@@ -5,6 +5,7 @@ import { createTx } from "@ethereumjs/tx";
 import { Account, eoaCode7702SignAuthorization } from "@ethereumjs/util";
 
 import { addresses, extend, keys, open, rules, transfer } from "../execution-client.fixture.ts";
+import { hashOf } from "../execution/transactions.ts";
 import { TransactionPool } from "./pool.ts";
 
 async function poolOf(limit: number): Promise<TransactionPool> {
@@ -25,6 +26,26 @@ test("a full pool drops its cheapest transaction for a better one, and refuses o
   const better = transfer(4, 0, addresses[9]!, 7n);
   await pool.add(better);
   assert.deepEqual(pool.executable(0n), [others[1], better, others[0]]);
+  assert.equal(pool.dropped(hashOf(cheap!))?.reason, "evicted");
+});
+
+test("a dropped transaction names its replacement, until it returns or a block has it", async () => {
+  const client = await open();
+  const { chain, pool } = client;
+  const [cheap, better] = [2_000_000_000n, 3_000_000_000n].map((gasPrice) => {
+    const fields = { to: addresses[9]!, gasLimit: 21_000n, gasPrice };
+    return createTx(fields, { common: rules }).sign(keys[0]!);
+  });
+  const hashes = [await pool.add(cheap!), await pool.add(better!)];
+  const replacements = () => hashes.map((hash) => pool.dropped(hash)?.replacedBy);
+  assert.deepEqual(replacements(), [hashes[1], undefined]);
+  await chain.adopt((await extend(client, chain.genesis, cheap!)).hash);
+  assert.deepEqual(replacements(), [undefined, hashes[0]]);
+  await chain.adopt(chain.genesis.hash);
+  pool.clear();
+  assert.equal(pool.dropped(hashes[0]!)?.reason, "removed");
+  await pool.add(cheap!);
+  assert.equal(pool.dropped(hashes[0]!), undefined);
 });
 
 test("transactions behind a missing nonce give way to cheaper ones that can be executed", async () => {
@@ -65,6 +86,7 @@ test("transactions that their sender can no longer pay are dropped", async () =>
   const { hash } = await extend(client, chain.genesis, payment(0, 0, 6_000n * ether));
   await chain.adopt(hash);
   assert.deepEqual(client.candidates(), [small, other]);
+  assert.equal(pool.dropped(hashOf(large))?.reason, "unpayable");
   // Without a transaction of the account.
   await client.edit((vm) => vm.stateManager.putAccount(addresses[1]!, new Account()));
   assert.deepEqual(client.candidates(), [small]);

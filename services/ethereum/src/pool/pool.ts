@@ -7,6 +7,7 @@
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Account, type Address, createAddressFromString } from "@ethereumjs/util";
+import { BoundedMap } from "@quorate/kernel";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 import type { HeadChange } from "../chain/chain.ts";
@@ -21,6 +22,7 @@ import {
 } from "../execution/transactions.ts";
 import { checkAccount, checkTransaction } from "./admission.ts";
 import { type Authorization, authorizationsOf } from "./authorizations.ts";
+import { type Drop, EVICTED, REMOVED, replaced, UNPAYABLE } from "./drop.ts";
 import { Rejection } from "./rejection.ts";
 
 export interface PoolOptions {
@@ -49,6 +51,8 @@ const RAISE = 10n;
 const DROPPED_AT_ONCE = 20;
 /** Accounts that are checked after a block beside its senders. */
 const CHECKED_AT_ONCE = 100;
+/** Dropped transactions that can be looked up. */
+const DROPS = 2 * LIMIT;
 
 export class TransactionPool {
   /** Increases whenever the content changes. */
@@ -59,6 +63,7 @@ export class TransactionPool {
   /** The senders that are checked next. Iterators of maps follow later changes. */
   private unchecked = this.queues.keys();
   private readonly byHash = new Map<Hex, TypedTransaction>();
+  private readonly drops = new BoundedMap<Hex, Drop | undefined>(DROPS);
   private slots = 0;
   private readonly listeners = new Set<(tx: TypedTransaction) => void>();
   /** The lowest tip when the pool was last full: a flood of cheap transactions is refused at once. */
@@ -83,6 +88,11 @@ export class TransactionPool {
     return this.byHash.get(hash);
   }
 
+  /** Why a transaction has left the pool. Undefined for one that has returned, or is in a block. */
+  dropped(hash: Hex): Drop | undefined {
+    return this.drops.get(hash);
+  }
+
   /** @throws Rejection */
   async add(tx: TypedTransaction): Promise<Hex> {
     const hash = hashOf(tx);
@@ -101,7 +111,7 @@ export class TransactionPool {
     const isNext = tx.nonce <= this.nextNonce(sender, account.nonce);
     const tip = isNext ? tipCapOf(tx) : -1n;
     this.makeRoom(slotsOf(tx) - (old === undefined ? 0 : slotsOf(old)), tip);
-    if (old !== undefined) this.drop(hashOf(old));
+    if (old !== undefined) this.remove(old, replaced(hash));
     this.insert(tx, account.nonce);
     for (const listener of this.listeners) listener(tx);
     return hash;
@@ -113,6 +123,13 @@ export class TransactionPool {
    */
   executable(baseFee: bigint): readonly TypedTransaction[] {
     return this.ranked(baseFee, consecutive).flatMap(({ tx, tip }) => (tip < 0n ? [] : [tx]));
+  }
+
+  /** The transactions of a sender that must be executed before one with this nonce; by default, before its next one. */
+  before(sender: Address, nonce?: bigint): readonly TypedTransaction[] {
+    const queue = this.queues.get(sender.toString());
+    const waiting = queue === undefined ? [] : [...consecutive(queue)];
+    return waiting.filter((tx) => nonce === undefined || tx.nonce < nonce);
   }
 
   /** The next unused nonce of an account, given that in the state. */
@@ -152,16 +169,17 @@ export class TransactionPool {
     for (const { block } of removed) {
       for (const tx of block.transactions.toReversed()) {
         for (const { authority, nonce } of this.authorizations(tx).toReversed()) {
-          this.advance(authority, nonce + 1n, nonce);
+          this.advance(tx, authority, nonce + 1n, nonce);
         }
         if (!this.byHash.has(hashOf(tx))) this.insert(tx, tx.nonce);
       }
     }
     for (const { block } of added) {
       for (const tx of block.transactions) {
-        this.advance(tx.getSenderAddress(), undefined, tx.nonce + 1n);
+        this.forgetDrop(hashOf(tx));
+        this.advance(tx, tx.getSenderAddress(), undefined, tx.nonce + 1n);
         for (const { authority, nonce } of this.authorizations(tx)) {
-          this.advance(authority, nonce, nonce + 1n);
+          this.advance(tx, authority, nonce, nonce + 1n);
         }
       }
     }
@@ -184,18 +202,20 @@ export class TransactionPool {
       const queue = this.queues.get(sender);
       if (queue === undefined) continue;
       const { balance } = await this.options.accountOf(createAddressFromString(sender));
-      for (const tx of queue.byNonce.values()) if (maximumCost(tx) > balance) this.remove(tx);
+      for (const tx of queue.byNonce.values())
+        if (maximumCost(tx) > balance) this.remove(tx, UNPAYABLE);
     }
   }
 
   /** Drops one transaction. */
-  drop(hash: Hex): boolean {
+  drop(hash: Hex, why: Drop = REMOVED): boolean {
     const tx = this.byHash.get(hash);
-    if (tx !== undefined) this.remove(tx);
+    if (tx !== undefined) this.remove(tx, why);
     return tx !== undefined;
   }
 
   clear(): void {
+    for (const hash of this.byHash.keys()) this.drops.set(hash, REMOVED);
     this.changes++;
     this.slots = 0;
     this.queues.clear();
@@ -217,12 +237,24 @@ export class TransactionPool {
     return this.queues.size === 0 ? [] : authorizationsOf(tx);
   }
 
-  /** The nonce of an account changes to `next`. @param from - Only if it was this one. */
-  private advance(sender: Address, from: bigint | undefined, next: bigint): void {
+  /** The transaction `by` changes the nonce of an account to `next`. @param from - Only if it was this one. */
+  private advance(
+    by: TypedTransaction,
+    sender: Address,
+    from: bigint | undefined,
+    next: bigint,
+  ): void {
     const queue = this.queues.get(sender.toString());
     if (queue === undefined || (from !== undefined && queue.next !== from)) return;
     queue.next = next;
-    for (const [nonce, tx] of queue.byNonce) if (nonce < next) this.remove(tx);
+    const hash = hashOf(by);
+    for (const [nonce, tx] of queue.byNonce) {
+      if (nonce < next) this.remove(tx, hashOf(tx) === hash ? undefined : replaced(hash));
+    }
+  }
+
+  private forgetDrop(hash: Hex): void {
+    if (this.drops.has(hash)) this.drops.set(hash, undefined);
   }
 
   private queueOf(sender: Address, next: bigint): Queue {
@@ -243,9 +275,12 @@ export class TransactionPool {
     this.changes++;
     this.slots += slotsOf(tx);
     this.byHash.set(hashOf(tx), tx);
+    this.forgetDrop(hashOf(tx));
   }
 
-  private remove(tx: TypedTransaction): void {
+  /** @param why - Undefined if a block has the transaction. */
+  private remove(tx: TypedTransaction, why: Drop | undefined): void {
+    if (why !== undefined) this.drops.set(hashOf(tx), why);
     const key = tx.getSenderAddress().toString();
     const queue = this.queues.get(key)!;
     queue.byNonce.delete(tx.nonce);
@@ -272,7 +307,7 @@ export class TransactionPool {
       // Those of one sender are ranked by nonce, so that no gaps arise.
       for (const each of ranked.toReversed()) {
         if (this.slots <= left || each.tip >= tip) break;
-        this.remove(each.tx);
+        this.remove(each.tx, EVICTED);
       }
     }
     if (isFull()) throw new Rejection("txpool is full");

@@ -2,7 +2,8 @@
 
 import { bytesToHex } from "@ethereumjs/util";
 
-import { estimate, outputOf, runCall } from "./calls.ts";
+import { outputOf, runCall } from "./calls.ts";
+import { estimate } from "./estimates.ts";
 import { complete } from "./fill.ts";
 import { formatTransaction, hex } from "./format.ts";
 import { readMessage } from "./message-parameter.ts";

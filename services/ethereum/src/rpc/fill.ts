@@ -5,8 +5,9 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 import { nextBaseFee } from "../chain/executor.ts";
 import { type Message, transactionOf } from "../execution/message.ts";
 import type { ExecutionClient } from "../execution-client.ts";
-import { asRpcError, estimate, lowest } from "./calls.ts";
+import { asRpcError, lowest } from "./calls.ts";
 import { invalidParams, refused } from "./errors.ts";
+import { estimate } from "./estimates.ts";
 import { suggestedTip } from "./suggested-tip.ts";
 
 /** An unsigned transaction. Its fee has no margin: clients add one of their own. */

@@ -6,10 +6,10 @@ import type { ExecutionClient } from "../execution-client.ts";
 import { feeCapOf, type Hex } from "../execution/transactions.ts";
 import { readTransaction } from "../pool/admission.ts";
 import { withoutBlobs } from "../pool/blobs.ts";
-import { RpcError } from "./errors.ts";
+import { refused, RpcError } from "./errors.ts";
 import { formatReceipt, formatTransaction, hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
-import { address, bytes, optional, quantity, required } from "./parameters.ts";
+import { address, bytes, hash as readHash, optional, quantity, required } from "./parameters.ts";
 
 /** Default timeout of `eth_sendRawTransactionSync` until the transaction is in a block (EIP-7966). */
 const RECEIPT_MS = 20_000;
@@ -38,6 +38,8 @@ export function sendMethods({ client, send }: RpcNode): Methods {
       const hash = await sendRaw(params);
       const found = await inclusion(client, hash, Math.min(wanted, LONGEST_RECEIPT_MS));
       if (found !== undefined) return formatReceipt(found.block, found.index);
+      const drop = pool.dropped(hash);
+      if (drop !== undefined) throw refused(`transaction ${hash} was dropped: ${drop.message}`);
       const text = "The transaction was added to the transaction pool but wasn't processed in time";
       throw new RpcError(NOT_YET, text, hash);
     },
@@ -60,6 +62,9 @@ export function sendMethods({ client, send }: RpcNode): Methods {
         queued: byNonce(own?.queued ?? [], show),
       };
     },
+    txpool_dropReason: (params) => {
+      return pool.dropped(readHash(required(params, 0), "transaction hash")) ?? null;
+    },
     txpool_inspect: () => {
       return poolContent((tx) => {
         const to = tx.to?.toString() ?? "contract creation";
@@ -76,8 +81,8 @@ function byNonce(
   return Object.fromEntries(transactions.map((tx) => [tx.nonce.toString(), show(tx)]));
 }
 
-/** Waits until a transaction is in a block; undefined if that takes too long. */
-async function inclusion({ chain }: ExecutionClient, hash: Hex, limitMs: number) {
+/** Waits until a transaction is in a block; undefined if it is dropped, or that takes too long. */
+async function inclusion({ chain, pool }: ExecutionClient, hash: Hex, limitMs: number) {
   const deadline = performance.now() + limitMs;
   let check = (): void => {};
   const release = chain.onHead(() => check());
@@ -86,7 +91,7 @@ async function inclusion({ chain }: ExecutionClient, hash: Hex, limitMs: number)
       const changed = new Promise<void>((resolve) => (check = resolve));
       const found = await chain.find(hash);
       const leftMs = deadline - performance.now();
-      if (found !== undefined || leftMs <= 0) return found;
+      if (found !== undefined || leftMs <= 0 || pool.dropped(hash) !== undefined) return found;
       const late = setTimeout(check, leftMs);
       await changed;
       clearTimeout(late);

@@ -1,0 +1,25 @@
+/** Why a transaction has left the pool without a block. */
+
+import type { Hex } from "../execution/transactions.ts";
+
+export interface Drop {
+  readonly reason: "replaced" | "unpayable" | "evicted" | "invalid" | "removed";
+  /** For people. */
+  readonly message: string;
+  /** The transaction that has its nonce, if the reason is `replaced`. */
+  readonly replacedBy?: Hex;
+}
+
+export const UNPAYABLE: Drop = {
+  reason: "unpayable",
+  message: "insufficient funds for gas * price + value",
+};
+export const EVICTED: Drop = {
+  reason: "evicted",
+  message: "txpool is full, and other transactions offer higher tips",
+};
+export const REMOVED: Drop = { reason: "removed", message: "a test method has removed it" };
+
+export function replaced(replacedBy: Hex): Drop {
+  return { reason: "replaced", message: `transaction ${replacedBy} uses its nonce`, replacedBy };
+}

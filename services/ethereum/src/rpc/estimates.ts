@@ -1,0 +1,110 @@
+/**
+ * Estimates gas for the block that the transaction will be in. Contracts keep values by block number or time, so a write that is cheap
+ * in the last block may fill a new slot in the next one.
+ */
+
+import type { Block } from "@ethereumjs/block";
+import type { VM } from "@ethereumjs/vm";
+
+import { startOf } from "../chain/executor.ts";
+import { type Attempt, type Estimate, estimateGas } from "../execution/estimate.ts";
+import {
+  emptyBlock,
+  type Message,
+  MessageRefused,
+  runMessage,
+  transactionOf,
+} from "../execution/message.ts";
+import { beginBlock } from "../execution/system-contracts.ts";
+import type { ExecutionClient } from "../execution-client.ts";
+import { stateBlock } from "./block-parameter.ts";
+import { atPlace, CALL_GAS, type Context, lowest, outputOf, type Place } from "./calls.ts";
+import { refused } from "./errors.ts";
+
+/** @throws RpcError if the transaction fails with any gas limit. */
+export async function estimate(
+  client: ExecutionClient,
+  message: Message,
+  context: Context,
+): Promise<bigint> {
+  const searchAt = (place: Place) => {
+    return atPlace(client, message, place, context, async (vm, block) => {
+      if (place.header !== undefined) await beginBlock(vm, block.header, []);
+      return search(client, message, vm, block);
+    });
+  };
+  const [first, later] = await placesOf(client, message, context[0]);
+  const { found, maximum } = await searchAt(first);
+  if (found.type === "gas") {
+    const other = later && (await searchAt(later)).found;
+    return other?.type === "gas" && other.gas > found.gas ? other.gas : found.gas;
+  }
+  if (found.result.execResult.exceptionError?.error === "out of gas") {
+    throw refused(`gas required exceeds allowance (${maximum})`);
+  }
+  outputOf(found.result);
+  return maximum;
+}
+
+/** The next block, unless the client names an earlier one. A transaction that follows waiting ones may also be in the block after theirs. */
+async function placesOf(
+  client: ExecutionClient,
+  { from, nonce }: Message,
+  reference: unknown,
+): Promise<readonly [Place, Place?]> {
+  const isDefault = reference === undefined || reference === null;
+  if (!isDefault && reference !== "latest" && reference !== "pending") {
+    return [{ executed: await stateBlock(client, reference) }];
+  }
+  const { chain, pool, rules } = client;
+  const { head } = chain;
+  const proposal = client.proposal();
+  const start = startOf(head, proposal, rules);
+  // Clients derive their fees from the last block.
+  const baseFeePerGas = lowest(start.baseFeePerGas, head.block.header.baseFeePerGas!);
+  const header = { ...start, baseFeePerGas };
+  let executed;
+  if (isDefault) executed = await client.afterWaiting(from, nonce);
+  else if (reference === "pending" && pool.size > 0) executed = await client.pending();
+  if (executed === undefined) {
+    return [{ executed: { ...head, block: emptyBlock(head.block, header, rules) }, header }];
+  }
+  const later = { ...header, number: start.number + 1n, timestamp: proposal.timestamp + 1 };
+  return [
+    { executed, header },
+    { executed, header: later },
+  ];
+}
+
+async function search(
+  { rules, onMessage }: ExecutionClient,
+  message: Message,
+  vm: VM,
+  block: Block,
+): Promise<{ readonly found: Estimate; readonly maximum: bigint }> {
+  const { balance = 0n } = (await vm.stateManager.getAccount(message.from)) ?? {};
+  // EIP-7825, from the hardfork Osaka on.
+  const most = rules.isActivatedEIP(7825) ? rules.param("maxTransactionGasLimit") : CALL_GAS;
+  const cap = lowest(block.header.gasLimit, most);
+  const wanted = lowest(message.gas ?? cap, cap);
+  const price = message.gasPrice ?? message.maxFeePerGas ?? 0n;
+  const left = balance - (message.value ?? 0n);
+  if (price > 0n && left < 0n) throw new MessageRefused("insufficient funds for transfer");
+  const maximum = price === 0n ? wanted : lowest(wanted, left / price);
+  const minimum = transactionOf(message, cap, rules).getMinimumGasLimit();
+  if (maximum < minimum) {
+    throw new MessageRefused(`gas required exceeds allowance (${maximum})`);
+  }
+  const attempt: Attempt = async (gas) => {
+    await vm.stateManager.checkpoint();
+    const result = await runMessage(vm, message, { block, gas, rules });
+    await vm.stateManager.revert();
+    return result;
+  };
+  const found = await estimateGas(attempt, minimum, maximum);
+  // No transaction will follow that prints its `console.log`.
+  if (found.type !== "gas" && onMessage !== undefined) {
+    await runMessage(vm, message, { block, gas: maximum, rules, onMessage });
+  }
+  return { found, maximum };
+}
