@@ -80,7 +80,7 @@ function url(description: string): Setting<string> {
   const isValid = (given: string): boolean =>
     /^https?:\/\/[^/@]+(\/|$)/.test(given) && URL.canParse(given);
   const kind = text("an http or https address without a user", isValid);
-  return { argument: "<url>", description, fallback: "", ...kind };
+  return { argument: "<url>", description, fallback: "", isCompared: "presence", ...kind };
 }
 
 function claim(name: string): Setting<string> {

@@ -30,7 +30,8 @@ export function sharedSettings({
     }
     for (const [key, { isCompared }] of Object.entries<Setting<unknown>>({ ...service.settings })) {
       if (!isCompared) continue;
-      const value = shortened(String(Reflect.get(values, key)));
+      const given = String(Reflect.get(values, key));
+      const value = isCompared === "presence" && given !== "" ? "set" : shortened(given);
       shared.push({ name: `--${kebab(key)}`, value, isFixed: false });
     }
   }

@@ -13,8 +13,8 @@ export interface Setting<T> {
   readonly fallback?: T;
   /** Whether each node needs a value of its own, so that `quorate up` has no such flag. */
   readonly isPerNode?: boolean;
-  /** Whether it affects what clients get, so that members report a difference. Its value must be no secret. */
-  readonly isCompared?: boolean;
+  /** Whether it affects what clients get, so that members report a difference. A secret compares only its `presence`. */
+  readonly isCompared?: boolean | "presence";
   /** Parses text (from a flag or a variable) or a value of the configuration file. */
   readonly parse: (value: unknown) => Parsed<T>;
 }
