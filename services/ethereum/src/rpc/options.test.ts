@@ -83,6 +83,12 @@ test("an option that would have no effect is refused by name", async (t) => {
     [/"storage"/, "eth_call", payment, "latest", { [bob.address]: { storage: {} } }],
     [/"blobBaseFee"/, "eth_call", payment, "latest", {}, { blobBaseFee: "0x1" }],
     [/"overrides"/, "eth_simulateV1", { blockStateCalls: [{ overrides: {} }] }],
+    [/"traceCalls"/, "eth_simulateV1", { blockStateCalls: [], traceCalls: true }],
+    [
+      /blobs/,
+      "eth_simulateV1",
+      { blockStateCalls: [{ calls: [{ blobVersionedHashes: [word(1n)] }] }] },
+    ],
     [/invalid toBlock/, "eth_newFilter", { toBlock: "finalized" }],
     [/invalid blockHash/, "eth_newFilter", { blockHash: word(1n) }],
     [/"interval"/, "evm_mine", { interval: 5 }],

@@ -4,7 +4,7 @@ import type { BlockHeader } from "@ethereumjs/block";
 
 import type { Message } from "../execution/message.ts";
 import type { AccountOverride } from "../execution/overrides.ts";
-import { RpcError } from "../rpc/errors.ts";
+import { invalidParams, RpcError } from "../rpc/errors.ts";
 import { readMessage } from "../rpc/message-parameter.ts";
 import {
   type BlockOverrides,
@@ -57,7 +57,10 @@ export function planBlocks(value: unknown, base: BlockHeader): readonly PlannedB
 }
 
 function messageList(value: unknown, name: string): readonly Message[] {
-  return list(value, name, CALLS).map(readMessage);
+  const messages = list(value, name, CALLS).map(readMessage);
+  if (messages.some(({ hasBlobs }) => hasBlobs))
+    throw invalidParams(`invalid ${name}: blobs are not simulated`);
+  return messages;
 }
 
 function disorder(code: number, what: string, next: bigint, last: bigint): RpcError {

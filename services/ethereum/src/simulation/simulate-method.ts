@@ -10,15 +10,17 @@ import { asRpcError, CALL_GAS } from "../rpc/calls.ts";
 import { reverted } from "../rpc/errors.ts";
 import { formatBlock, formatLog, hex } from "../rpc/format.ts";
 import type { Methods, RpcNode } from "../rpc/method.ts";
-import { fields, required } from "../rpc/parameters.ts";
+import { options, required } from "../rpc/parameters.ts";
 import { FAULTS } from "./faults.ts";
 import { planBlocks } from "./plan.ts";
 import { type SimulatedBlock, type SimulatedCall, Simulation } from "./simulation.ts";
 
+const OPTIONS = ["blockStateCalls", "returnFullTransactions", "traceTransfers", "validation"];
+
 export function simulateMethod({ client }: RpcNode): Methods {
   return {
     eth_simulateV1: async ([given, reference]) => {
-      const payload = fields(required([given], 0), "simulation");
+      const payload = options(required([given], 0), "simulation", OPTIONS);
       const full = payload["returnFullTransactions"] === true;
       const blocks = await simulate(client, payload, reference);
       return blocks.map((block) => {
@@ -38,7 +40,7 @@ async function simulate(
   const base = await stateBlock(client, reference);
   const planned = planBlocks(payload["blockStateCalls"], base.block.header);
   const hashes = new Map<number, Hex>([[numberOf(base), base.hash]]);
-  const options = {
+  const chosen = {
     rules: client.callRules,
     validation: payload["validation"] === true,
     traceTransfers: payload["traceTransfers"] === true,
@@ -46,7 +48,7 @@ async function simulate(
   };
   try {
     return await client.simulate(base, hashes, async (vm) => {
-      const simulation = new Simulation(vm, options);
+      const simulation = new Simulation(vm, chosen);
       const blocks: SimulatedBlock[] = [];
       for (const each of planned) {
         const block = await simulation.run(blocks.at(-1)?.executed ?? base, each);
