@@ -18,6 +18,7 @@ import { createVM, type VM } from "@ethereumjs/vm";
 import { OneAtATime } from "@quorate/kernel";
 
 import type { TrieNodes } from "../storage/trie-nodes.ts";
+import { instructionRuns } from "./instruction-runs.ts";
 import { interruptPrecompiles } from "./interruption.ts";
 import { Precompiles } from "./overrides.ts";
 import type { Hex } from "./transactions.ts";
@@ -52,7 +53,6 @@ const UNITS = 20_000;
 const SLICE_MS = 10;
 /** A call costs about as much as this many passes of an empty loop. */
 const CALL_UNITS = 50;
-const JUMPDEST = 0x5b;
 /**
  * Writes to the caches after which they are cleared, between two blocks. They have no limit of their
  * own: those that have one lose changes if a block exceeds it.
@@ -142,17 +142,16 @@ export class Machine {
     });
     const caches = new Caches();
     const state = new MerkleStateManager({ common, trie, caches });
-    const pass = {
-      opcode: JUMPDEST,
-      opcodeName: "JUMPDEST",
-      baseFee: 1,
-      logicFunction: () => this.count(1),
-    };
+    const customOpcodes = instructionRuns({
+      rules: common,
+      isTraced: (): boolean => vm.evm.events!.listenerCount("step") > 0,
+      onDestination: () => this.count(1),
+    });
     const vm = await createVM({
       common,
       stateManager: state,
       blockchain: this.blockchain(),
-      evmOpts: { customOpcodes: [pass] },
+      evmOpts: { customOpcodes },
     });
     vm.evm.events?.on("beforeMessage", (_message, resolve) => {
       // Precompiled contracts may take long, and do not count units.

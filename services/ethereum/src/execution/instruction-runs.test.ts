@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { createEVM, type EVM } from "@ethereumjs/evm";
+import { bytesToHex } from "@ethereumjs/util";
+import { Random } from "@quorate/kernel";
+
+import { instructionRuns } from "./instruction-runs.ts";
+import { Rules } from "./rules.ts";
+
+const rules = new Rules({ chainId: 7, hardfork: "osaka" });
+const PIECES = 30;
+const PROGRAMS = Number(process.env["QUORATE_SEEDS"] ?? 2) * 75;
+
+/** Pieces of eight bytes that use memory, jump, compute, hide destinations in an operand, or have any instruction. The last is cut short. */
+function programOf(random: Random): Uint8Array {
+  const pieces = Array.from({ length: PIECES }, () => {
+    const [small, target] = [random.below(70), 8 * random.below(PIECES)];
+    const kinds = [
+      [0x5b, 0x60, small, 0x60, target, 0x19, 0x81, 0x52],
+      [0x5b, 0x60, small, 0x51, 0x5a, 0x58, 0x59, 0x90],
+      [0x5b, 0x60, small % 2, 0x60, target + (small > 60 ? 4 : 0), 0x57, 0x5f, 0x5f],
+      [0x5b, 0x60, small, 0x60, 0x5b, 0x80, 0x82, 0x01 + random.below(0x0b)],
+      [0x5b, 0x60, small, 0x60, 0x5b, 0x80, 0x82, 0x10 + random.below(0x0f)],
+      [0x5b, 0x65, small, target, 0x5b, small, target, small],
+      [0x5b, 0x60, small, 0x5f, 0x60, target, 0x80, random.below(256)],
+    ];
+    return kinds[random.below(kinds.length)]!;
+  });
+  return Uint8Array.from(pieces.flat().slice(0, -1 - random.below(7)));
+}
+
+async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
+  await evm.journal.checkpoint();
+  const { executionGasUsed, exceptionError, runState } = await evm.runCode({ code, gasLimit });
+  await evm.journal.revert();
+  await evm.journal.cleanup();
+  evm.transientStorage.clear();
+  const { stack, memory, memoryWordCount, programCounter } = runState!;
+  // A failed instruction may have counted memory that it could not pay.
+  const content = bytesToHex(memory.read(0, Math.min(Number(memoryWordCount) * 32, 1024)));
+  return [executionGasUsed, exceptionError?.error, programCounter, stack.getStack(), content];
+}
+
+test("random programs end as in the library alone, also at their gas limit", async () => {
+  const options = { rules, isTraced: () => false, onDestination: () => undefined };
+  const own = await createEVM({ common: rules, customOpcodes: instructionRuns(options) });
+  const plain = await createEVM({ common: rules });
+  const random = new Random(1);
+  for (let i = 0; i < PROGRAMS; i++) {
+    const [code, gas] = [programOf(random), BigInt(random.below(1200))];
+    const expected = await resultOf(plain, code, gas);
+    assert.deepEqual(await resultOf(own, code, gas), expected, `${bytesToHex(code)} ${gas}`);
+  }
+});
