@@ -1,15 +1,16 @@
-/** Nodes for development, each a process with a block every second. */
+/** Nodes for development, each a process. */
 
 import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
 import { hasPeer } from "@quorate/testkit/peers/installed";
 
+import { OTHER_CHECKOUT } from "../beside.ts";
 import { startQuorate, HOST } from "../clusters.ts";
 
 export class EthereumNode {
   readonly name: string;
   readonly pid: number;
   readonly stop: () => Promise<void>;
-  private readonly url: string;
+  readonly url: string;
 
   constructor(name: string, url: string, pid: number, stop: () => Promise<void>) {
     this.name = name;
@@ -39,22 +40,24 @@ export class EthereumNode {
   }
 }
 
-/** This project's node, and Hardhat's if it is installed. */
-export async function startNodes(): Promise<readonly EthereumNode[]> {
-  const nodes = [await ours()];
+/** This project's node, that of `--beside`, and Hardhat's if it is installed. @param intervalMs - Between blocks; default: a block for each transaction. */
+export async function startNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
+  const nodes = [await ours("quorate", intervalMs)];
+  if (OTHER_CHECKOUT !== undefined) nodes.push(await ours("beside", intervalMs, OTHER_CHECKOUT));
   if (hasPeer("hardhat")) {
-    const peer = await EthereumPeer.hardhat({ mining: { auto: false, interval: 1000 } });
+    const peer = await EthereumPeer.hardhat(intervalMs === undefined ? {} : { mining: { auto: false, interval: intervalMs } });
     nodes.push(new EthereumNode("hardhat", peer.url, peer.pids[0]!, () => peer.stop()));
   }
   return nodes;
 }
 
-async function ours(): Promise<EthereumNode> {
-  const cluster = startQuorate({ names: ["n1"], services: "ethereum", flags: ["--chain", "dev"] });
+async function ours(name: string, intervalMs: number | undefined, checkout?: string): Promise<EthereumNode> {
+  const cluster = startQuorate({ names: ["n1"], services: "ethereum", flags: ["--chain", "dev"] }, checkout);
   await cluster.ready;
   const port = cluster.ports[0]! + 5;
-  const node = new EthereumNode("quorate", `http://${HOST}:${port}`, cluster.pids()[0]!, cluster.stop);
+  const node = new EthereumNode(name, `http://${HOST}:${port}`, cluster.pids()[0]!, cluster.stop);
+  if (intervalMs === undefined) return node;
   await node.call("evm_setAutomine", false);
-  await node.call("evm_setIntervalMining", 1000);
+  await node.call("evm_setIntervalMining", intervalMs);
   return node;
 }

@@ -39,7 +39,7 @@ function lastOfEach(transactions: readonly Signed[]): readonly Signed[] {
   return [...new Map(transactions.map((each) => [each.from, each])).values()];
 }
 
-const nodes = await startNodes();
+const nodes = await startNodes(1000);
 const best = new Map<string, number>();
 try {
   for (const node of nodes) {

@@ -16,6 +16,7 @@ import { Predecessors } from "./chain/predecessors.ts";
 import { createGenesis } from "./execution/genesis.ts";
 import type { Genesis } from "./execution/genesis-state.ts";
 import { CallMachines, Slices } from "./execution/call-machines.ts";
+import { loadFastHashing } from "./execution/hashing.ts";
 import { Machine, type MachineOptions } from "./execution/machine.ts";
 import { type HardforkName, Rules } from "./execution/rules.ts";
 import { StateView } from "./execution/state-view.ts";
@@ -119,6 +120,7 @@ export class ExecutionClient {
 
   /** @throws ForeignChain if the store has a chain with other settings. */
   static async open(store: Store, settings: ChainSettings): Promise<ExecutionClient> {
+    await loadFastHashing();
     const rules = new Rules(settings);
     const nodes = new TrieNodes(store, settings.history !== undefined);
     const blocks = new BlockStore(store, rules);

@@ -12,7 +12,7 @@ import type { VM } from "@ethereumjs/vm";
 
 import { BlockExecution, type BlockStart } from "../execution/block-execution.ts";
 import { decodable } from "../execution/decoding.ts";
-import { listRoot } from "../execution/list-root.ts";
+import { listRoot } from "../execution/tries.ts";
 import { ExecutionTimeout, type Machine } from "../execution/machine.ts";
 import { asAnySender } from "../execution/message.ts";
 import type { Rules } from "../execution/rules.ts";

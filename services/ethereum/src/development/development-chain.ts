@@ -19,6 +19,7 @@ import { Rejection } from "../pool/rejection.ts";
 import { invalidParams } from "../rpc/errors.ts";
 import { reachable } from "../storage/state-pruning.ts";
 import { Clock, type ClockState } from "./clock.ts";
+import { addEmptyBlocks } from "./empty-blocks.ts";
 import type { SavedState } from "./saved-state.ts";
 
 /** What a test has chosen for new blocks. */
@@ -39,6 +40,9 @@ interface Snapshot {
 
 /** In milliseconds; each one is drawn from this range. */
 export type Interval = readonly [shortest: number, longest: number];
+
+/** So many empty blocks in a row are not executed one by one. */
+const MANY_BLOCKS = 100;
 
 export class DevelopmentChain {
   /** Whether each transaction gets a block at once. */
@@ -67,7 +71,7 @@ export class DevelopmentChain {
 
   /** That of the head. */
   get timestamp(): number {
-    return Number(this.client.chain.head.block.header.timestamp);
+    return timestampOf(this.client.chain.head);
   }
 
   /** Puts a transaction into the pool and, by default, into a block. @throws Rejection */
@@ -88,10 +92,20 @@ export class DevelopmentChain {
    */
   mine(count: number = 1, intervalSeconds: number = 0): Promise<void> {
     return this.turns.run(async () => {
+      const space = (parent: ExecutedBlock): void => {
+        const last = timestampOf(parent);
+        if (intervalSeconds > 0) this.clock.setNext(last + intervalSeconds, last);
+      };
       for (let i = 0; i < count; i++) {
-        if (i > 0 && intervalSeconds > 0) {
-          this.clock.setNext(this.timestamp + intervalSeconds, this.timestamp);
+        if (i > 0 && count - i >= MANY_BLOCKS && this.client.pool.executable(0n).length === 0) {
+          return addEmptyBlocks(this.client, count - i, (parent) => {
+            space(parent);
+            const proposal = this.proposal(parent);
+            this.onBlock(proposal);
+            return proposal;
+          });
         }
+        if (i > 0) space(this.client.chain.head);
         await this.propose(this.candidates());
       }
     });
@@ -232,11 +246,15 @@ export class DevelopmentChain {
     const { chain, executor } = this.client;
     const proposal = this.proposal();
     const block = await executor.build(chain.head, proposal, candidates);
-    this.clock.onBlock(proposal.timestamp);
-    this.choices = { ...this.choices, baseFeePerGas: undefined, random: undefined };
+    this.onBlock(proposal);
     await chain.add(block);
     await chain.adopt(block.hash, { safe: block.hash, finalized: block.hash });
     return block;
+  }
+
+  private onBlock({ timestamp }: Proposal): void {
+    this.clock.onBlock(timestamp);
+    this.choices = { ...this.choices, baseFeePerGas: undefined, random: undefined };
   }
 
   /** The next block may have another base fee than usual. */
@@ -245,16 +263,20 @@ export class DevelopmentChain {
     return pool.executable(this.choices.baseFeePerGas ?? nextBaseFee(chain.head));
   }
 
-  private proposal(): Proposal {
+  private proposal(parent: ExecutedBlock = this.client.chain.head): Proposal {
     const { coinbase, gasLimit, baseFeePerGas, random } = this.choices;
     return {
-      timestamp: this.clock.timestampAfter(this.timestamp),
+      timestamp: this.clock.timestampAfter(timestampOf(parent)),
       coinbase,
-      random: random ?? randomAt(numberOf(this.client.chain.head) + 1),
+      random: random ?? randomAt(numberOf(parent) + 1),
       baseFeePerGas,
       gasLimit,
     };
   }
+}
+
+function timestampOf({ block }: ExecutedBlock): number {
+  return Number(block.header.timestamp);
 }
 
 /** Different in each block, and the same in each run of a test. */

@@ -20,7 +20,7 @@ import {
 } from "@ethereumjs/vm";
 
 import type { ExecutedBlock, Receipt } from "../chain/executed-block.ts";
-import { listRoot } from "./list-root.ts";
+import { listRoot } from "./tries.ts";
 import { beginBlock, endBlock } from "./system-contracts.ts";
 import { blobGasOf } from "./transactions.ts";
 

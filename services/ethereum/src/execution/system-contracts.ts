@@ -14,7 +14,6 @@ import {
   CLRequest,
   CLRequestType,
   createAddressFromString,
-  setLengthLeft,
 } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
@@ -40,6 +39,28 @@ const REQUESTS = [
   },
 ] as const;
 
+export interface StartWrite {
+  readonly address: Address;
+  readonly slot: bigint;
+  readonly value: Uint8Array;
+}
+
+/** What a block stores before its first transaction, in those of the contracts that exist. */
+export function startWrites(header: BlockHeader): readonly StartWrite[] {
+  const { timestamp, number, parentHash, parentBeaconBlockRoot: root, common } = header;
+  const writes: StartWrite[] = [];
+  // Earlier hardforks have none of them.
+  if (root !== undefined) {
+    const slot = timestamp % HISTORY_LENGTH;
+    writes.push({ address: BEACON_ROOTS, slot, value: bigIntToBytes(timestamp) });
+    writes.push({ address: BEACON_ROOTS, slot: slot + HISTORY_LENGTH, value: root });
+  }
+  if (common.isActivatedEIP(2935)) {
+    writes.push({ address: HISTORY, slot: (number - 1n) % HISTORY_LENGTH, value: parentHash });
+  }
+  return writes;
+}
+
 /**
  * Makes the writes before the first transaction.
  * @param offenders - Validators that lose their stakes, since the block proves that they have voted twice.
@@ -49,17 +70,10 @@ export async function beginBlock(
   header: BlockHeader,
   offenders: readonly string[],
 ): Promise<void> {
-  const { stateManager, common } = vm;
-  const { timestamp, number, parentHash, parentBeaconBlockRoot } = header;
-  // Earlier hardforks have none of them.
-  if (parentBeaconBlockRoot && (await stateManager.getCodeSize(BEACON_ROOTS)) > 0) {
-    const slot = timestamp % HISTORY_LENGTH;
-    await stateManager.putStorage(BEACON_ROOTS, slotKey(slot), bigIntToBytes(timestamp));
-    const rootKey = slotKey(slot + HISTORY_LENGTH);
-    await stateManager.putStorage(BEACON_ROOTS, rootKey, parentBeaconBlockRoot);
-  }
-  if (common.isActivatedEIP(2935) && (await stateManager.getCodeSize(HISTORY)) > 0) {
-    await stateManager.putStorage(HISTORY, slotKey((number - 1n) % HISTORY_LENGTH), parentHash);
+  const { stateManager } = vm;
+  for (const { address, slot, value } of startWrites(header)) {
+    if ((await stateManager.getCodeSize(address)) === 0) continue;
+    await stateManager.putStorage(address, slotKey(slot), value);
   }
   for (const offender of offenders) await callAsSystem(vm, slashing(offender));
   // The first transaction pays for each address that it uses.
@@ -88,8 +102,11 @@ async function callAsSystem(
   return execResult.returnValue;
 }
 
-function slotKey(slot: bigint): Uint8Array {
-  return setLengthLeft(bigIntToBytes(slot), 32);
+export function slotKey(slot: bigint): Uint8Array {
+  const key = new Uint8Array(32);
+  const bytes = bigIntToBytes(slot);
+  key.set(bytes, key.length - bytes.length);
+  return key;
 }
 
 function sha256(bytes: Uint8Array): Uint8Array {

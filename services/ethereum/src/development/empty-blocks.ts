@@ -1,0 +1,83 @@
+/**
+ * Adds many empty blocks to a development chain, without executing each.
+ *
+ * An empty block only stores the hash of its parent and its time in two contracts, and nearly all of its cost is the new state root.
+ * Here only the last block gets a new state, with the writes of all. The others have the state from before.
+ */
+
+import { setImmediate as otherEvents } from "node:timers/promises";
+
+import { Block, type BlockHeader, createBlockHeader } from "@ethereumjs/block";
+import { RLP } from "@ethereumjs/rlp";
+import { type Address, bytesToHex, unpadBytes } from "@ethereumjs/util";
+
+import type { ExecutedBlock } from "../chain/executed-block.ts";
+import { type Proposal, startOf } from "../chain/executor.ts";
+import { slotKey, startWrites } from "../execution/system-contracts.ts";
+import { withEntries } from "../execution/tries.ts";
+import type { ExecutionClient } from "../execution-client.ts";
+
+/** By contract and slot. */
+type Writes = Map<Address, Map<bigint, Uint8Array>>;
+
+/** Blocks that become canonical together. Other calls are served in between. */
+const AT_ONCE = 256;
+
+/** @param propose - Called for each block, with its parent. */
+export async function addEmptyBlocks(
+  client: ExecutionClient,
+  count: number,
+  propose: (parent: ExecutedBlock) => Proposal,
+): Promise<void> {
+  const { chain, rules } = client;
+  const writes: Writes = new Map();
+  let block = chain.head;
+  for (let left = count - 1; left >= 0; left--) {
+    const start = startOf(block, propose(block), rules);
+    const headerWith = (stateRoot: Uint8Array): BlockHeader => {
+      return createBlockHeader({ ...start, stateRoot }, { common: rules });
+    };
+    let header = headerWith(block.stateRoot);
+    collect(writes, header);
+    if (left === 0) header = headerWith(await stateWith(client, block, writes));
+    block = executed(header);
+    await chain.add(block);
+    if (left % AT_ONCE !== 0) continue;
+    await chain.adopt(block.hash, { safe: block.hash, finalized: block.hash });
+    await otherEvents();
+  }
+}
+
+function collect(writes: Writes, header: BlockHeader): void {
+  for (const { address, slot, value } of startWrites(header)) {
+    // The root of the beacon chain is 0 in every block, so its slots stay empty.
+    if (value.every((byte) => byte === 0)) continue;
+    const slots = writes.get(address) ?? new Map<bigint, Uint8Array>();
+    writes.set(address, slots.set(slot, value));
+  }
+}
+
+/** The root of the state after `parent` and the writes. */
+async function stateWith(
+  client: ExecutionClient,
+  parent: ExecutedBlock,
+  writes: Writes,
+): Promise<Uint8Array> {
+  const accounts: (readonly [Uint8Array, Uint8Array])[] = [];
+  for (const [address, slots] of writes) {
+    const account = await client.stateAfter(parent).account(address);
+    if (!account.isContract()) continue;
+    const pairs = Array.from(slots, ([slot, value]) => {
+      return [slotKey(slot), RLP.encode(unpadBytes(value))] as const;
+    });
+    account.storageRoot = await withEntries(client.nodes, account.storageRoot, pairs);
+    accounts.push([address.bytes, account.serialize()]);
+  }
+  return withEntries(client.nodes, parent.stateRoot, accounts);
+}
+
+function executed(header: BlockHeader): ExecutedBlock {
+  const { stateRoot, common } = header;
+  const block = new Block(header, [], [], [], { common });
+  return { hash: bytesToHex(header.hash()), block, receipts: [], offenders: [], stateRoot };
+}
