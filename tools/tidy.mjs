@@ -29,7 +29,7 @@ const LAYERS = {
   kernel: [],
   "protocols/consensus": ["kernel"],
   "protocols/commit": ["kernel", "protocols/consensus"],
-  "protocols/blockchain": ["kernel"],
+  "protocols/blockchain": ["kernel", "protocols/gossip"],
   "protocols/clocks": ["kernel"],
   "protocols/crdt": ["kernel", "protocols/clocks"],
   "protocols/gossip": ["kernel"],

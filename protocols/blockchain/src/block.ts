@@ -41,3 +41,13 @@ export interface BlockId {
   readonly hash: Hash;
   readonly height: number;
 }
+
+/** The first blocks with at most so many bytes of payload together, and at least one. */
+export function firstBatch(blocks: readonly Block[], bytesMax: number): readonly Block[] {
+  let bytes = 0;
+  const end = blocks.findIndex(({ payload }, i) => {
+    bytes += payload.length;
+    return i > 0 && bytes > bytesMax;
+  });
+  return end < 0 ? blocks : blocks.slice(0, end);
+}

@@ -5,9 +5,9 @@
  * A block is checked against the rules as soon as its parent is known, then by execution once the parent is valid. Only
  * then is it stored, can become the head, and is announced. So correct nodes send only correct blocks.
  *
- * Nodes synchronise by height. Each sends its head now and then; a node that lacks that block asks for the blocks after its
- * own head, or for earlier ones if those do not fit. A block with an unknown parent is not kept: it arrives again with its
- * branch.
+ * A node sends its own blocks to its peers, and announces each new head to them and to its neighbours. A node that lacks that
+ * block asks for the blocks after its own head, or for earlier ones if those do not fit. A block with an unknown parent is not
+ * kept: it arrives again with its branch.
  */
 
 import {
@@ -21,6 +21,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
+import { BlockSources } from "./block-sources.ts";
 import { BlockTree, type Entry, idOf } from "./block-tree.ts";
 import type { ChainCheckpoint, ChainConfig } from "./config.ts";
 import type {
@@ -30,7 +31,7 @@ import type {
   EngineResponse,
   EngineVocabulary,
 } from "./engine.ts";
-import type { Block, BlockId, Header } from "./block.ts";
+import { type Block, type BlockId, firstBatch, type Header } from "./block.ts";
 import type { Validator } from "./seals.ts";
 import type { Address, Hash } from "./crypto.ts";
 import { ForeignChain } from "./foreign-chain.ts";
@@ -68,12 +69,11 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   private readonly faults: PeerFaults = new PeerFaults();
 
   protected peers: readonly NodeId[];
-  /** The node that has been asked for blocks and has not answered. */
-  private fetching: NodeId | undefined;
+  /** Those that are no peers, with the head that each has announced last. */
+  private neighbours: Map<NodeId, Hash | undefined> = new Map();
+  private readonly sources: BlockSources;
   /** Nodes for which archived blocks are being read. */
   private readonly reading: Set<NodeId> = new Set();
-  /** Where the next blocks are, once those that have arrived are judged. */
-  private next: { readonly peer: NodeId; readonly from: number } | undefined;
 
   /** Records since the last checkpoint. */
   private written = 0;
@@ -82,6 +82,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     this.config = Object.freeze({ ...config });
     this.rules = rules;
     this.peers = Object.freeze([...config.peers]);
+    this.sources = new BlockSources(config.fetchMs);
     const { genesis, checkpoint } = config;
     const first = checkpoint ?? { block: genesis, state: rules.initial(genesis), updates: [] };
     this.tree = new BlockTree(this.rootEntry(first));
@@ -147,6 +148,11 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "peers":
         this.peers = request.peers;
         return "done";
+      case "neighbours": {
+        const nodes = request.neighbours.filter((node) => !this.peers.includes(node));
+        this.neighbours = new Map(nodes.map((node) => [node, this.neighbours.get(node)]));
+        return "done";
+      }
       case "verdict":
         this.onVerdict(ctx, request);
         return "done";
@@ -191,7 +197,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     }
     if (this.tree.isWaiting) return;
     this.announce(ctx);
-    this.fetchNext(ctx);
+    this.sendStatus(ctx, this.neighbours.keys());
+    this.fetch(ctx);
     this.schedule(ctx);
   }
 
@@ -287,32 +294,41 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   protected handle(ctx: Ctx, from: NodeId, message: Message): void {
     switch (message.type) {
       case "block":
-        return this.receive(ctx, from, message.block);
+        if (this.receive(ctx, from, message.block) === "unusable") this.fetch(ctx);
+        return;
       case "status":
         return this.onStatus(ctx, from, message.head);
       case "fetch":
         return this.onFetch(ctx, from, message.from);
       case "blocks":
-        return this.onBlocks(ctx, from, message);
+        this.onBlocks(ctx, from, message.blocks, message.height);
+        return this.fetch(ctx);
       default:
         throw new MalformedInput(`${message.type} is a message of another engine`);
     }
   }
 
   /** @throws MalformedInput if the block breaks a rule: correct nodes do not send it. */
-  private receive(ctx: Ctx, from: NodeId, block: Block): void {
+  private receive(ctx: Ctx, from: NodeId, block: Block): "new" | "known" | "unusable" {
     const { tree, config } = this;
-    if (block.height <= tree.final.block.height) return;
+    if (block.height <= tree.final.block.height) return "known";
     const hash = hashOf(config.crypto, block);
+    if (tree.get(hash) !== undefined) return "known";
     // If it is too early, it arrives again with the status of a peer.
-    if (tree.get(hash) !== undefined || this.invalid.has(hash) || this.isEarly(ctx, block)) return;
+    if (this.invalid.has(hash) || this.isEarly(ctx, block)) return "unusable";
     const parent = tree.get(block.parent);
-    if (parent === undefined) return this.fetch(ctx, from, block.height - 1);
+    if (parent === undefined) {
+      const height = block.height - 1;
+      if (height <= tree.final.block.height) ctx.note({ type: "diverged", peer: from });
+      else this.sources.add(from, { hash: block.parent, height, from: this.startFor(height) });
+      return "unusable";
+    }
     const state = this.stateAfter(parent, block);
     if (typeof state === "string") throw new MalformedInput(state);
     demand(this.rules.isProven(parent.state, block, hash), "the signatures of a block are correct");
     this.senders.set(hash, from);
     this.place(ctx, parent, { hash, block, state });
+    return "new";
   }
 
   /** Whether the timestamp is too far ahead of this node's clock. */
@@ -341,12 +357,14 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   onTimer(ctx: Ctx, timer: Timer): void {
     switch (timer) {
-      case "status":
-        this.sendStatus(ctx);
+      case "status": {
+        const others = [...this.neighbours].filter(([, hash]) => hash !== this.head.hash);
+        this.sendStatus(ctx, [...this.peers, ...others.map(([node]) => node)]);
         return ctx.setTimer("status", this.config.statusMs, this.config.statusMs);
+      }
       case "fetch":
-        this.fetching = undefined;
-        return;
+        this.sources.expire();
+        return this.fetch(ctx);
       default:
         return this.onOwnTimer(ctx, timer);
     }
@@ -354,53 +372,55 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   protected abstract onOwnTimer(ctx: Ctx, timer: OwnTimer): void;
 
-  /** All blocks are judged, and the head may be new. */
+  /** All blocks are judged, and the head may be new to the peers. */
   protected announce(ctx: Ctx): void {
-    this.sendStatus(ctx);
+    this.sendStatus(ctx, this.peers);
   }
 
-  private sendStatus(ctx: Ctx): void {
-    for (const peer of this.peers) ctx.send(peer, { type: "status", head: this.head });
+  protected sendStatus(ctx: Ctx, nodes: Iterable<NodeId>): void {
+    for (const node of nodes) ctx.send(node, { type: "status", head: this.head });
   }
 
-  private onStatus(ctx: Ctx, from: NodeId, { hash, height }: BlockId): void {
-    if (height <= this.finalized.height || this.invalid.has(hash)) return;
-    if (this.tree.get(hash) === undefined) this.fetch(ctx, from, height);
+  private onStatus(ctx: Ctx, from: NodeId, head: BlockId): void {
+    if (this.neighbours.has(from)) this.neighbours.set(from, head.hash);
+    if (!this.lacks(head)) return;
+    this.sources.add(from, head);
+    this.fetch(ctx);
+  }
+
+  private lacks({ hash, height }: BlockId): boolean {
+    return height > this.finalized.height && !this.invalid.has(hash) && !this.tree.get(hash);
+  }
+
+  /** Asks for missing blocks. One batch at a time: the next one is requested when the last one is judged. */
+  private fetch(ctx: Ctx): void {
+    if (this.tree.isWaiting) return;
+    const next = this.sources.take(ctx.now, (offer) => this.lacks(offer));
+    if (next === undefined) return;
+    const { node, offer, isAwaited } = next;
+    const { batchBlocks, fetchMs, hedgeMs } = this.config;
+    // Eager: a question depends on no record.
+    ctx.sendEagerly(node, { type: "fetch", from: offer.from ?? this.startFor(offer.height) });
+    if (!isAwaited) return this.fetch(ctx);
+    ctx.setTimer("fetch", offer.height > this.head.height + batchBlocks ? fetchMs : hedgeMs);
   }
 
   /**
-   * Asks a node for the block of this height and those around it. If this node is behind, they follow its head. Otherwise
-   * they are on another branch: the distance back doubles until the first of them has a known parent.
+   * The height from which to ask for a missing block. If this node is behind, the blocks follow its head. Otherwise they are
+   * on another branch: the distance back doubles until the first of them has a known parent.
    */
-  private fetch(ctx: Ctx, from: NodeId, missing: number): void {
+  private startFor(missing: number): number {
     const { head, finalized } = this;
-    if (this.fetching !== undefined) return;
-    if (missing <= finalized.height) return ctx.note({ type: "diverged", peer: from });
-    const back = missing - 2 * (head.height - missing) - 1;
-    this.request(
-      ctx,
-      from,
-      missing > head.height ? head.height + 1 : Math.max(back, finalized.height + 1),
-    );
-  }
-
-  private request(ctx: Ctx, peer: NodeId, from: number): void {
-    this.fetching = peer;
-    this.next = undefined;
-    ctx.setTimer("fetch", this.config.fetchMs);
-    // Eager: a question depends on no record.
-    ctx.sendEagerly(peer, { type: "fetch", from });
+    if (missing > head.height) return head.height + 1;
+    return Math.max(missing - 2 * (head.height - missing) - 1, finalized.height + 1);
   }
 
   /** Blocks that are no longer here are read from the archive. */
   private onFetch(ctx: Ctx, to: NodeId, from: number): void {
     const { tree, config } = this;
     if (from > tree.root.block.height) {
-      return this.sendBlocks(
-        ctx,
-        to,
-        tree.chain(from, from + config.batchBlocks - 1).map(({ block }) => block),
-      );
+      const blocks = tree.chain(from, from + config.batchBlocks - 1).map(({ block }) => block);
+      return this.sendBlocks(ctx, to, blocks);
     }
     // Its earlier request is not answered yet.
     if (this.reading.has(to)) return;
@@ -410,38 +430,25 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   private sendBlocks(ctx: Ctx, to: NodeId, blocks: readonly Block[]): void {
-    let bytes = 0;
-    const end = blocks.findIndex(({ payload }, i) => {
-      bytes += payload.length;
-      return i > 0 && bytes > this.config.batchBytes;
-    });
-    const batch = end < 0 ? blocks : blocks.slice(0, end);
+    const batch = firstBatch(blocks, this.config.batchBytes);
     ctx.send(to, { type: "blocks", blocks: batch, height: this.head.height });
   }
 
-  private onBlocks(
-    ctx: Ctx,
-    from: NodeId,
-    { blocks, height }: Extract<Message, { readonly type: "blocks" }>,
-  ): void {
-    if (this.fetching !== from) return;
-    this.fetching = undefined;
-    ctx.cancelTimer("fetch");
-    for (const block of blocks) this.receive(ctx, from, block);
+  private onBlocks(ctx: Ctx, from: NodeId, blocks: readonly Block[], height: number): void {
+    if (!this.sources.isAsked(from)) return;
+    let hasNews = false;
+    const isUsable = blocks.every((block) => {
+      const outcome = this.receive(ctx, from, block);
+      hasNews ||= outcome === "new";
+      return outcome !== "unusable";
+    });
+    this.sources.answered(from, hasNews);
     const last = blocks.at(-1);
-    if (last === undefined || last.height >= height) return;
+    if (!isUsable || last === undefined || last.height >= height) return;
     const { catchUp, head } = this;
     const isUnderWay = catchUp !== undefined && head.height < catchUp.to;
     this.catchUp = { from: isUnderWay ? catchUp.from : head.height, to: height };
-    this.next = { peer: from, from: last.height + 1 };
-    this.fetchNext(ctx);
-  }
-
-  /** One batch at a time: the next one is requested when the last one is judged. */
-  private fetchNext(ctx: Ctx): void {
-    const { next, fetching, tree } = this;
-    if (next === undefined || fetching !== undefined || tree.isWaiting) return;
-    this.request(ctx, next.peer, next.from);
+    this.sources.add(from, { hash: "", height, from: last.height + 1 });
   }
 
   // Stable storage.

@@ -18,7 +18,10 @@ export interface ChainConfig {
    * node that you trust, or verify it with `beginAt`.
    */
   readonly checkpoint?: ChainCheckpoint;
-  /** The nodes to exchange blocks with, until the first `peers`. */
+  /**
+   * The nodes that receive each block and vote of this one, until the first `peers`: the other validators. A follower needs
+   * none, but neighbours from `ChainGossip`.
+   */
   readonly peers: readonly NodeId[];
 
   /**
@@ -33,8 +36,10 @@ export interface ChainConfig {
 
   /** How often a node sends its head to its peers: how long a lost message may go unnoticed. */
   readonly statusMs: number;
-  /** How long a peer may take to answer a request for blocks. */
+  /** How long a node may take to answer a request for blocks, before it is asked again. */
   readonly fetchMs: number;
+  /** After this time another node is asked as well, if at most a batch is missing. Too low: blocks arrive twice. */
+  readonly hedgeMs: number;
   /** Most blocks in one message, and most bytes of payload, unless a single block has more. */
   readonly batchBlocks: number;
   readonly batchBytes: number;
@@ -59,6 +64,7 @@ export const CHAIN_DEFAULTS: Omit<
   maxAheadMs: 15_000,
   statusMs: 1_000,
   fetchMs: 5_000,
+  hedgeMs: 300,
   batchBlocks: 64,
   batchBytes: 1 << 20,
   checkpointRecords: 1_000,

@@ -84,8 +84,10 @@ export type EngineOutput =
 export type EngineRequest =
   /** The time of day. Sent after each start, and whenever the clock of the host has been set. */
   | { readonly type: "clock"; readonly unixMs: number }
-  /** The nodes to exchange blocks with, from now on. After a start, those of the configuration. */
+  /** The nodes that receive each block and vote of this one, from now on. After a start, those of the configuration. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
+  /** Further nodes to which new heads are announced, from now on: the output of `ChainGossip`. After a start, none. */
+  | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
   /** The answer to `build`, with its `parent` and `timestamp`. */
   | {
       readonly type: "built";

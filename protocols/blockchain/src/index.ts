@@ -18,6 +18,8 @@ export { CHAIN_DEFAULTS, type ChainCheckpoint, type ChainConfig } from "./config
 export { fakeCrypto, fakeSigner } from "./fake-crypto.ts";
 export { ForeignChain } from "./foreign-chain.ts";
 export { chainFormat } from "./format.ts";
+export { ChainGossip } from "./gossip/chain-gossip.ts";
+export { gossipCodec, type GossipVocabulary } from "./gossip/messages.ts";
 export { type First, hashOf, stateHashOf } from "./hashing.ts";
 export {
   authorityInvariants,

@@ -53,9 +53,9 @@ interface Executed {
 }
 
 export type Timer =
-  /** Sends the head to all peers. */
+  /** Sends the head to all peers, and to neighbours with another one. */
   | "status"
-  /** A peer has not answered `fetch`. */
+  /** The answer to `fetch` is late. */
   | "fetch"
   /** It is time for the next block. */
   | "propose"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { decodeRun, play, type Subject } from "@quorate/lab";
+import { decodeRun, encodeRun, play, runOfSeed, type Subject } from "@quorate/lab";
 
 import { testInvariants, testPlantedBugs } from "../trials.fixture.ts";
 import { proofOfAuthority } from "./authority.ts";
@@ -27,6 +27,15 @@ for (const [subject, attack] of attacks) {
     for (let seed = 1; seed <= 10; seed++) {
       const text = `${subject.name}@1,nodes=4,${attack},seed=${seed},scenario=calm,do=${ECLIPSE}`;
       assert.equal(play(subject, decodeRun(text, subject)).finding, undefined, text);
+    }
+  });
+}
+
+for (const subject of [proofOfAuthority, proofOfStake, proofOfWork] as readonly Subject[]) {
+  test(`${subject.name}: followers agree with the others after faults, although some withhold`, () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const run = runOfSeed(subject, seed, { given: { followers: 10, withholding: 3 } });
+      assert.equal(play(subject, run).finding, undefined, encodeRun(run, subject));
     }
   });
 }

@@ -13,6 +13,7 @@ import {
   type Embedding,
   type Format,
   type NodeId,
+  plainText,
   type Process,
   type RequestId,
   unreachable,
@@ -20,16 +21,18 @@ import {
 } from "@quorate/kernel";
 
 import type { Executed, Execution } from "./execution.ts";
+import { LedgerGossip, type Wrapped } from "./ledger-gossip.ts";
 
 type EngineMessage = EngineVocabulary["Message"];
 /** `mine`: the end of a batch of nonces. `execute`: the end of the execution or construction of a block. */
-type Timer = EngineVocabulary["Timer"] | "mine" | "execute";
+type Timer = EngineVocabulary["Timer"] | "mine" | "execute" | Wrapped["Timer"];
 type Note = EngineVocabulary["Note"];
 
 export type LedgerMessage =
   | EngineMessage
-  /** A transaction that a client has sent to the sender. */
-  | { readonly type: "transaction"; readonly transaction: string };
+  /** Without followers: a transaction that a client has sent to the sender. */
+  | { readonly type: "transaction"; readonly transaction: string }
+  | Wrapped["Message"];
 
 export type LedgerRecord =
   | { readonly type: "engine"; readonly record: EngineVocabulary["Record"] }
@@ -62,6 +65,10 @@ const ARCHIVED_AT_ONCE = 4;
 /** The settings of a single node. */
 export interface Place {
   readonly peers: readonly NodeId[];
+  /** In a network with followers: the nodes through which this one finds neighbours. */
+  readonly contacts?: readonly NodeId[];
+  /** Whether the node announces blocks and transactions, but answers no request for them. */
+  readonly withholds?: boolean;
   /** See {@link Ledger.isFaulty}. */
   readonly isFaulty?: boolean;
   /** Proof of work: nonces that the node tries in 50 ms. */
@@ -79,6 +86,8 @@ export class Ledger<E extends Engine = Engine>
   readonly execution: Execution;
   /** Whether this node is Byzantine. */
   readonly isFaulty: boolean;
+  /** Defined in a network with followers. */
+  readonly gossip: LedgerGossip | undefined;
   /** The block that is being mined. */
   private mined: Extract<EngineOutput, { readonly type: "mine" }> | undefined;
   private readonly place: Place;
@@ -93,9 +102,10 @@ export class Ledger<E extends Engine = Engine>
   private executing: EngineRequest[] = [];
 
   constructor(engine: E, execution: Execution, place: Place) {
-    this.isFaulty = place.isFaulty ?? false;
+    this.isFaulty = place.isFaulty ?? place.withholds ?? false;
     this.engine = engine;
     this.execution = execution;
+    this.gossip = place.contacts && new LedgerGossip();
     this.place = Object.freeze({ ...place });
   }
 
@@ -107,20 +117,29 @@ export class Ledger<E extends Engine = Engine>
   }
 
   onStart(ctx: Ctx): void {
-    const { unixMs } = this.place;
+    const { unixMs, peers, contacts = [] } = this.place;
+    this.gossip?.start(ctx, peers, contacts);
     if (unixMs !== undefined) this.next.push({ type: "clock", unixMs });
     this.step(ctx, (inner) => this.engine.onStart(inner));
   }
 
   onMessage(ctx: Ctx, from: NodeId, message: LedgerMessage): void {
     if (message.type === "transaction") return this.admit(ctx, message.transaction);
-    this.step(ctx, (inner) => this.engine.onMessage(inner, from, message));
+    const { type } = message.type === "gossip" ? message.message : message;
+    if (this.place.withholds === true && (type === "fetch" || type === "want")) return;
+    this.step(ctx, (inner) => {
+      if (message.type !== "gossip") return this.engine.onMessage(inner, from, message);
+      for (const each of this.gossip!.receive(ctx, from, message.message)) this.admit(ctx, each);
+    });
   }
 
   onTimer(ctx: Ctx, timer: Timer): void {
     if (timer === "mine") return this.mine(ctx);
     if (timer === "execute") return this.execute(ctx);
-    this.step(ctx, (inner) => this.engine.onTimer?.(inner, timer));
+    this.step(ctx, (inner) => {
+      if (isOfGossip(timer)) this.gossip!.onTimer(ctx, timer);
+      else this.engine.onTimer?.(inner, timer);
+    });
   }
 
   onRequest(ctx: Ctx, id: RequestId, request: LedgerRequest): void {
@@ -131,6 +150,7 @@ export class Ledger<E extends Engine = Engine>
     const { transaction } = request;
     this.waiting.set(transaction, id);
     this.admit(ctx, transaction);
+    if (this.gossip !== undefined) return this.gossip.spread(ctx, transaction);
     for (const peer of this.place.peers) ctx.send(peer, { type: "transaction", transaction });
   }
 
@@ -165,6 +185,7 @@ export class Ledger<E extends Engine = Engine>
   private step(ctx: Ctx, run: (inner: Context<EngineVocabulary>) => void): void {
     const inner = new Embedded(ctx, this);
     run(inner);
+    this.next.push(...(this.gossip?.takeRequests() ?? []));
     for (let request = this.next.shift(); request !== undefined; request = this.next.shift()) {
       this.engine.onRequest?.(inner, -1, request);
     }
@@ -273,11 +294,17 @@ export class Ledger<E extends Engine = Engine>
   }
 }
 
+function isOfGossip(timer: Timer): timer is Wrapped["Timer"] {
+  return timer.startsWith("gossip:");
+}
+
 export const ledgerFormat: Format<LedgerVocabulary, Ledger> = {
-  message: (message) =>
-    message.type === "transaction"
+  message: (message) => {
+    if (message.type === "gossip") return plainText(message.message);
+    return message.type === "transaction"
       ? `transaction ${message.transaction}`
-      : chainFormat.message(message),
+      : chainFormat.message(message);
+  },
   record: (record) =>
     record.type === "engine"
       ? chainFormat.record(record.record)

@@ -35,9 +35,5 @@ export class SelfishMiner extends ProofOfWork {
   }
 
   /** Its height would reveal the withheld blocks. */
-  protected override announce(): void {}
-
-  override onTimer(ctx: Ctx, timer: EngineVocabulary["Timer"]): void {
-    if (timer !== "status") super.onTimer(ctx, timer);
-  }
+  protected override sendStatus(): void {}
 }

@@ -51,7 +51,7 @@ export const proofOfStake: Subject<
       growthMs: 200,
       resendMs: 300,
     };
-    const isFaulty = nodes.indexOf(common.signer!.address) < settings["faulty"]!;
+    const isFaulty = nodes.slice(0, settings["faulty"]).includes(common.signer?.address ?? "");
     if (isFaulty) {
       return {
         genesis,

@@ -1,6 +1,7 @@
 /** The common part of the subjects for all engines. */
 
 import {
+  CHAIN_DEFAULTS,
   type ChainConfig,
   chainInvariants,
   type Engine,
@@ -70,6 +71,18 @@ export function chainSubject<E extends Engine & ObservedChain>(
         swarm: [0, 20, 200],
       },
       ...parameters,
+      followers: {
+        summary: "number of further nodes, which have no key and know only a few neighbours",
+        fallback: 0,
+        min: 0,
+        max: 1_000,
+      },
+      withholding: {
+        summary: "number of followers that announce blocks and transactions, but send none",
+        fallback: 0,
+        min: 0,
+        max: 1_000,
+      },
     },
     invariants: () => {
       return [...chainInvariants(), ...invariants()].map((each) => new EngineInvariant<E>(each));
@@ -87,8 +100,9 @@ function open<E extends Engine>(
   bug: string | undefined,
 ): Cluster<LedgerVocabulary, Ledger<E>> {
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
+  const followers = Array.from({ length: settings["followers"]! }, (_, i) => `f${i + 1}`);
   return {
-    nodes,
+    nodes: [...nodes, ...followers],
     tolerates: {
       lost: protocol.lost(settings),
       driftPermille: 100,
@@ -98,11 +112,17 @@ function open<E extends Engine>(
     releases: 1,
     recoveryMs: 60_000,
     create(self) {
-      const peers = nodes.filter((node) => node !== self);
-      const common = commonOf(settings, self, peers);
+      const follower = followers.indexOf(self);
+      const peers = follower < 0 ? nodes.filter((node) => node !== self) : [];
+      const common = {
+        ...commonOf(settings, peers),
+        ...(follower < 0 && { signer: fakeSigner(self) }),
+      };
       const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug);
+      const withholds = isAmong(follower, settings["withholding"]!, followers.length);
       return new Ledger(engine, new Execution(genesis), {
         peers,
+        ...(followers.length > 0 && { contacts: follower < 0 ? [] : [...nodes], withholds }),
         executionMs: settings["executionMs"]!,
         ...place,
       });
@@ -111,14 +131,19 @@ function open<E extends Engine>(
   };
 }
 
-function commonOf(settings: Settings, self: NodeId, peers: readonly NodeId[]): Common {
+/** Whether an index is one of `count` that are evenly spread over `total`. */
+function isAmong(index: number, count: number, total: number): boolean {
+  return index >= 0 && (index * count) % total < count;
+}
+
+function commonOf(settings: Settings, peers: readonly NodeId[]): Common {
   return {
     crypto: fakeCrypto,
-    signer: fakeSigner(self),
     peers,
     maxAheadMs: 1_000,
     statusMs: 500,
     fetchMs: 1_000,
+    hedgeMs: CHAIN_DEFAULTS.hedgeMs,
     batchBlocks: 4,
     batchBytes: 10_000,
     checkpointRecords: settings["checkpointRecords"]!,

@@ -58,7 +58,7 @@ export const proofOfWork: Subject<
       work: () => 0n,
     };
     const planted = workBugs.find((each) => each.bug.name === bug);
-    const isSelfish = settings["selfish"] === 1 && common.signer!.address === nodes[0];
+    const isSelfish = settings["selfish"] === 1 && common.signer?.address === nodes[0];
     const Miner = isSelfish ? SelfishMiner : ProofOfWork;
     const engine = planted?.make(config) ?? new Miner(config);
     return { genesis, engine, speed: Math.ceil(SPEED / nodes.length) };

@@ -43,6 +43,8 @@ function chain<E extends Engine & ObservedChain>(
     begins: ({ type }) => type === "proposed",
     ends: () => true,
     sizeOf: (message) =>
-      message.type === "transaction" ? 0 : encode(messageCodec, message).length,
+      message.type === "transaction" || message.type === "gossip"
+        ? 0
+        : encode(messageCodec, message).length,
   });
 }

@@ -21,11 +21,16 @@ function withTables(text: string, tables: readonly string[]): string {
 }
 
 test("the tables in docs/reference/comparison.md are those that quorate compare prints", () => {
-  const { protocols, messages, metadata } = compareProtocols();
+  const { protocols, messages, metadata, chains } = compareProtocols();
   const text = fs.readFileSync(FILE, "utf8");
-  const now = withTables(text, [protocols, messages, metadata]);
+  const now = withTables(text, [protocols, messages, metadata, chains]);
   if (process.env["QUORATE_TRANSCRIPTS"] === "write") fs.writeFileSync(FILE, now);
   assert.equal(now, text);
+  for (const row of chains.trim().split("\n").slice(2)) {
+    const [, , perBlock, copies, , , all, , included] = row.split(/ *\| */);
+    assert.ok(Number(perBlock) <= 20 && Number(copies) < 1.5, row);
+    assert.ok(all !== "later" && included === "100 %", row);
+  }
 });
 
 test("a log commits in one round trip with one write on each node", () => {

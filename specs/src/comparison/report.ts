@@ -1,6 +1,7 @@
 /** The comparison of all protocols as tables in Markdown. All numbers are measured when it is made. */
 
 import { markdownTable } from "../markdown.ts";
+import { chainsTable } from "./large-chains.ts";
 import { CHAINS } from "./chains.ts";
 import { CLOCKS } from "./clocks.ts";
 import { COMMITS } from "./commits.ts";
@@ -26,6 +27,8 @@ export interface Comparison {
   readonly messages: string;
   /** Length of a message without data of clients, by cluster size. */
   readonly metadata: string;
+  /** The spread of blocks among followers, at the largest size up to 1,000 nodes. "" if all sizes are too small. */
+  readonly chains: string;
 }
 
 export function compareProtocols(sizes: readonly number[] = SIZES): Comparison {
@@ -52,6 +55,7 @@ export function compareProtocols(sizes: readonly number[] = SIZES): Comparison {
     protocols: protocolsTable(grown),
     messages: markdownTable(["messages", ...heading, "growth"], messages),
     metadata: markdownTable(["bytes", ...heading], [...metadata, ...stamps]),
+    chains: chainsTable(sizes),
   };
 }
 

@@ -10,9 +10,9 @@ export interface CompareFlags {
 }
 
 export function compare({ nodes }: CompareFlags, terminal: Terminal): ExitStatus {
-  const { protocols, messages, metadata } = compareProtocols(
+  const { protocols, messages, metadata, chains } = compareProtocols(
     typeof nodes === "number" ? [nodes] : nodes,
   );
-  terminal.write(`${protocols}\n${messages}\n${metadata}`);
+  terminal.write([protocols, messages, metadata, chains].filter(Boolean).join("\n"));
   return EXIT.fine;
 }

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { type Context, decode, encode, MalformedInput, type NodeId } from "@quorate/kernel";
+import { Simulation } from "@quorate/lab";
+
+import { fakeCrypto } from "../fake-crypto.ts";
+import { ChainGossip } from "./chain-gossip.ts";
+import { gossipCodec, type GossipMessage, type GossipVocabulary } from "./messages.ts";
+
+class Withholding extends ChainGossip {
+  override onMessage(ctx: Context<GossipVocabulary>, from: NodeId, message: GossipMessage): void {
+    if (message.type !== "want") super.onMessage(ctx, from, message);
+  }
+}
+
+const NODES = Array.from({ length: 40 }, (_, i) => `n${i}`);
+/** They are peers of each other. All other nodes join through the first. */
+const MEMBERS = NODES.slice(0, 3);
+const VALID = Uint8Array.of(1);
+
+/** @param withholding - One node in so many withholds. */
+function start(withholding = Infinity) {
+  /** The receiver of each copy of a transaction. */
+  const received: NodeId[] = [];
+  const simulation: Simulation<GossipVocabulary, ChainGossip> = new Simulation({
+    seed: 1,
+    nodes: NODES,
+    create: (node) => {
+      const withholds = (NODES.indexOf(node) + 1) % withholding === 0;
+      return new (withholds ? Withholding : ChainGossip)(fakeCrypto);
+    },
+    onOutput: (node, output) => {
+      if (output.type !== "transactions") return;
+      const { from, transactions } = output;
+      for (const transaction of transactions) {
+        received.push(node);
+        if (transaction[0] === VALID[0])
+          simulation.request(node, { type: "spread", transaction, from });
+      }
+    },
+  });
+  for (const self of NODES) {
+    const isMember = MEMBERS.includes(self);
+    const peers = isMember ? MEMBERS.filter((node) => node !== self) : [];
+    simulation.request(self, { type: "peers", peers });
+    simulation.request(self, { type: "contacts", self, contacts: isMember ? [] : ["n0"] });
+    simulation.runFor(100);
+  }
+  simulation.runFor(20_000);
+  const spread = (node: NodeId, transaction: Uint8Array): readonly NodeId[] => {
+    simulation.request(node, { type: "spread", transaction });
+    simulation.runFor(5000);
+    return received.splice(0).toSorted();
+  };
+  return { simulation, spread };
+}
+
+function allBut(node: NodeId): readonly NodeId[] {
+  return NODES.filter((each) => each !== node).toSorted();
+}
+
+test("a transaction reaches each node once, and no node has more than six neighbours", () => {
+  const { simulation, spread } = start();
+  assert.deepEqual(spread("n17", VALID), allBut("n17"));
+  for (const node of NODES) assert.ok(simulation.process(node)!.neighbours.all.length <= 6);
+});
+
+test("a transaction reaches all nodes although a fifth of them announce and withhold it", () => {
+  assert.deepEqual(start(5).spread("n17", VALID), allBut("n17"));
+});
+
+test("a transaction that pools refuse spreads no further, and is offered to them again later", () => {
+  const { simulation, spread } = start();
+  for (let i = 0; i < 2; i++) {
+    const neighbours = simulation.process("n17")!.neighbours.all.toSorted();
+    assert.deepEqual(spread("n17", Uint8Array.of(0)), neighbours);
+    simulation.runFor(6000);
+  }
+});
+
+test("the sides of a long partition become neighbours again", () => {
+  const { simulation, spread } = start();
+  simulation.partition(NODES.slice(0, 20));
+  simulation.runFor(600_000);
+  simulation.heal();
+  simulation.runFor(60_000);
+  assert.deepEqual(spread("n30", VALID), allBut("n30"));
+});
+
+test("names of any length are not accepted from other nodes", () => {
+  const sent = (node: string): GossipMessage => ({ type: "forwardJoin", node, ttl: 3 });
+  assert.deepEqual(decode(gossipCodec, encode(gossipCodec, sent("a:1"))), sent("a:1"));
+  const bytes = encode(gossipCodec, sent("a".repeat(301)));
+  assert.throws(() => decode(gossipCodec, bytes), MalformedInput);
+});

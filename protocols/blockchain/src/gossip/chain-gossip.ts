@@ -1,0 +1,207 @@
+/**
+ * The network of a node beside its engine: it finds neighbours, and spreads transactions.
+ *
+ * Peers all know each other, so a transaction of a client is sent to each of them, and none relays it to another. Neighbours
+ * receive only its hash, and ask one of the nodes that have announced it for the rest, as in Ethereum (EIP-2464). If that node
+ * withholds it, they ask the next one. A node announces only what its pool has accepted.
+ *
+ * Nothing is stored, so all effects are eager. Nothing is repeated: execution spreads a transaction again if no block takes it.
+ */
+
+import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
+
+import type { Crypto, Hash } from "../crypto.ts";
+import type { GossipMessage, GossipRequest, GossipVocabulary } from "./messages.ts";
+import { Neighbours } from "./neighbours.ts";
+
+type Ctx = Context<GossipVocabulary>;
+
+/** A transaction that has arrived. */
+interface Known {
+  readonly at: number;
+  /** Undefined until the pool has accepted it. */
+  readonly transaction: Uint8Array | undefined;
+}
+
+/** A transaction that was announced and has not arrived. */
+interface Missing {
+  readonly askedAt: number;
+  /** The first one has been asked. */
+  readonly holders: readonly NodeId[];
+}
+
+/** What one node is sent at the end of the turn. */
+interface Batch {
+  readonly announce: Hash[];
+  readonly want: Hash[];
+  readonly transactions: Uint8Array[];
+}
+
+/** Time after which the next node is asked for a transaction. */
+const WANT_MS = 500;
+/** Time for which a transaction is served and not requested again. The pool may have dropped it since. */
+const KNOWN_MS = 10_000;
+/** Of the known transactions, and of the missing ones. */
+const TRANSACTIONS_MAX = 65_536;
+const KNOWN_BYTES = 32 << 20;
+const HOLDERS_MAX = 8;
+/** A message ends after the transaction that exceeds this. */
+const MESSAGE_BYTES = 1 << 20;
+
+/**
+ * Finds a few neighbours among any number of nodes, and spreads transactions. Pass its output `neighbours` to the engine, which
+ * then announces blocks to them.
+ *
+ * @example
+ * const gossip = new ChainGossip(fakeCrypto); // requests: `contacts` once, then `spread`
+ */
+export class ChainGossip implements Process<GossipVocabulary> {
+  readonly neighbours: Neighbours = new Neighbours();
+  private readonly crypto: Crypto;
+  private peers: readonly NodeId[] = [];
+  /** The oldest first. */
+  private readonly known: Map<Hash, Known> = new Map();
+  private knownBytes = 0;
+  private readonly missing: Map<Hash, Missing> = new Map();
+  private readonly batches: Map<NodeId, Batch> = new Map();
+
+  constructor(crypto: Crypto) {
+    this.crypto = crypto;
+  }
+
+  onStart(): void {}
+
+  onRequest(ctx: Ctx, id: RequestId, request: GossipRequest): void {
+    if (request.type === "peers") this.peers = request.peers;
+    else if (request.type === "spread") this.spread(ctx, request.transaction, request.from);
+    else this.neighbours.setContacts(ctx, request.self, request.contacts);
+    ctx.replyEagerly(id, "done");
+  }
+
+  onMessage(ctx: Ctx, from: NodeId, message: GossipMessage): void {
+    switch (message.type) {
+      case "announce":
+        return this.onAnnounce(ctx, from, message.hashes);
+      case "want":
+        return this.onWant(from, message.hashes);
+      case "transactions":
+        return this.onTransactions(ctx, from, message.transactions);
+      default:
+        return this.neighbours.onMessage(ctx, from, message);
+    }
+  }
+
+  onTimer(ctx: Ctx, timer: GossipVocabulary["Timer"]): void {
+    if (timer === "want") this.askOthers(ctx);
+    else this.neighbours.onTimer(ctx, timer);
+  }
+
+  onUnreachable(ctx: Ctx, node: NodeId): void {
+    this.neighbours.onUnreachable(ctx, node);
+  }
+
+  /** The transactions of a turn share their messages. */
+  onIdle(ctx: Ctx): void {
+    for (const [to, { announce, want, transactions }] of this.batches) {
+      if (announce.length > 0) ctx.sendEagerly(to, { type: "announce", hashes: announce });
+      if (want.length > 0) ctx.sendEagerly(to, { type: "want", hashes: want });
+      for (const part of partsOf(transactions)) {
+        ctx.sendEagerly(to, { type: "transactions", transactions: part });
+      }
+    }
+    this.batches.clear();
+  }
+
+  private spread(ctx: Ctx, transaction: Uint8Array, from: NodeId | undefined): void {
+    const { peers } = this;
+    const hash = this.crypto.hash(transaction);
+    this.remember(ctx, hash, transaction);
+    const neighbours = this.neighbours.all.filter((node) => node !== from && !peers.includes(node));
+    for (const node of neighbours) this.batchFor(node).announce.push(hash);
+    if (from !== undefined && peers.includes(from)) return;
+    for (const peer of peers) {
+      if (from === undefined) this.batchFor(peer).transactions.push(transaction);
+      else this.batchFor(peer).announce.push(hash);
+    }
+  }
+
+  private onAnnounce(ctx: Ctx, from: NodeId, hashes: readonly Hash[]): void {
+    this.forgetOld(ctx);
+    for (const hash of hashes) {
+      if (this.known.has(hash)) continue;
+      const missing = this.missing.get(hash);
+      if (missing === undefined) {
+        if (this.missing.size === 0) ctx.setTimer("want", WANT_MS);
+        if (this.missing.size < TRANSACTIONS_MAX) this.ask(ctx, hash, [from]);
+      } else if (missing.holders.length < HOLDERS_MAX && !missing.holders.includes(from)) {
+        this.missing.set(hash, { ...missing, holders: [...missing.holders, from] });
+      }
+    }
+  }
+
+  private ask(ctx: Ctx, hash: Hash, holders: readonly NodeId[]): void {
+    this.missing.set(hash, { askedAt: ctx.now, holders });
+    this.batchFor(holders[0]!).want.push(hash);
+  }
+
+  private askOthers(ctx: Ctx): void {
+    for (const [hash, { askedAt, holders }] of this.missing) {
+      if (ctx.now < askedAt + WANT_MS) continue;
+      if (holders.length > 1) this.ask(ctx, hash, holders.slice(1));
+      else this.missing.delete(hash);
+    }
+    if (this.missing.size > 0) ctx.setTimer("want", WANT_MS / 2);
+  }
+
+  private onWant(from: NodeId, hashes: readonly Hash[]): void {
+    for (const hash of new Set(hashes)) {
+      const transaction = this.known.get(hash)?.transaction;
+      if (transaction !== undefined) this.batchFor(from).transactions.push(transaction);
+    }
+  }
+
+  private onTransactions(ctx: Ctx, from: NodeId, transactions: readonly Uint8Array[]): void {
+    for (const transaction of transactions) {
+      const hash = this.crypto.hash(transaction);
+      if (!this.known.has(hash)) this.remember(ctx, hash, undefined);
+    }
+    ctx.outputEagerly({ type: "transactions", from, transactions });
+  }
+
+  private remember(ctx: Ctx, hash: Hash, transaction: Uint8Array | undefined): void {
+    this.missing.delete(hash);
+    this.forget(hash);
+    this.known.set(hash, { at: ctx.now, transaction });
+    this.knownBytes += transaction?.length ?? 0;
+    this.forgetOld(ctx);
+  }
+
+  private forgetOld(ctx: Ctx): void {
+    for (const [hash, { at }] of this.known) {
+      const fits = this.known.size <= TRANSACTIONS_MAX && this.knownBytes <= KNOWN_BYTES;
+      if (fits && ctx.now < at + KNOWN_MS) return;
+      this.forget(hash);
+    }
+  }
+
+  private forget(hash: Hash): void {
+    this.knownBytes -= this.known.get(hash)?.transaction?.length ?? 0;
+    this.known.delete(hash);
+  }
+
+  private batchFor(node: NodeId): Batch {
+    const batch = this.batches.get(node) ?? { announce: [], want: [], transactions: [] };
+    this.batches.set(node, batch);
+    return batch;
+  }
+}
+
+function* partsOf(transactions: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
+  let [start, bytes] = [0, 0];
+  for (const [i, { length }] of transactions.entries()) {
+    bytes += length;
+    if (bytes <= MESSAGE_BYTES && i < transactions.length - 1) continue;
+    yield transactions.slice(start, i + 1);
+    [start, bytes] = [i + 1, 0];
+  }
+}

@@ -1,0 +1,99 @@
+/** The production class `ChainGossip` within a `Ledger`. Transactions are texts, and each one is valid. */
+
+import {
+  ChainGossip,
+  type EngineRequest,
+  fakeCrypto,
+  type GossipVocabulary,
+} from "@quorate/blockchain";
+import {
+  type Context,
+  decode,
+  Embedded,
+  type Embedding,
+  encode,
+  type NodeId,
+  text,
+  type VocabularyOf,
+} from "@quorate/kernel";
+
+type Timer = GossipVocabulary["Timer"];
+
+/** The messages and timers of the process among those of the node. */
+export type Wrapped = VocabularyOf<{
+  Message: { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] };
+  Timer: `gossip:${Timer}`;
+}>;
+
+type Ctx = Context<Wrapped>;
+
+export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
+  readonly process: ChainGossip = new ChainGossip(fakeCrypto);
+  /** Outputs that wait for the end of the step (K1). */
+  private readonly received: Uint8Array[] = [];
+  private readonly requests: EngineRequest[] = [];
+
+  start(ctx: Ctx, peers: readonly NodeId[], contacts: readonly NodeId[]): void {
+    this.ask(ctx, { type: "peers", peers });
+    this.ask(ctx, { type: "contacts", self: ctx.self, contacts });
+  }
+
+  spread(ctx: Ctx, transaction: string): void {
+    this.ask(ctx, { type: "spread", transaction: encode(text, transaction) });
+  }
+
+  /** Returns the transactions of the message, and spreads them. */
+  receive(ctx: Ctx, from: NodeId, message: GossipVocabulary["Message"]): readonly string[] {
+    this.step(ctx, (inner) => this.process.onMessage(inner, from, message));
+    const received = this.received.splice(0);
+    for (const transaction of received) this.ask(ctx, { type: "spread", transaction, from });
+    return received.map((transaction) => decode(text, transaction));
+  }
+
+  onTimer(ctx: Ctx, timer: Wrapped["Timer"]): void {
+    // The type has this prefix.
+    this.step(ctx, (inner) => this.process.onTimer(inner, timer.slice("gossip:".length) as Timer));
+  }
+
+  /** Changes of the neighbours, for the engine. */
+  takeRequests(): readonly EngineRequest[] {
+    return this.requests.splice(0);
+  }
+
+  private ask(ctx: Ctx, request: GossipVocabulary["Request"]): void {
+    this.step(ctx, (inner) => this.process.onRequest(inner, -1, request));
+  }
+
+  private step(ctx: Ctx, run: (inner: Context<GossipVocabulary>) => void): void {
+    const inner = new Embedded(ctx, this);
+    run(inner);
+    this.process.onIdle(inner);
+  }
+
+  // The effects of the process.
+
+  output(_ctx: Ctx, output: GossipVocabulary["Output"]): void {
+    if (output.type === "neighbours") this.requests.push(output);
+    else this.received.push(...output.transactions);
+  }
+
+  message(message: GossipVocabulary["Message"]): Wrapped["Message"] {
+    return { type: "gossip", message };
+  }
+
+  timer(timer: Timer): Wrapped["Timer"] {
+    return `gossip:${timer}`;
+  }
+
+  record(record: never): never {
+    return record;
+  }
+
+  note(note: never): never {
+    return note;
+  }
+
+  reply(): void {}
+
+  checkpoint(): void {}
+}

@@ -1,0 +1,157 @@
+/** Blockchains with 20 validators or miners and many followers. A fifth of all nodes withhold blocks and transactions. */
+
+import type { Engine, Hash } from "@quorate/blockchain";
+import type { NodeId } from "@quorate/kernel";
+import { NO_FAULTS, SeededChoices, settingsOf, Simulation, type Subject } from "@quorate/lab";
+
+import { proofOfAuthority } from "../blockchain/authority.ts";
+import type { Ledger, LedgerMessage, LedgerVocabulary } from "../blockchain/ledger.ts";
+import { proofOfStake } from "../blockchain/stake.ts";
+import { proofOfWork } from "../blockchain/work.ts";
+import { EPOCH_S } from "../blockchain/workload.ts";
+import { markdownTable } from "../markdown.ts";
+
+export interface Spread {
+  /** For each node and block: all messages but those of transactions, also periodic ones. */
+  readonly messages: number;
+  /** For each node and block: how often the block arrives. */
+  readonly copies: number;
+  /** For each node and transaction. */
+  readonly transactionMessages: number;
+  /** Times from the first node that has a block to each other one, in ascending order. Infinite if it lacks it at the end. */
+  readonly delaysMs: readonly number[];
+  /** Of the transactions that followers have sent, the share that came back in a block. */
+  readonly included: number;
+}
+
+const VALIDATORS = 20;
+const NODES_MAX = 1_000;
+/** One way. */
+const LATENCY_MS = [10, 50] as const;
+/** Time in which followers start and find their neighbours. */
+const JOIN_MS = 10_000;
+const BLOCKS = 10;
+/** Time for the last block to spread, and for the last transaction to be in one. */
+const REST_MS = 8_000;
+const STEP_MS = 100;
+
+export function chainsTable(sizes: readonly number[]): string {
+  const nodes = Math.max(0, ...sizes.filter((size) => size <= NODES_MAX));
+  if (nodes < 2 * VALIDATORS) return "";
+  const row = (name: string, spread: Spread): string[] => {
+    const { messages, copies, transactionMessages, delaysMs, included } = spread;
+    const times = [0.5, 0.99, 1].map((share) => delaysMs[Math.ceil(share * delaysMs.length) - 1]!);
+    return [
+      name,
+      ...[messages, copies].map((count) => count.toFixed(1)),
+      ...times.map((ms) => (ms === Infinity ? "later" : `${(ms / 1000).toFixed(1)} s`)),
+      transactionMessages.toFixed(1),
+      `${Math.round(100 * included)} %`,
+    ];
+  };
+  const heading = ["messages per block", "copies", "median", "99 %", "all"];
+  return markdownTable(
+    [`${nodes.toLocaleString("en")} nodes`, ...heading, "messages per transaction", "included"],
+    [
+      row("Proof of authority", spreadOf(proofOfAuthority, nodes)),
+      row("Proof of stake", spreadOf(proofOfStake, nodes)),
+      row("Proof of work", spreadOf(proofOfWork, nodes)),
+    ],
+  );
+}
+
+export function spreadOf<E extends Engine>(
+  subject: Subject<LedgerVocabulary, Ledger<E>>,
+  nodes: number,
+): Spread {
+  const sizes = {
+    nodes: VALIDATORS,
+    followers: nodes - VALIDATORS,
+    withholding: Math.floor(nodes / 5),
+  };
+  const cluster = subject.open({ ...settingsOf(subject, {}), ...sizes }, undefined);
+  const tally = new Tally();
+  /** Of the first node. */
+  const chain: Hash[] = [];
+  const simulation: Simulation<LedgerVocabulary, Ledger<E>> = new Simulation({
+    seed: 1,
+    nodes: cluster.nodes,
+    create: (node) => cluster.create(node, 0),
+    down: true,
+    choices: new SeededChoices(1, { ...NO_FAULTS, latencyMs: LATENCY_MS, syncMs: [1, 1] }),
+    observer: {
+      sent: (_from, _to, message) => tally.sent(message),
+      output: (node, { added, removed }) => {
+        tally.arrived(node, added, simulation.now);
+        if (node === cluster.nodes[0])
+          chain.splice(chain.length - removed.length, Infinity, ...added);
+      },
+    },
+  });
+  for (const node of cluster.nodes) {
+    simulation.start(node);
+    simulation.runFor(Math.floor(JOIN_MS / 2 / nodes));
+  }
+  simulation.runFor(JOIN_MS / 2);
+  // Without the time, no node has proposed a block so far.
+  for (const node of cluster.nodes)
+    simulation.request(node, { type: "clock", unixMs: EPOCH_S * 1000 });
+  const senders = cluster.nodes
+    .slice(VALIDATORS)
+    .filter((node) => !simulation.process(node)!.isFaulty);
+  let included = 0;
+  tally.isCounting = true;
+  for (let i = 0; i < BLOCKS; i++) {
+    const request = { type: "submit", transaction: `tx${i}` } as const;
+    simulation.request(
+      senders[Math.floor((i * senders.length) / BLOCKS)]!,
+      request,
+      () => included++,
+    );
+    while (chain.length <= i) simulation.runFor(STEP_MS);
+  }
+  simulation.runFor(REST_MS);
+  const perBlock = nodes * chain.length;
+  return {
+    messages: tally.messages / perBlock,
+    copies: tally.copies / perBlock,
+    transactionMessages: tally.transactionMessages / (nodes * BLOCKS),
+    delaysMs: chain
+      .slice(0, BLOCKS)
+      .flatMap((hash) => tally.delaysOf(hash, cluster.nodes))
+      .toSorted((a, b) => a - b),
+    included: included / BLOCKS,
+  };
+}
+
+class Tally {
+  isCounting = false;
+  messages = 0;
+  copies = 0;
+  transactionMessages = 0;
+  /** When each block was first in the chain of each node. */
+  private readonly arrivals = new Map<Hash, Map<NodeId, number>>();
+
+  sent(message: LedgerMessage): void {
+    if (!this.isCounting) return;
+    const { type } = message.type === "gossip" ? message.message : message;
+    if (type === "announce" || type === "want" || type === "transactions")
+      this.transactionMessages++;
+    else this.messages++;
+    if (type === "block" || type === "proposal") this.copies++;
+    if (message.type === "blocks") this.copies += message.blocks.length;
+  }
+
+  arrived(node: NodeId, blocks: readonly Hash[], now: number): void {
+    for (const hash of blocks) {
+      const times = this.arrivals.get(hash) ?? new Map<NodeId, number>();
+      this.arrivals.set(hash, times.set(node, times.get(node) ?? now));
+    }
+  }
+
+  delaysOf(hash: Hash, nodes: readonly NodeId[]): readonly number[] {
+    const times = this.arrivals.get(hash)!;
+    const [first] = times.values();
+    return nodes.map((node) => (times.get(node) ?? Infinity) - first!);
+  }
+}
