@@ -39,6 +39,7 @@ const SUITES = {
     sample: {
       env: FEW_SEEDS,
       except: [
+        "consensus/followers.",
         "engine-costs.",
         "etcd/floods.",
         "etcd/force-new-cluster.",

@@ -59,6 +59,8 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly placeholderOf?: (record: V["Record"]) => V["Record"] | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
+  /** Sends a message to a node outside the cluster. Returns false if the receiver is a member. */
+  readonly sendOutside?: (to: NodeId, message: V["Message"]) => boolean;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly onOutput: (value: V["Output"]) => void;
   readonly onNote: (note: V["Note"]) => void;
@@ -341,7 +343,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   private transmit(to: NodeId, message: V["Message"]): void {
-    if (this.stopped) return;
+    if (this.stopped || this.options.sendOutside?.(to, message) === true) return;
     if (to === this.self) {
       setImmediate(() => this.step((process) => process.onMessage(this, to, message)));
       return;

@@ -21,7 +21,23 @@ export function prepare(
   settings: EthereumSettings,
 ): ThreadService | Promise<ThreadService> {
   const kind = chainKindOf(settings, host.founders.length);
+  const reason = followingFault(settings, kind);
+  if (reason !== undefined) throw new ServerError({ code: "settings", reason });
   return kind === "dev" ? prepareDevelopment(host, settings) : prepareNetwork(host, settings, kind);
+}
+
+function followingFault(
+  { follow, acceptFollowers, validators, validatorKeyFile }: EthereumSettings,
+  kind: EngineKind | "dev",
+): string | undefined {
+  if (follow.length > 0 && validators.length === 0) {
+    return "--follow needs the --validators of the chain: a node with --accept-followers logs them at its start";
+  }
+  if (follow.length > 0 && kind === "proof-of-stake" && validatorKeyFile !== "") {
+    return "a validator by proof of stake must be a member: give --join instead of --follow, or no --validator-key-file";
+  }
+  if (kind !== "dev" || (follow.length === 0 && !acceptFollowers)) return undefined;
+  return "a chain for development has no followers: give another --chain";
 }
 
 function prepareDevelopment(
@@ -54,7 +70,7 @@ async function prepareNetwork(
   kind: EngineKind,
 ): Promise<ThreadService> {
   const { node, founders, clusterToken, listenAt, tls, dataDir, group } = host;
-  const { ethereumOrigins: origins, validators } = settings;
+  const { ethereumOrigins: origins, validators, follow: contacts } = settings;
   const isDerived = validators.length === 0;
   if (isDerived && !isLoopback(listenAt("ethereum").host)) {
     const reason =
@@ -63,6 +79,8 @@ async function prepareNetwork(
     throw new ServerError({ code: "settings", reason });
   }
   const names = founders.map(({ name }) => name);
+  const own = founders.find(({ name }) => name === node.name) ?? listenAt("ethereum");
+  const hasNeighbours = settings.acceptFollowers || contacts.length > 0;
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
@@ -77,6 +95,7 @@ async function prepareNetwork(
       isDerived && names.includes(node.name)
         ? derivedKey(clusterToken, node.name)
         : await keyOf(settings),
+    following: hasNeighbours ? { host: own.host, contacts } : undefined,
     origins,
     tls,
     version: `quorate/${host.version}`,

@@ -16,7 +16,7 @@ export const ethereum: Service<EthereumSettings> = {
   hasThread: true,
   fixedSettings,
   packages: ["@ethereumjs/vm@10", "classic-level@3"],
-  isForOneNode: ({ chain }) => chain === "dev",
+  isForOneNode: ({ chain, follow }) => chain === "dev" || follow.length > 0,
   load: () => import("./prepare.ts"),
 };
 

@@ -6,6 +6,7 @@ import {
   origins,
   parsedText,
   type SettingTable,
+  toggle,
   wholeNumber,
 } from "@quorate/service/settings";
 
@@ -19,6 +20,9 @@ export interface EthereumSettings {
   readonly ethereumOrigins: "*" | readonly string[];
   /** Addresses of the first validators; empty: derived from the names of the founders. */
   readonly validators: readonly string[];
+  /** Ethereum ports, as `host:port`. */
+  readonly follow: readonly string[];
+  readonly acceptFollowers: boolean;
   readonly genesisFile: string;
   /** 0: all. */
   readonly stateHistory: number;
@@ -55,6 +59,20 @@ export const settings: SettingTable<EthereumSettings> = {
     }),
     fallback: [],
   },
+  follow: {
+    argument: "<nodes>",
+    description:
+      "follow an Ethereum chain without being a member, through the Ethereum ports of these nodes: HOST:PORT,…",
+    ...parsedText("a comma-separated list of HOST:PORT", (list) => {
+      const contacts = list.split(",");
+      return contacts.every((each) => /^([\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i.test(each))
+        ? contacts
+        : undefined;
+    }),
+    fallback: [],
+    isPerNode: true,
+  },
+  acceptFollowers: toggle("exchange blocks and transactions with followers at the Ethereum port"),
   genesisFile: file("first accounts of an Ethereum chain with validators, in go-ethereum's format"),
   stateHistory: {
     argument: "<blocks>",

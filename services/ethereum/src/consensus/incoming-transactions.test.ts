@@ -6,7 +6,8 @@ import { IncomingTransactions } from "./incoming-transactions.ts";
 
 test("a node that sends malformed transactions is ignored, and others are not", async () => {
   const client = await open();
-  const incoming = new IncomingTransactions();
+  const relayed: Uint8Array[] = [];
+  const incoming = new IncomingTransactions((transaction) => relayed.push(transaction));
   const [first, second] = [transfer(0, 0, addresses[1]!), transfer(1, 0, addresses[1]!)];
   const malformed = Array.from({ length: 5 }, () => Uint8Array.of(0xc0));
   await incoming.receive(client, "a", [...malformed, first.serialize()]);
@@ -16,11 +17,12 @@ test("a node that sends malformed transactions is ignored, and others are not", 
   const repeated = Array.from({ length: 6 }, () => second.serialize());
   await incoming.receive(client, "b", [...repeated, first.serialize()]);
   assert.equal(client.pool.size, 2);
+  assert.deepEqual(relayed, [second.serialize(), first.serialize()]);
 });
 
 test("transactions that wait for their verification have a limit", async () => {
   const client = await open();
-  const incoming = new IncomingTransactions();
+  const incoming = new IncomingTransactions(() => {});
   const bytes = transfer(0, 0, addresses[1]!).serialize();
   await incoming.receive(client, "a", [bytes, new Uint8Array(16 << 20)]);
   assert.equal(client.pool.size, 0);

@@ -18,6 +18,11 @@ const AT_ONCE = 50;
 export class IncomingTransactions {
   private readonly faults = new PeerFaults();
   private waiting = 0;
+  private readonly onAccepted: (transaction: Uint8Array, from: NodeId) => void;
+
+  constructor(onAccepted: (transaction: Uint8Array, from: NodeId) => void) {
+    this.onAccepted = onAccepted;
+  }
 
   async receive(
     client: ExecutionClient,
@@ -44,6 +49,7 @@ export class IncomingTransactions {
       const tx = readTransaction(bytes, client.rules);
       isReadable = true;
       await client.pool.add(tx);
+      this.onAccepted(bytes, from);
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       // This node may already have it, or a later state than the sender. But no node accepts a malformed one.

@@ -14,8 +14,8 @@ import {
 } from "@quorate/blockchain";
 import type { Driver, ServiceNode } from "@quorate/host";
 import type { AllowedOrigins } from "@quorate/http";
-import type { Codec, NodeId } from "@quorate/kernel";
-import type { Address, PortTls } from "@quorate/net";
+import type { NodeId } from "@quorate/kernel";
+import { type Address, formatAddress, type PortTls } from "@quorate/net";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
@@ -33,8 +33,9 @@ import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
 import { type ChainInspection, inspectionOf } from "./inspection.ts";
 import { Miner } from "./miner.ts";
+import { isOfNode } from "./neighbour-links.ts";
+import { type Following, Overlay } from "./overlay.ts";
 import { OwnTransactions } from "./own-transactions.ts";
-import { gossipCodec, type GossipVocabulary, TransactionGossip } from "./transaction-gossip.ts";
 
 export interface NetworkOptions {
   /** The node that runs the engine. The chain must be created before it starts. */
@@ -53,6 +54,8 @@ export interface NetworkOptions {
   readonly key: Uint8Array | undefined;
   /** Proof of stake: a validator without a vote in so many blocks in a row is jailed. The same on every node. Default: 1,000. */
   readonly downtimeBlocks?: number;
+  /** Undefined if the node exchanges blocks with members only. */
+  readonly following?: Following | undefined;
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
@@ -97,7 +100,7 @@ export class NetworkNode {
   private readonly execution: Promise<OpenExecution>;
   private onOpen: (execution: OpenExecution) => void = () => {};
   private readonly consensus: Driver<EngineVocabulary>;
-  private readonly gossip: Driver<GossipVocabulary>;
+  private readonly overlay: Overlay;
   private readonly createdMs: number;
   private isClosed = false;
   private blocksRejected = 0;
@@ -108,7 +111,9 @@ export class NetworkNode {
   private own: OwnTransactions | undefined;
   /** Defined with proof of stake if the node has a key. */
   private stake: OwnStake | undefined;
-  private readonly incoming = new IncomingTransactions();
+  private readonly incoming = new IncomingTransactions((...accepted) =>
+    this.overlay.spread(...accepted),
+  );
   private repeating: NodeJS.Timeout | undefined;
   private awaitingClock: NodeJS.Timeout | undefined;
 
@@ -142,38 +147,36 @@ export class NetworkNode {
       },
       onFatal: options.onFatal,
     });
-    const shared = {
-      onError: (error: unknown) => node.logger.error({ err: error }, "a call has failed"),
-    };
+    const onError = (error: unknown) => node.logger.error({ err: error }, "a call has failed");
     this.consensus = node.host<EngineVocabulary>({
-      ...shared,
       group: ids[0],
       name: "ethereum",
       process: engine,
       messages: messageCodec,
       records: recordCodec,
+      sendOutside: (to, message) => this.overlay.send(to, { type: "engine", message }),
       onOutput: (output) => this.link.onOutput(output),
       onNote: (note) => {
         node.metrics.noted("ethereum", note.type);
         node.logger.debug(note, note.type);
       },
+      onError,
       stopped: "refused",
     });
-    this.gossip = node.host<GossipVocabulary>({
-      ...shared,
-      group: ids[1],
-      name: "ethereum transactions",
-      process: new TransactionGossip(),
-      messages: gossipCodec,
-      records: NO_RECORDS,
-      onOutput: ({ from, transactions }) => {
+    this.overlay = new Overlay({
+      node,
+      id: ids[1],
+      genesis: genesisHash,
+      flags: flagsOf(options),
+      tls: options.tls,
+      engine: this.consensus,
+      onTransactions: (from, transactions) => {
         this.receive(from, transactions).catch((error: unknown) => {
           // The data may be closed while transactions arrive.
-          if (!this.isClosed) shared.onError(error);
+          if (!this.isClosed) onError(error);
         });
       },
-      onNote: () => {},
-      stopped: "done",
+      onError,
     });
   }
 
@@ -190,15 +193,13 @@ export class NetworkNode {
     const { client } = this.open;
     const storedHeight = numberOf(client.chain.head);
     this.onOpen(this.open);
-    const own = new OwnTransactions(client, (transaction) => {
-      this.gossip.request({ type: "send", transaction }, () => {});
-    });
+    const own = new OwnTransactions(client, (transaction) => this.overlay.spread(transaction));
     this.own = own;
     const node: RpcNode = {
       client,
       version,
       send: (tx) => own.add(tx),
-      peers: () => [...host.peers.values()].filter(Boolean).length,
+      peers: () => [...host.peers.values()].filter(Boolean).length + this.overlay.neighbours.length,
       catchUp: () => this.engine.catchUp,
     };
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
@@ -207,6 +208,7 @@ export class NetworkNode {
       origins,
       tls,
       warnings: host.warnings,
+      upgradeOf: (request) => (isOfNode(request) ? this.overlay.links.accept : undefined),
       registry: host.metrics.registry,
       onBug: (method, error) => host.logger.error({ err: error, method }, "a call has failed"),
     });
@@ -216,8 +218,22 @@ export class NetworkNode {
       this.endpoint?.setFault(this.consensus.fault);
     }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
-    await this.caughtUp(client);
-    return this.endpoint.listen(address);
+    // Neighbours know a node by its port. If the system chooses that, a follower cannot catch up before it listens.
+    if (address.port > 0) this.join(address);
+    if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
+    const bound = await this.endpoint.listen(address);
+    if (address.port === 0) this.join(bound);
+    return bound;
+  }
+
+  private get isFollower(): boolean {
+    return (this.options.following?.contacts.length ?? 0) > 0;
+  }
+
+  private join({ port }: Address): void {
+    const { following } = this.options;
+    if (following === undefined || this.isClosed) return;
+    this.overlay.join(formatAddress({ host: following.host, port }), following.contacts);
   }
 
   /** For operators; undefined until the chain is open. */
@@ -262,6 +278,7 @@ export class NetworkNode {
       ...(this.blocksRejected > 0 && { blocksRejected: this.blocksRejected }),
       validators: this.engine.validators.length,
       ...this.powers(),
+      ...(this.options.following && { neighbours: this.overlay.neighbours.length }),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
@@ -281,6 +298,7 @@ export class NetworkNode {
     this.isClosed = true;
     clearInterval(this.repeating);
     clearTimeout(this.awaitingClock);
+    this.overlay.links.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
     // Outputs of the engine wait for the data, which was never opened otherwise.
@@ -318,10 +336,8 @@ export class NetworkNode {
 
   /** Tells both processes what they cannot know. */
   private inform(): void {
-    const peers = [...this.options.node.peers.keys()];
     this.sendTime();
-    this.consensus.request({ type: "peers", peers }, () => {});
-    this.gossip.request({ type: "peers", peers }, () => {});
+    this.overlay.setPeers([...this.options.node.peers.keys()]);
     this.own?.sendAgain();
     this.rejoin().catch((error: unknown) => {
       if (!this.isClosed)
@@ -334,12 +350,12 @@ export class NetworkNode {
 
   /**
    * A validator with a wrong clock would sign a block that the others reject, and keep it. So it waits until it has
-   * compared its clock with that of a peer, without which the chain could not go on anyway.
+   * compared its clock with that of a peer, without which the chain could not go on anyway. A follower has no peers.
    */
   private sendTime(): void {
     const { clock } = this.options.node;
     clearTimeout(this.awaitingClock);
-    if (clock.isUnchecked && this.engine.validators.length > 1) {
+    if (clock.isUnchecked && this.engine.validators.length > 1 && !this.isFollower) {
       this.awaitingClock = setTimeout(() => this.sendTime(), POLL_MS);
     } else this.consensus.request({ type: "clock", unixMs: clock.wallMs() }, () => {});
   }
@@ -380,12 +396,11 @@ async function openExecution(
   }
 }
 
-const NO_RECORDS: Codec<never> = {
-  write: () => {},
-  read: () => {
-    throw new Error("transactions are not persisted");
-  },
-};
+/** What determines the first block. */
+function flagsOf({ kind, chain, validators }: NetworkOptions): string {
+  const flags = `--chain ${kind} --chain-id ${chain.chainId} --validators ${validators.join(",")}`;
+  return `${flags}, and the same --genesis-file if there is one`;
+}
 
 /** Different for chains that begin with other accounts or rules. */
 function fingerprintOf({ chainId, hardfork, genesis }: ChainSettings): Uint8Array {

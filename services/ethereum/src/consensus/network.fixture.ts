@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import type { TestContext } from "node:test";
 
+import type { Address } from "@quorate/net";
 import { ANY_PORT, startService } from "@quorate/testkit/service";
 
 import { ethereum } from "../service.ts";
@@ -41,9 +42,23 @@ export class Network {
   }
 
   /** @param key - Of a validator. By default, only founders have one. */
-  async start(
+  start(
     name: string,
     key: Uint8Array | undefined = VALIDATORS.includes(name) ? keyOf(name) : undefined,
+  ): Promise<Running> {
+    return this.launch(name, this.addresses, { key });
+  }
+
+  /** Starts a node in a cluster of its own. */
+  follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
+    const following = { host: "127.0.0.1", contacts: nodes.map(({ url }) => new URL(url).host) };
+    return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, following });
+  }
+
+  private async launch(
+    name: string,
+    members: Map<string, Address>,
+    own: Pick<NetworkOptions, "key" | "following">,
   ): Promise<Running> {
     const dataDir = path.join(this.directory, name);
     const onFatal = (error: unknown): void => void this.problems.push(error);
@@ -57,16 +72,16 @@ export class Network {
           chain: networkChain(31_337),
           stateHistory: 8,
           validators: VALIDATORS.map((each) => addressOf(keyOf(each))),
-          key,
           origins: [],
           tls: undefined,
           version: "test",
           onFatal,
           ...this.settings,
+          ...own,
         });
         return { chain, close: () => chain.close() };
       },
-      { name, members: this.addresses, dataDir, onFatal },
+      { name, members, dataDir, onFatal },
     );
     const { chain } = started;
     const { port } = await chain.listen(ANY_PORT);

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
 import {
+  type AcceptUpgrade,
   type AllowedOrigins,
   type AllowedPages,
   HttpPort,
@@ -28,6 +29,8 @@ export interface RpcServerOptions {
   readonly warnings?: PeerWarnings | undefined;
   /** Default 5 MiB. */
   readonly requestBytes?: number | undefined;
+  /** Returns what takes over a request for a WebSocket, if it is not that of a client. */
+  readonly upgradeOf?: ((request: IncomingMessage) => AcceptUpgrade | undefined) | undefined;
 }
 
 const REQUEST_BYTES = 5 << 20;
@@ -57,7 +60,7 @@ export class RpcServer {
 
   constructor(options: RpcServerOptions) {
     this.options = options;
-    const { origins, tls, warnings } = options;
+    const { origins, tls, warnings, upgradeOf } = options;
     this.pages = { origins, extensions: true, remedy: "see --ethereum-origins" };
     this.sockets = new WebSocketPort({
       pages: this.pages,
@@ -68,7 +71,8 @@ export class RpcServer {
     });
     this.port = new HttpPort({
       handler: (request, response) => this.onRequest(request, response),
-      onUpgrade: this.sockets.accept,
+      onUpgrade: (request, ...rest) =>
+        (upgradeOf?.(request) ?? this.sockets.accept)(request, ...rest),
       keepAliveMs: KEEP_ALIVE_MS,
       tls,
       warnings,

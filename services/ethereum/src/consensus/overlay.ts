@@ -1,0 +1,131 @@
+/**
+ * The network of a node beside its engine: the process that spreads transactions and finds neighbours, and the connections to
+ * those. Members of the cluster are peers, and use the connections of the node.
+ */
+
+import {
+  ChainGossip,
+  type EngineVocabulary,
+  gossipCodec,
+  type GossipVocabulary,
+  type Hash,
+  messageCodec,
+} from "@quorate/blockchain";
+import type { Driver, ServiceNode } from "@quorate/host";
+import { type Codec, decode, demand, encode, type NodeId, union } from "@quorate/kernel";
+import type { PortTls } from "@quorate/net";
+
+import { crypto } from "./identity.ts";
+import { NeighbourLinks } from "./neighbour-links.ts";
+
+/** How a node takes part in the network of followers. */
+export interface Following {
+  /** The host at which other nodes reach its Ethereum port. */
+  readonly host: string;
+  /** Ethereum ports of the nodes that it follows; none for a member that only accepts followers. */
+  readonly contacts: readonly NodeId[];
+}
+
+export interface OverlayOptions {
+  readonly node: ServiceNode;
+  /** Of the process on the node. */
+  readonly id: number;
+  readonly genesis: Hash;
+  /** The flags that give a node this chain. */
+  readonly flags: string;
+  readonly tls: PortTls | undefined;
+  readonly engine: Driver<EngineVocabulary>;
+  readonly onTransactions: (from: NodeId, transactions: readonly Uint8Array[]) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+type Packet =
+  | { readonly type: "engine"; readonly message: EngineVocabulary["Message"] }
+  | { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] };
+
+const PACKET: Codec<Packet> = union<Packet>({
+  engine: [1, { message: messageCodec }],
+  gossip: [2, { message: gossipCodec }],
+});
+
+const NO_RECORDS: Codec<never> = {
+  write: () => {},
+  read: () => {
+    throw new Error("transactions are not persisted");
+  },
+};
+
+/** Other messages of an engine are for peers. */
+const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
+
+export class Overlay {
+  readonly links: NeighbourLinks;
+  neighbours: readonly NodeId[] = [];
+  private readonly options: OverlayOptions;
+  private readonly gossip: Driver<GossipVocabulary>;
+  private contacts: readonly NodeId[] = [];
+
+  constructor(options: OverlayOptions) {
+    const { node, id, genesis, flags, tls, engine, onTransactions, onError } = options;
+    this.options = options;
+    this.links = new NeighbourLinks({
+      chain: genesis,
+      remedy: `begin with an empty data directory and ${flags}`,
+      tls,
+      onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
+      onUnreachable: (other, reason) => {
+        if (this.contacts.includes(other)) node.warnings.warn(other, `cannot follow it: ${reason}`);
+        this.gossip.unreachable(other);
+      },
+    });
+    this.gossip = node.host<GossipVocabulary>({
+      group: id,
+      name: "ethereum transactions",
+      process: new ChainGossip(crypto),
+      messages: gossipCodec,
+      records: NO_RECORDS,
+      sendOutside: (to, message) => this.send(to, { type: "gossip", message }),
+      onOutput: (output) => {
+        if (output.type === "transactions") return onTransactions(output.from, output.transactions);
+        this.neighbours = output.neighbours;
+        engine.request(output, () => {});
+      },
+      onNote: () => {},
+      onError,
+      stopped: "done",
+    });
+  }
+
+  /** Looks for neighbours, and accepts them. @param self - The address of this node's Ethereum port. */
+  join(self: NodeId, contacts: readonly NodeId[]): void {
+    const { node, flags } = this.options;
+    this.contacts = contacts;
+    this.links.open(self);
+    this.gossip.request({ type: "contacts", self, contacts }, () => {});
+    node.logger.info(`a follower of this node needs --follow ${self} ${flags}`);
+  }
+
+  setPeers(peers: readonly NodeId[]): void {
+    this.options.engine.request({ type: "peers", peers }, () => {});
+    this.gossip.request({ type: "peers", peers }, () => {});
+  }
+
+  /** Sends a transaction of the pool to other nodes. @param from - The node that has sent it, unless a client has. */
+  spread(transaction: Uint8Array, from?: NodeId): void {
+    const request = { type: "spread", transaction, ...(from !== undefined && { from }) } as const;
+    this.gossip.request(request, () => {});
+  }
+
+  /** Returns false if the receiver is a member. */
+  send(to: NodeId, packet: Packet): boolean {
+    if (!this.links.reaches(to)) return false;
+    this.links.send(to, encode(PACKET, packet));
+    return true;
+  }
+
+  private receive(from: NodeId, packet: Packet): void {
+    if (packet.type === "gossip") return this.gossip.receive(from, packet.message);
+    demand(OF_NEIGHBOURS.has(packet.message.type), "only members propose and vote");
+    this.options.engine.receive(from, packet.message);
+  }
+}
