@@ -11,7 +11,7 @@ import { proofOfWork } from "../blockchain/work.ts";
 import { EPOCH_S } from "../blockchain/workload.ts";
 import { markdownTable } from "../markdown.ts";
 
-export interface Spread {
+interface Spread {
   /** For each node and block: all messages but those of transactions, also periodic ones. */
   readonly messages: number;
   /** For each node and block: how often the block arrives. */
@@ -60,7 +60,7 @@ export function chainsTable(sizes: readonly number[]): string {
   );
 }
 
-export function spreadOf<E extends Engine>(
+function spreadOf<E extends Engine>(
   subject: Subject<LedgerVocabulary, Ledger<E>>,
   nodes: number,
 ): Spread {

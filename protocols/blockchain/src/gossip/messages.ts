@@ -32,7 +32,7 @@ export type GossipRequest =
   /** Spreads a transaction that the pool has accepted. `from`: the node that has sent it, unless a client has. */
   | { readonly type: "spread"; readonly transaction: Uint8Array; readonly from?: NodeId };
 
-export type GossipOutput =
+type GossipOutput =
   /** The neighbours have changed. This is a request for the engine, too. */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
   /** For the pool. They spread no further without a request. */
