@@ -83,7 +83,9 @@ export async function bundle() {
     );
     writeFileSync(outfile, source);
   }
-  writeFileSync(manifest, JSON.stringify({ id: randomUUID(), builds }));
+  // The clone may be moved or copied.
+  const relative = builds.map((file) => path.relative(DIRECTORY, file));
+  writeFileSync(manifest, JSON.stringify({ id: randomUUID(), builds: relative }));
   await saveCode();
 }
 
