@@ -24,3 +24,4 @@ export {
 export type { Listeners } from "./listeners.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { findPlace, withoutLostData } from "./members/place.ts";
+export { pauseServiceThreads } from "./threads/service-thread.ts";

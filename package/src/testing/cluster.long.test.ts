@@ -71,6 +71,18 @@ test("a paused, a separated and a stalled leader are replaced, and continue afte
   }
 });
 
+test("nodes that are cut off together reach each other", async (t) => {
+  const { cluster } = await start(t);
+  const first = await cluster.leader();
+  const others = cluster.nodes.filter((name) => name !== first);
+  await cluster.cut(...others);
+  const leader = await cluster.leader();
+  assert.ok(others.includes(leader));
+  const q = connect(cluster.address(leader));
+  t.after(() => q.close());
+  await q.put("a", "1");
+});
+
 test("a node stops when its disk is full, and starts again when there is space", async (t) => {
   const { cluster, q } = await start(t);
   const leader = await cluster.leader();

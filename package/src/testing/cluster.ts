@@ -42,8 +42,8 @@ export class Cluster {
   private readonly clients: Quorate[] = [];
   /** What the nodes know about the leaders of the services, from the latest term. */
   private readonly leaderships = new Map<string, Leadership>();
-  /** Nodes without a connection to the others. */
-  private readonly separated = new Set<string>();
+  /** For each node that was cut off, the names in that call of {@link cut}. The others are one side together. */
+  private readonly sides = new Map<string, readonly string[]>();
 
   private constructor({ nodes = 3, services = ["etcd"], flags = {} }: ClusterOptions) {
     if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError("nodes is a number from 1 on");
@@ -123,7 +123,7 @@ export class Cluster {
   }
 
   /**
-   * The node that leads a service, once there is one that runs and is connected to the others.
+   * The node that leads a service, once there is one that runs and is connected to a majority.
    * @param service - Default: the first service with a replicated log.
    * @example
    * const name = await cluster.leader();
@@ -171,13 +171,16 @@ export class Cluster {
   }
 
   /**
-   * Separates nodes from all others until {@link heal}. Clients still reach them.
+   * Separates nodes from all others until {@link heal}. They still reach each other, and clients reach them.
+   * Each call makes another side.
    * @example
-   * await cluster.cut("n1");
+   * await cluster.cut("n1", "n2");
    */
   async cut(...names: readonly string[]): Promise<void> {
-    for (const name of names) this.separated.add(this.node(name).name);
-    await Promise.all(names.map((name) => this.separate(name)));
+    for (const { name } of names.map((each) => this.node(each))) this.sides.set(name, names);
+    // Both sides lose the messages, so that a node that restarts stays separated. A paused node receives none.
+    const awake = this.nodes.filter((name) => this.isAwake(name));
+    await Promise.all(awake.map((name) => this.separate(name)));
   }
 
   /**
@@ -204,7 +207,7 @@ export class Cluster {
    * await cluster.heal();
    */
   async heal(): Promise<void> {
-    this.separated.clear();
+    this.sides.clear();
     const running = [...this.byName.values()].filter(({ isRunning }) => isRunning);
     for (const node of running) node.resume();
     await Promise.all(running.map((node) => node.ask({ type: "disk", state: "well" })));
@@ -231,7 +234,7 @@ export class Cluster {
     const node = this.node(name);
     await node.start();
     this.locate(node);
-    if (this.separated.has(name)) await this.separate(name);
+    if (this.sides.size > 0) await this.separate(name);
   }
 
   /** Nodes report each of their groups before they serve. `all` is no name of a group. */
@@ -259,13 +262,20 @@ export class Cluster {
   }
 
   private isServing(name: string): boolean {
+    return this.isAwake(name) && this.separatedFrom(name).length < this.nodes.length / 2;
+  }
+
+  private isAwake(name: string): boolean {
     const { isRunning, isPaused } = this.node(name);
-    return isRunning && !isPaused && !this.separated.has(name);
+    return isRunning && !isPaused;
+  }
+
+  private separatedFrom(name: string): readonly string[] {
+    return this.nodes.filter((other) => this.sides.get(other) !== this.sides.get(name));
   }
 
   private separate(name: string): Promise<void> {
-    const members = this.nodes.filter((other) => other !== name);
-    return this.node(name).ask({ type: "separate", members });
+    return this.node(name).ask({ type: "separate", members: this.separatedFrom(name) });
   }
 
   private node(name: string): TestNode {

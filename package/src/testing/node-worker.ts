@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { parseAddress } from "@quorate/net";
-import { type Addresses, nodeSettings, RunningNode } from "@quorate/server";
+import { type Addresses, nodeSettings, pauseServiceThreads, RunningNode } from "@quorate/server";
 import { portSetting, settingTable } from "@quorate/server/settings";
 
 import { FaultyDisk } from "./faulty-disk.ts";
@@ -44,9 +44,14 @@ function handle(node: RunningNode, message: ToNode): void {
       disk.state = message.state;
       return send({ type: "done" });
     case "pause":
-      send({ type: "done" });
-      Atomics.wait(new Int32Array(plan.gate), 0, 1);
+      return void pause();
   }
+}
+
+async function pause(): Promise<void> {
+  await pauseServiceThreads(plan.gate);
+  send({ type: "done" });
+  Atomics.wait(new Int32Array(plan.gate), 0, 1);
 }
 
 /** Runs the node until its thread ends. */

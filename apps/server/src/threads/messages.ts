@@ -73,4 +73,5 @@ export interface ServiceMethods {
   answer(request: Request): Promise<HttpResponse>;
   upgrade(upgrade: Upgrade): void;
   renewTls(tls: PlainTls): void;
+  pause(gate: SharedArrayBuffer): void;
 }

@@ -39,6 +39,9 @@ const CLOSE_MS = 3000;
 /** A thread that has not answered for this long fails `/health`. */
 const STALLED_MS = 30_000;
 
+/** The running threads that this thread has started. */
+const threads = new Set<Far<ServiceMethods>>();
+
 /** A service with figures that are not at hand. */
 export interface RunningService extends PreparedService {
   /** Updates what `stats`, `stall`, `size` and the group of the service return. Resolves to its metrics, in the format of Prometheus. */
@@ -52,6 +55,11 @@ export function prepareThread(
   settings: object,
 ): Promise<RunningService> {
   return new ServiceThread(definition, host, settings).prepare();
+}
+
+/** Lets the threads of all services stand still while the 32-bit number in `gate` is 1, for tests. */
+export async function pauseServiceThreads(gate: SharedArrayBuffer): Promise<void> {
+  await Promise.allSettled(Array.from(threads, (far) => far.call("pause", gate)));
 }
 
 class ServiceThread {
@@ -83,6 +91,7 @@ class ServiceThread {
     });
     const channel = new Channel({ port: this.worker, errors: ERRORS, onError: fail });
     this.far = channel.far();
+    threads.add(this.far);
     this.tunnel = new Tunnel(channel);
     this.processes = node.hostThread({
       channel,
@@ -97,6 +106,7 @@ class ServiceThread {
     this.worker.on("error", (error: Error) => (cause = explained(error)));
     this.worker.once("exit", () => {
       if (this.isPrepared && !this.isClosed) fail(cause);
+      threads.delete(this.far);
       channel.close(cause);
       this.processes.close();
       this.tunnel.close();
