@@ -38,7 +38,10 @@ const OPERATIONS = "blocks block account proof validators stake vote".replaceAll
   "/ethereum/$&",
 );
 
-export const access: AccessTable = tableOf("proof-of-authority", PUBLIC);
+export const access: AccessTable = tableOf(
+  "proof-of-authority",
+  `${PUBLIC} hardhat_metadata hardhat_setBalance`,
+);
 /** Any client may use all accounts and set the state. */
 export const developmentChain: AccessTable = tableOf("dev", `${PUBLIC} ${DEVELOPMENT}`);
 

@@ -81,6 +81,9 @@ export class ConsensusLink {
       },
       onError: options.onFatal,
     });
+    void options.execution.then(({ client: { chain, pool } }) => {
+      return chain.onHead((change) => pool.reportReturned(change));
+    });
   }
 
   onOutput(output: EngineOutput): void {

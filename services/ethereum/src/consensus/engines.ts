@@ -36,6 +36,8 @@ export interface CreatedEngine {
   readonly genesisHash: string;
   /** Validators that have voted twice, and never return. */
   readonly expelled: () => readonly string[];
+  /** The timestamp of the head, in Unix milliseconds. */
+  readonly headMs: () => number;
 }
 
 export function createEngine(options: EngineOptions): CreatedEngine {
@@ -52,7 +54,8 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   };
   const engine = engines[kind]();
   const expelled = () => (engine instanceof ProofOfStake ? engine.tree.head.state.expelled : []);
-  return { engine, genesisHash: hashOf(crypto, genesis), expelled };
+  const headMs = () => engine.tree.head.block.timestamp * 1000;
+  return { engine, genesisHash: hashOf(crypto, genesis), expelled, headMs };
 }
 
 function genesisOf(kind: EngineKind, validators: readonly string[], first: First): Block {

@@ -29,6 +29,7 @@ import { LevelStore } from "../storage/level-store.ts";
 import { checkOrigin, ConsensusLink, type OpenExecution } from "./consensus-link.ts";
 import { createEngine, type EngineKind } from "./engines.ts";
 import { readGenesis } from "./genesis-file.ts";
+import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
 import { type ChainInspection, inspectionOf } from "./inspection.ts";
@@ -71,7 +72,10 @@ export interface NetworkOptions {
  */
 export function networkChain(chainId: number, genesisFile?: string): ChainSettings {
   const usual = {
-    accounts: fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys()),
+    accounts: new Map([
+      ...fundedAccounts(keysByAddress(DEVELOPMENT_KEYS).keys()),
+      CREATEX_DEPLOYER,
+    ]),
     timestamp: BEGIN,
     gasLimit: 30_000_000n,
     baseFeePerGas: 1_000_000_000n,
@@ -125,7 +129,7 @@ export class NetworkNode {
     this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
-    const { engine, genesisHash, expelled } = createEngine({
+    const { engine, genesisHash, expelled, headMs } = createEngine({
       kind,
       validators,
       downtimeBlocks,
@@ -140,7 +144,7 @@ export class NetworkNode {
       execution: this.execution,
       genesis: genesisHash,
       ask: (request) => this.consensus.request(request, () => {}),
-      mine: (header, target) => this.miner.search(header, target),
+      mine: (header, target) => this.miner.search(header, target, headMs() - node.clock.wallMs()),
       onInvalid: (hash, reason) => {
         this.blocksRejected++;
         node.logger.warn({ hash, reason }, "invalid block");
@@ -205,6 +209,7 @@ export class NetworkNode {
     if (kind === "proof-of-stake" && key !== undefined) this.stake = new OwnStake(node, key);
     this.endpoint = new Endpoint({
       node,
+      methods: hardhatMethods(node),
       origins,
       tls,
       warnings: host.warnings,

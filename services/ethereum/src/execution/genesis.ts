@@ -14,6 +14,7 @@ import {
 import type { VM } from "@ethereumjs/vm";
 
 import type { ExecutedBlock } from "../chain/executed-block.ts";
+import { MULTICALL, MULTICALL_CODE } from "./multicall.ts";
 import type { Rules } from "./rules.ts";
 import { BEACON_ROOTS_CONTRACT, HISTORY_CONTRACT } from "./system-contracts.ts";
 import type { Hex } from "./transactions.ts";
@@ -51,6 +52,7 @@ const CONTRACTS: ReadonlyMap<string, GenesisAccount> = new Map([
       code: "0x7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffe03601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3",
     },
   ],
+  [MULTICALL, { balance: 0n, nonce: 1n, code: MULTICALL_CODE }],
 ]);
 
 /** Writes the first state and creates its block. `vm` is on the empty state. */

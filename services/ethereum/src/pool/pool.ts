@@ -84,6 +84,13 @@ export class TransactionPool {
     return () => this.listeners.delete(listener);
   }
 
+  /** Calls these listeners with the transactions of replaced blocks that are in the pool again. */
+  reportReturned({ removed }: HeadChange): void {
+    for (const tx of removed.flatMap(({ block }) => block.transactions)) {
+      if (this.byHash.has(hashOf(tx))) for (const listener of this.listeners) listener(tx);
+    }
+  }
+
   get(hash: Hex): TypedTransaction | undefined {
     return this.byHash.get(hash);
   }
