@@ -31,6 +31,7 @@ declare -A recipes=(
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
+  [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [zookeeper]="zookeeper_from_spark 4.1.2"
@@ -75,6 +76,12 @@ orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
   from_npm --ignore-scripts --legacy-peer-deps
   CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints >/dev/null
+}
+
+# Under Node 20, npm would omit the native part of Hardhat 3.
+solidity_from_project() {
+  "$root/tools/peers.sh" node-22
+  PATH=$cache/node-22/env/bin:$PATH from_project solidity
 }
 
 from_conda() {

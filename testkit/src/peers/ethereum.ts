@@ -8,15 +8,19 @@ import { peerFile } from "./installed.ts";
 
 const PORT = "8545";
 
+/** The path of a program of Foundry. Its script in `.bin` exits with 0 after a failure, and leaves it running when killed. */
+export function foundryProgram(peer: string, name: "anvil" | "cast" | "forge"): string {
+  const platform = `${process.platform}-${process.arch.replace("x64", "amd64")}`;
+  return peerFile(peer, `node_modules/@foundry-rs/${name}-${platform}/bin/${name}`);
+}
+
 export class EthereumPeer extends Servers<"node"> {
   /** For JSON-RPC over HTTP. */
   readonly url: string = `http://${this.host}:${PORT}`;
 
   /** Resolves when the node serves. */
   static anvil(flags: readonly string[] = []): Promise<EthereumPeer> {
-    // The script in `.bin` would leave this program running when it is killed.
-    const platform = `${process.platform}-${process.arch.replace("x64", "amd64")}`;
-    const program = peerFile("anvil", `node_modules/@foundry-rs/anvil-${platform}/bin/anvil`);
+    const program = foundryProgram("anvil", "anvil");
     const peer = new EthereumPeer();
     return peer.start([program, "--host", peer.host, ...flags]);
   }

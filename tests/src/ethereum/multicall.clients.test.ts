@@ -1,0 +1,116 @@
+/** Our contract at the address of Multicall3, compared with its source and with the Multicall3 that viem contains. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { test, type TestContext } from "node:test";
+
+import { DevelopmentNode } from "@quorate/ethereum";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import {
+  type Abi,
+  type BaseError,
+  createWalletClient,
+  encodeFunctionData,
+  type Hex,
+  http,
+  publicActions,
+} from "viem";
+import { privateKeyToAccount } from "viem/accounts";
+import { hardhat } from "viem/chains";
+
+import { keyOf } from "./client-sessions.ts";
+
+interface Contract {
+  readonly abi: Abi;
+  readonly evm: { readonly deployedBytecode: { readonly object: string } };
+}
+
+type Call = readonly [name: string, args?: readonly unknown[], value?: bigint];
+
+const MULTICALL = "0xcA11bde05977b3631167028862bE2a173976CA11";
+/** Precompiled contracts: the first returns its input, the second fails for this one. */
+const [ECHO, FAILING] = ["4", "9"].map((digit) => `0x${digit.padStart(40, "0")}`);
+const require = createRequire(import.meta.url);
+const { abi, evm } = compile();
+
+function compile(): Contract {
+  const solc = require(peerFile("solidity", "node_modules/solc")) as {
+    compile(input: string): string;
+  };
+  const file = new URL("../../../services/ethereum/src/execution/Multicall.sol", import.meta.url);
+  const input = {
+    language: "Solidity",
+    sources: { source: { content: readFileSync(file, "utf8") } },
+    settings: {
+      optimizer: { enabled: true },
+      metadata: { appendCBOR: false },
+      outputSelection: { "*": { "*": ["abi", "evm.deployedBytecode.object"] } },
+    },
+  };
+  const output = JSON.parse(solc.compile(JSON.stringify(input))) as {
+    contracts: { source: { Multicall: Contract } };
+  };
+  return output.contracts.source.Multicall;
+}
+
+async function start(t: TestContext) {
+  const node = await DevelopmentNode.create();
+  t.after(() => node.close());
+  const { port } = await node.listen({ host: "127.0.0.1", port: 0 });
+  const transport = http(`http://127.0.0.1:${port}`, { retryCount: 0 });
+  return createWalletClient({
+    account: privateKeyToAccount(keyOf(0)),
+    chain: hardhat,
+    transport,
+  }).extend(publicActions);
+}
+
+/** Each way to make these calls of `[target, data]`. @param flag - Whether failures are allowed, or successes required. */
+function aggregations(list: readonly (readonly unknown[])[], flag: boolean): readonly Call[] {
+  const paid = list.map(([to, data]) => [to, flag, 2n, data]);
+  return [
+    ["aggregate", [list]],
+    ["blockAndAggregate", [list]],
+    ["tryAggregate", [flag, list]],
+    ["tryBlockAndAggregate", [flag, list]],
+    ["aggregate3", [list.map(([to, data]) => [to, flag, data])]],
+    ["aggregate3Value", [paid], 2n],
+    ["aggregate3Value", [paid], 4n],
+  ];
+}
+
+test("the first block has the code of Multicall.sol", async (t) => {
+  const client = await start(t);
+  assert.equal(await client.getCode({ address: MULTICALL }), `0x${evm.deployedBytecode.object}`);
+});
+
+test("each function of the contract answers as that of Multicall3", async (t) => {
+  const client = await start(t);
+  const constants = require.resolve("viem").replace("index.js", "constants/contracts.js");
+  const { multicall3Bytecode: bytecode } = require(constants) as { multicall3Bytecode: Hex };
+  const hash = await client.deployContract({ abi: [], bytecode });
+  const { contractAddress } = await client.getTransactionReceipt({ hash });
+  const [echo, failing] = [
+    [ECHO, "0x0102"],
+    [FAILING, "0x01"],
+  ];
+  const lists = [[], [echo], [echo, failing]];
+  const calls: readonly Call[] = [
+    ...lists.flatMap((list) => [true, false].flatMap((flag) => aggregations(list, flag))),
+    ["getBlockHash", [0n]],
+    ["getEthBalance", [client.account.address]],
+    ...abi.flatMap((item) =>
+      item.type === "function" && item.inputs.length === 0 ? [[item.name] as const] : [],
+    ),
+  ];
+  for (const [functionName, args = [], value = 0n] of calls) {
+    const data = encodeFunctionData({ abi, functionName, args });
+    const [ours, original] = await Promise.all(
+      ([MULTICALL, contractAddress!] as const).map((to) => {
+        return client.call({ to, data, value }).catch((error: BaseError) => error.details);
+      }),
+    );
+    assert.deepEqual(ours, original, `${functionName} ${data}`);
+  }
+});

@@ -1,0 +1,3 @@
+import { testTools } from "./tools-test.ts";
+
+testTools("proof-of-stake");
