@@ -12,7 +12,7 @@ function commitWith(code: string): Promise<string> {
       const isCommit = (typeof query === "string" ? query : query.sql).startsWith("XA COMMIT");
       return isCommit
         ? Promise.reject(Object.assign(new Error(code), { code }))
-        : Promise.resolve();
+        : Promise.resolve([{ affectedRows: 1 }]);
     },
   } as unknown as PoolConnection;
   return new MariaDbBranch(connection, "q.l.1.1", "stock", 1000, () => new Error("ended")).commit();
