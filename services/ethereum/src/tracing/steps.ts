@@ -4,6 +4,7 @@ import type { EVMResult, InterpreterStep } from "@ethereumjs/evm";
 import { bytesToHex, hexToBytes, setLengthLeft } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
 
+import { refused } from "../rpc/errors.ts";
 import { word } from "../rpc/format.ts";
 import { forwardedGas, SENDING, type Tracer } from "./tracer.ts";
 
@@ -36,13 +37,15 @@ interface Step {
 export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
   const steps: Step[] = [];
   const storages = new Map<string, Record<string, string>>();
-  const limit = Math.min(options.limit ?? STEPS, STEPS);
   let words = 0;
+  let isTooLarge = false;
   /** By depth: the output of the last call. */
   const returned: (string | undefined)[] = [];
   let calls = 0;
   const record = async (event: InterpreterStep): Promise<void> => {
-    if (steps.length >= limit || words >= WORDS) return;
+    if (steps.length === options.limit) return;
+    isTooLarge = steps.length >= STEPS || words >= WORDS;
+    if (isTooLarge) return;
     const { pc, opcode, gasLeft, depth, stack, memory } = event;
     const storage = options.disableStorage === true ? undefined : await touched(event, storages);
     if (options.disableStack !== true) words += stack.length;
@@ -87,12 +90,19 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
     stop: () => {
       evm.events?.off("step", onStep).off("beforeMessage", onCall).off("afterMessage", onEnd);
     },
-    result: ({ totalGasSpent, execResult }) => ({
-      gas: Number(totalGasSpent),
-      failed: execResult.exceptionError !== undefined,
-      returnValue: bytesToHex(execResult.returnValue),
-      structLogs: steps,
-    }),
+    result: ({ totalGasSpent, execResult }) => {
+      if (isTooLarge) {
+        throw refused(
+          `the trace is too large after ${steps.length} instructions: set limit to that, or use the callTracer`,
+        );
+      }
+      return {
+        gas: Number(totalGasSpent),
+        failed: execResult.exceptionError !== undefined,
+        returnValue: bytesToHex(execResult.returnValue),
+        structLogs: steps,
+      };
+    },
   };
 }
 
