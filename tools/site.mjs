@@ -1,5 +1,5 @@
 /** Bundles the page of apps/web into static files, which `quorate lab` and every node serve. */
-import { cpSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 
 import { walk } from "./workspaces.mjs";
 
@@ -11,12 +11,19 @@ export const PUBLIC = "apps/web/public";
 /** The page contains code of these directories. */
 const SOURCES = ["apps/web/src", PUBLIC, "kernel/src", "lab/src", "protocols", "specs/src"];
 
+const FAMILIES = "apps/web/src/protocols";
+/** The style sheet of a family of protocols is served under the name of its folder. */
+const STYLES = readdirSync(FAMILIES)
+  .map((folder) => [folder, `${FAMILIES}/${folder}/style.css`])
+  .filter(([, file]) => existsSync(file));
+
 /** The options for esbuild. */
 export const SITE_BUILD = {
   entryPoints: {
     main: "apps/web/src/page/main.tsx",
     status: "apps/web/src/status/page.tsx",
     custody: "apps/web/src/custody/page.tsx",
+    ...Object.fromEntries(STYLES),
   },
   bundle: true,
   splitting: true,

@@ -2,8 +2,8 @@
 
 import { render } from "preact";
 
-import { LESSONS } from "../lessons/catalogue.ts";
-import type { Lesson } from "../lessons/lesson.ts";
+import { loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
+import type { Lesson } from "../protocols/lesson.ts";
 import { Session } from "../play/session.ts";
 import { placeAt } from "./address.ts";
 import { Animation } from "./animation.ts";
@@ -14,6 +14,8 @@ import { Navigation } from "./navigation.tsx";
 const SPEED = 0.1;
 /** A part of a run never takes longer than this on the screen. */
 const LONGEST_MS = 6_000;
+
+const LESSONS = (await Promise.all(PROTOCOLS.map(loadLessons))).flat();
 
 interface Reading {
   readonly lesson: Lesson;

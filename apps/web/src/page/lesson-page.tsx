@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { Lesson, Step } from "../lessons/lesson.ts";
+import type { Lesson, Step } from "../protocols/lesson.ts";
 import type { Session } from "../play/session.ts";
 import { Ring } from "../stage/ring.tsx";
 import { Legend } from "../stage/shapes.tsx";
@@ -23,6 +23,7 @@ export function LessonPage(props: LessonPageProps): ComponentChildren {
   const { display, frame } = session;
   const current = lesson.steps[step];
   const Panel = display.panel;
+  const Stage = display.stage ?? Ring;
   const { finding } = frame;
   return (
     <main class="play lesson">
@@ -31,7 +32,7 @@ export function LessonPage(props: LessonPageProps): ComponentChildren {
         <p>{lesson.source}</p>
       </div>
       <section class="card stage" aria-label="Cluster">
-        <Ring frame={frame} display={display} />
+        <Stage frame={frame} display={display} />
         <Legend kinds={display.kinds} />
         <p class="moment">
           <time>{`${Math.round(frame.atMs)} ms`}</time>
@@ -48,7 +49,7 @@ export function LessonPage(props: LessonPageProps): ComponentChildren {
         ) : (
           <Question {...props} current={current} />
         )}
-        <Panel frame={frame} />
+        {Panel && <Panel frame={frame} />}
       </div>
     </main>
   );

@@ -70,7 +70,7 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
       </section>
       <div class="side">
         <Goals display={display} reached={session.goalsReached} />
-        <Panel frame={frame} onSelect={onSelect} />
+        {Panel && <Panel frame={frame} onSelect={onSelect} />}
         <Events frame={frame} onSeek={onSeek} />
       </div>
       <section class="card time" aria-label="Time">

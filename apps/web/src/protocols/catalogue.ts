@@ -1,44 +1,127 @@
 /** The protocols of the page. Each is loaded when it is shown. */
 
 import type { Display } from "./display.ts";
+import type { Lesson } from "./lesson.ts";
 
-export const PROTOCOLS: readonly { readonly name: string; readonly title: string }[] = [
-  { name: "raft", title: "Raft" },
-  { name: "paxos", title: "Multi-Paxos" },
-  { name: "zab", title: "Zab" },
-  { name: "two-phase", title: "Two-phase commit" },
-  { name: "three-phase", title: "Three-phase commit" },
-  { name: "gossip", title: "Gossip" },
-  { name: "crdt", title: "CRDT" },
-  { name: "proof-of-authority", title: "Blockchain: proof of authority" },
-  { name: "proof-of-stake", title: "Blockchain: proof of stake" },
-  { name: "proof-of-work", title: "Blockchain: proof of work" },
+export interface Protocol {
+  /** The name of its subject, which starts the line of a run. */
+  readonly name: string;
+  readonly title: string;
+  /** The folder with its display, its lessons and their transcript. */
+  readonly family: string;
+  /** The folders with a `style.css` that its picture needs. */
+  readonly styles: readonly string[];
+  display(): Promise<{ readonly display: Display }>;
+  /** The lessons of its family. */
+  lessons(): Promise<{ readonly LESSONS: readonly Lesson[] }>;
+}
+
+export const PROTOCOLS: readonly Protocol[] = [
+  {
+    name: "raft",
+    title: "Raft",
+    family: "raft",
+    styles: [],
+    display: () => import("./raft/display.ts"),
+    lessons: () => import("./raft/lessons.ts"),
+  },
+  {
+    name: "paxos",
+    title: "Multi-Paxos",
+    family: "paxos",
+    styles: [],
+    display: () => import("./paxos/display.ts"),
+    lessons: () => import("./paxos/lessons.ts"),
+  },
+  {
+    name: "zab",
+    title: "Zab",
+    family: "zab",
+    styles: [],
+    display: () => import("./zab/display.ts"),
+    lessons: () => import("./zab/lessons.ts"),
+  },
+  {
+    name: "two-phase",
+    title: "Two-phase commit",
+    family: "commit",
+    styles: [],
+    display: () => import("./commit/two-phase.ts"),
+    lessons: () => import("./commit/lessons.ts"),
+  },
+  {
+    name: "three-phase",
+    title: "Three-phase commit",
+    family: "commit",
+    styles: [],
+    display: () => import("./commit/three-phase.ts"),
+    lessons: () => import("./commit/lessons.ts"),
+  },
+  {
+    name: "gossip",
+    title: "Gossip",
+    family: "gossip",
+    styles: ["gossip"],
+    display: () => import("./gossip/display.tsx"),
+    lessons: () => import("./gossip/lessons.ts"),
+  },
+  {
+    name: "crdt",
+    title: "CRDT",
+    family: "crdt",
+    styles: [],
+    display: () => import("./crdt/display.tsx"),
+    lessons: () => import("./crdt/lessons.ts"),
+  },
+  {
+    name: "proof-of-authority",
+    title: "Blockchain: proof of authority",
+    family: "chain",
+    styles: [],
+    display: () => import("./chain/authority.ts"),
+    lessons: () => import("./chain/lessons.ts"),
+  },
+  {
+    name: "proof-of-stake",
+    title: "Blockchain: proof of stake",
+    family: "chain",
+    styles: [],
+    display: () => import("./chain/stake.ts"),
+    lessons: () => import("./chain/lessons.ts"),
+  },
+  {
+    name: "proof-of-work",
+    title: "Blockchain: proof of work",
+    family: "chain",
+    styles: [],
+    display: () => import("./chain/work.ts"),
+    lessons: () => import("./chain/lessons.ts"),
+  },
 ];
 
-/** Loads the display of a protocol; `undefined` if the page has none. */
+/** Loads the display of a protocol with its styles; `undefined` if the page has none. */
 export async function loadDisplay(name: string): Promise<Display | undefined> {
-  switch (name) {
-    case "raft":
-      return (await import("./raft.ts")).display;
-    case "paxos":
-      return (await import("./paxos.ts")).display;
-    case "zab":
-      return (await import("./zab.ts")).display;
-    case "two-phase":
-      return (await import("./two-phase.ts")).display;
-    case "three-phase":
-      return (await import("./three-phase.ts")).display;
-    case "gossip":
-      return (await import("./gossip.tsx")).display;
-    case "crdt":
-      return (await import("./crdt.tsx")).display;
-    case "proof-of-authority":
-      return (await import("./authority.ts")).display;
-    case "proof-of-stake":
-      return (await import("./stake.ts")).display;
-    case "proof-of-work":
-      return (await import("./work.ts")).display;
-    default:
-      return undefined;
-  }
+  const protocol = PROTOCOLS.find((each) => each.name === name);
+  if (protocol === undefined) return undefined;
+  const [{ display }] = await Promise.all([protocol.display(), ...protocol.styles.map(loadStyle)]);
+  return display;
+}
+
+/** The lessons with a run of this protocol. */
+export async function loadLessons(protocol: Protocol): Promise<readonly Lesson[]> {
+  const { LESSONS } = await protocol.lessons();
+  return LESSONS.filter(({ run }) => run.startsWith(`${protocol.name}@`));
+}
+
+/** A sheet stays in the page, so its rules must only match its own pictures. */
+async function loadStyle(folder: string): Promise<void> {
+  const href = `${folder}.css`;
+  // Tests load displays without a page.
+  if (typeof document === "undefined" || document.querySelector(`link[href="${href}"]`)) return;
+  const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href });
+  await new Promise((resolve) => {
+    link.addEventListener("load", resolve);
+    link.addEventListener("error", resolve);
+    document.head.append(link);
+  });
 }

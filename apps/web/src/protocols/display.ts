@@ -70,20 +70,23 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly purpose: string;
   /** The numbers of nodes that the page offers. Default: 3 to 7. */
   readonly sizes?: readonly number[];
-  /** A drawing for many nodes. Default: a ring with all links. */
+  /** The protocol's picture: in play, in lessons and for a failing seed. Default: a ring with all links. */
   readonly stage?: (this: void, props: StageProps) => ComponentChildren;
   /** Settings of a new run that differ from the defaults of the subject. */
   readonly settings: Settings;
-  /** The kinds of messages for the legend. */
+  /** The kinds of messages for the legend. None if the picture has its own. */
   readonly kinds: readonly (readonly [MessageKind, string])[];
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
   face(view: V): Face;
+  /** The state of a node in the transcripts of lessons. Default: the role and the detail of its face. */
+  stateText?(view: V): string;
   kindOf(message: unknown): MessageKind;
   /** Whether the message answers another one. */
   isReply(message: unknown): boolean;
   /** Where a client sends its requests. @param selected - A running node that the reader has selected. */
   target(frame: Frame<V>, selected?: NodeId): NodeId | undefined;
   headline(frame: Frame<V>): Headline;
-  panel(this: void, props: PanelProps<V>): ComponentChildren;
+  /** A card beside the picture. */
+  panel?(this: void, props: PanelProps<V>): ComponentChildren;
 }

@@ -44,6 +44,7 @@ export function Cross({ at: { x, y }, size }: Pick<ShapeProps, "at" | "size">): 
 
 /** @param kinds - The kinds of messages of a protocol. */
 export function Legend({ kinds }: { readonly kinds: Display["kinds"] }): ComponentChildren {
+  if (kinds.length === 0) return undefined;
   const at = { x: 9, y: 9 };
   return (
     <p class="legend">

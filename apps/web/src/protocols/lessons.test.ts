@@ -1,0 +1,71 @@
+/**
+ * The runs of the lessons as text, in `lessons.txt` of each family: what the page shows at each question, and what happens until the
+ * next one. A change of a protocol that makes a lesson wrong shows there. `QUORATE_TRANSCRIPTS=write` rewrites the file.
+ */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { test } from "node:test";
+
+import { placeAt } from "../page/address.ts";
+import { Session } from "../play/session.ts";
+import { loadLessons, PROTOCOLS } from "./catalogue.ts";
+import type { Lesson } from "./lesson.ts";
+
+function momentText(session: Session, sinceMs: number): string {
+  const { frame, display } = session;
+  const { finding } = frame;
+  const events = frame.happenings.filter(({ atMs }) => atMs > sinceMs);
+  const states = frame.nodes.map(({ id, view }) => {
+    if (view === undefined) return `${id} down`;
+    const { role, detail } = display.face(view);
+    return `${id} ${display.stateText?.(view) ?? `${role}, ${detail}`}`;
+  });
+  return [
+    ...events.map(({ atMs, text }) => `    ${atMs} ms: ${text}`),
+    `  ${frame.atMs} ms: ${display.headline(frame).text}`,
+    ...states.map((line) => `    ${line}`),
+    ...(finding === undefined ? [] : [`    ${finding.invariant}: ${finding.text}`]),
+  ].join("\n");
+}
+
+async function textOf(lesson: Lesson): Promise<string> {
+  const { display, run } = (await placeAt(`#${lesson.run}`))!;
+  const session = new Session(display, run);
+  const parts = [`${lesson.title} (${lesson.run})`];
+  let sinceMs = -1;
+  for (const step of lesson.steps) {
+    session.seek(step.atMs);
+    parts.push(momentText(session, sinceMs), `  ? ${step.question} ${step.answers[step.right]}`);
+    sinceMs = step.atMs;
+  }
+  session.seek(lesson.endMs);
+  return [...parts, momentText(session, sinceMs), ""].join("\n");
+}
+
+for (const [family, protocol] of new Map(PROTOCOLS.map((each) => [each.family, each]))) {
+  test(`${family}: the runs of the lessons are as their texts say`, async () => {
+    const file = new URL(`../../src/protocols/${family}/lessons.txt`, import.meta.url);
+    const { LESSONS } = await protocol.lessons();
+    const now = (await Promise.all(LESSONS.map(textOf))).join("\n");
+    if (process.env["QUORATE_TRANSCRIPTS"] === "write") fs.writeFileSync(file, now);
+    assert.equal(now, fs.readFileSync(file, "utf8"));
+  });
+}
+
+test("every lesson has its own name, steps in order, and different answers", async () => {
+  const lessons = (await Promise.all(PROTOCOLS.map(loadLessons))).flat();
+  assert.equal(new Set(lessons.map(({ name }) => name)).size, lessons.length);
+  for (const { name, steps, endMs } of lessons) {
+    const times = [...steps.map(({ atMs }) => atMs), endMs];
+    assert.deepEqual(
+      times,
+      times.toSorted((a, b) => a - b),
+      name,
+    );
+    for (const { answers, right } of steps) {
+      assert.ok(answers[right] !== undefined);
+      assert.equal(new Set(answers).size, answers.length);
+    }
+  }
+});
