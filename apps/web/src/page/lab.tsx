@@ -132,6 +132,7 @@ export class Lab {
   }
 
   private operate(operation: Operation, node: NodeId): void {
+    if (operation.stopsAt !== undefined) this.stop();
     this.session!.operate(operation, node);
     this.save("push");
   }

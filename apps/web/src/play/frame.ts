@@ -1,7 +1,7 @@
 /** One moment of a recording. */
 
 import type { NodeId } from "@quorate/kernel";
-import type { Finding } from "@quorate/lab";
+import type { Finding, Spectator } from "@quorate/lab";
 
 import {
   type ArmedTimer,
@@ -48,6 +48,11 @@ export class Frame<V = unknown> {
   /** Another moment of the same recording. */
   at(ms: number): Frame<V> {
     return new Frame(this.recording, ms);
+  }
+
+  /** The display's own observer. It has seen the whole recording, including what follows this moment. */
+  get chronicle(): Spectator | undefined {
+    return this.recording.chronicle;
   }
 
   node(id: NodeId): FrameNode<V> {

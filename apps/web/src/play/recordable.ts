@@ -1,7 +1,7 @@
 /** Describes the states and events of a protocol for a recording. */
 
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
-import type { Subject } from "@quorate/lab";
+import type { Spectator, Subject } from "@quorate/lab";
 
 /** An event in words. */
 export interface Sentence {
@@ -17,6 +17,8 @@ export interface Recordable<V> {
   readonly timer:
     | { readonly name: string; readonly maxMs: number; readonly text: string }
     | undefined;
+  /** Creates an observer for a picture that needs more of a run than the views of its nodes. */
+  chronicle?(): Spectator;
   /** Returns `before` if nothing that the page shows has changed. */
   view(process: Process<Vocabulary>, before: V | undefined): V;
   /** The first position in a log that a record changes. */

@@ -78,6 +78,8 @@ export class Recording<V = unknown> implements Spectator {
   /** Duration of the recording in virtual time. There are no events after a violation. */
   readonly untilMs: number;
   readonly finding: Finding | undefined;
+  /** The display's own observer of this run. */
+  readonly chronicle: Spectator | undefined;
 
   private readonly display: Recordable<V>;
   private simulation: { readonly now: number } = { now: 0 };
@@ -93,7 +95,9 @@ export class Recording<V = unknown> implements Spectator {
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));
     this.timers = new Map(this.nodes.map((node) => [node, new Track()]));
-    const { finding } = play(display.subject, { ...run, until: untilMs }, { spectator: this });
+    this.chronicle = display.chronicle?.();
+    const spectator = this.chronicle === undefined ? this : both(this, this.chronicle);
+    const { finding } = play(display.subject, { ...run, until: untilMs }, { spectator });
     this.finding = finding;
     this.untilMs = untilMs;
   }
@@ -278,6 +282,16 @@ export class Recording<V = unknown> implements Spectator {
     operated.response = { atMs: this.now, text, isServed };
     this.tell(node, `${node} answers "${operated.text}": ${text}`, false);
   }
+}
+
+/** Passes each event to two spectators. */
+function both(...spectators: readonly [Spectator, Spectator]): Spectator {
+  const get = (_: Spectator, hook: keyof Spectator) => {
+    return (...args: unknown[]): void => {
+      for (const each of spectators) if (each[hook]) Reflect.apply(each[hook], each, args);
+    };
+  };
+  return new Proxy({}, { get });
 }
 
 function faultText(action: Action): string {

@@ -117,6 +117,10 @@ export class Session {
   /** Sends an operation of a client to a node. */
   operate(operation: Operation, node: NodeId): void {
     this.act({ type: "ask", node, op: this.operationFor(operation, node) });
+    const lastMs = Math.min(this.nowMs + AHEAD_MS, this.endMs);
+    while (this.nowMs < lastMs && operation.stopsAt?.(this.frame) === false) {
+      this.seek(this.nowMs + 1);
+    }
   }
 
   /** The requests of clients are random functions of their numbers: looks for the next number with a suitable one. */
@@ -136,7 +140,9 @@ export class Session {
       mark: () => {},
     });
     let op = Math.max(0, ...numbers) + 1;
-    while (!operation.accepts(workload.ask(op, randomOf(this.run.seed, op), node))) op++;
+    const { seed } = this.run;
+    const { nodes } = this.recording;
+    while (!operation.accepts(workload.ask(op, randomOf(seed, op), node), node, nodes)) op++;
     return op;
   }
 

@@ -35,8 +35,10 @@ export interface Operation {
   readonly label: string;
   readonly key: string;
   readonly hint: string;
-  /** Whether a request of the subject's clients is such an operation. */
-  accepts(request: unknown): boolean;
+  /** Whether a request of the subject's clients to `node`, one of `nodes`, is such an operation. */
+  accepts(request: unknown, node: NodeId, nodes: readonly NodeId[]): boolean;
+  /** Time advances to the first moment at which this holds, and stops: the reader could not hit it by hand. */
+  stopsAt?(frame: Frame): boolean;
 }
 
 /** A task for a beginner. */
