@@ -189,8 +189,16 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
    * Creates the request of operation `op` for `node`. Must depend only on the number and on `random`, which belongs to
    * this operation, so that the request stays the same when other operations are removed from a run. A workload with
    * clients of its own returns `undefined`, and reports to {@link RunView.settle}.
+   *
+   * @param words - The request as the run spells it out, if it does: `["send", "n2"]` of `12.ask.n1.5.send.n2`.
+   * @throws RunError if the words are no request.
    */
-  ask(op: number, random: Random, node: NodeId): V["Request"] | undefined;
+  ask(
+    op: number,
+    random: Random,
+    node: NodeId,
+    words?: readonly string[],
+  ): V["Request"] | undefined;
   /** Called with the response after the step that sent it, unless the client has given up. */
   answered(op: number, response: V["Response"]): Settled;
   /** The client has given up, so the outcome is unknown. */

@@ -33,8 +33,13 @@ export type Action =
   | { readonly type: "mend"; readonly from: NodeId; readonly to: NodeId }
   | { readonly type: "partition"; readonly way: Way; readonly side: readonly NodeId[] }
   | { readonly type: "heal" }
-  /** A client sends operation `op` to a node. */
-  | { readonly type: "ask"; readonly node: NodeId; readonly op: number }
+  /** A client sends operation `op` to a node: the request that `words` spell out, or else a random one. */
+  | {
+      readonly type: "ask";
+      readonly node: NodeId;
+      readonly op: number;
+      readonly words?: readonly string[];
+    }
   /** All faults within the core end; the other nodes are excluded. */
   | { readonly type: "calm"; readonly outside: Outside; readonly core: readonly NodeId[] };
 

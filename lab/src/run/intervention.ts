@@ -2,7 +2,7 @@
  * Decisions of a run: an action with its time, or the result of a choice. A list of them replays a run without random
  * numbers.
  *
- * Each is encoded as a short token of letters, digits and `.`, so that a list can be part of a URL: `1200.crash.n1`,
+ * Each is encoded as a short token of letters, digits and `._-`, so that a list can be part of a URL: `1200.crash.n1`,
  * `message.n1.n2.17.lost`.
  */
 
@@ -95,7 +95,7 @@ function wordsOf(action: Action): readonly (string | number)[] {
     case "heal":
       return [];
     case "ask":
-      return [action.node, action.op];
+      return [action.node, action.op, ...(action.words ?? []).map(escaped)];
     case "calm":
       return [action.outside, ...action.core];
     default:
@@ -158,13 +158,28 @@ function readAction(verb: string, words: readonly string[]): Action | undefined 
     case "heal":
       return { type: verb };
     case "ask":
-      return natural(second) ? { type: verb, node: first, op: Number(second) } : undefined;
+      if (!natural(second)) return undefined;
+      if (words.length === 2) return { type: verb, node: first, op: Number(second) };
+      return { type: verb, node: first, op: Number(second), words: words.slice(2).map(unescaped) };
     case "calm":
       if (!OUTSIDE.includes(first)) return undefined;
       return { type: verb, outside: first as Outside, core: words.slice(1) };
     default:
       return undefined;
   }
+}
+
+/** A space is `-`, and any other character but letters and digits is its UTF-16 unit: `_002e` for a full stop. */
+function escaped(word: string): string {
+  return word.replaceAll(/[^A-Za-z0-9]/g, (unit) => {
+    return unit === " " ? "-" : `_${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  });
+}
+
+function unescaped(word: string): string {
+  return word.replaceAll(/-|_[0-9a-f]{4}/g, (code) => {
+    return code === "-" ? " " : String.fromCharCode(Number.parseInt(code.slice(1), 16));
+  });
 }
 
 function natural(text: string): boolean {

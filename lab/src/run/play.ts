@@ -297,7 +297,7 @@ class Play {
     this.options.spectator?.acted?.(action);
     if (action.type === "ask") {
       this.firstProbe = Math.max(this.firstProbe, action.op + 1);
-      return this.ask(action.node, action.op);
+      return this.ask(action.node, action.op, action.words);
     }
     if (action.type !== "calm") return perform(simulation, action);
     // A hostile member may make the others unavailable, so only crashes of the others count as violations.
@@ -346,10 +346,10 @@ class Play {
 
   // Clients.
 
-  private ask(node: NodeId, op: number): void {
+  private ask(node: NodeId, op: number, words?: readonly string[]): void {
     const simulation = this.simulation;
     if (!simulation.isUp(node)) return;
-    const request = this.workload.ask(op, randomOf(this.run.seed, op), node);
+    const request = this.workload.ask(op, randomOf(this.run.seed, op), node, words);
     this.asked++;
     if (request === undefined) return;
     const id = simulation.request(node, request);

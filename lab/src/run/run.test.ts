@@ -29,6 +29,12 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   fc.constant({ type: "heal" as const }),
   record({ type: fc.constant("ask" as const), node, op: ms }),
   record({
+    type: fc.constant("ask" as const),
+    node,
+    op: ms,
+    words: fc.array(fc.oneof(fc.string(), fc.string({ unit: "binary" })), { minLength: 1 }),
+  }),
+  record({
     type: fc.constant("calm" as const),
     outside: fc.constantFrom("down" as const, "deaf" as const),
     core: fc.uniqueArray(node),

@@ -137,6 +137,12 @@ export class Lab {
     this.save("push");
   }
 
+  /** A stage may ask at each key press, so the browser's history gets no entry. */
+  private ask(node: NodeId, words: readonly string[]): void {
+    this.session!.ask(node, words);
+    this.save("replace");
+  }
+
   private select(node: NodeId): void {
     this.selected = this.selected === node ? undefined : node;
     this.draw();
@@ -217,6 +223,7 @@ export class Lab {
           onSelect={(node) => this.select(node)}
           onAct={(...actions) => this.act(...actions)}
           onOperate={(operation, node) => this.operate(operation, node)}
+          onAsk={(node, words) => this.ask(node, words)}
         />
       </>,
       this.root,

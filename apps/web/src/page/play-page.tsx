@@ -31,6 +31,7 @@ export interface PlayPageProps {
   readonly onSelect: (node: NodeId) => void;
   readonly onAct: (...actions: readonly Action[]) => void;
   readonly onOperate: (operation: Operation, node: NodeId) => void;
+  readonly onAsk: (node: NodeId, words: readonly string[]) => void;
 }
 
 export function PlayPage(props: PlayPageProps): ComponentChildren {
@@ -64,6 +65,8 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
           selected={selected}
           onSelect={onSelect}
           onLink={(a, b) => onAct(...linkActions(frame, a, b))}
+          onAsk={props.onAsk}
+          onAct={onAct}
         />
         <Legend kinds={display.kinds} />
         <Acts {...props} frame={frame} display={display} />

@@ -123,12 +123,21 @@ export class Session {
     }
   }
 
-  /** The requests of clients are random functions of their numbers: looks for the next number with a suitable one. */
-  private operationFor(operation: Operation, node: NodeId): number {
-    const { subject } = this.display;
+  /** Sends a node the request that the words spell out. */
+  ask(node: NodeId, words: readonly string[]): void {
+    this.act({ type: "ask", node, op: this.nextOp, words });
+  }
+
+  private get nextOp(): number {
     const numbers = this.run.interventions.flatMap((each) => {
       return each.type === "action" && each.action.type === "ask" ? [each.action.op] : [];
     });
+    return Math.max(0, ...numbers) + 1;
+  }
+
+  /** The requests of clients are random functions of their numbers: looks for the next number with a suitable one. */
+  private operationFor(operation: Operation, node: NodeId): number {
+    const { subject } = this.display;
     const workload = subject.open(this.run.settings, undefined).workload({
       now: 0,
       after: () => () => {},
@@ -139,7 +148,7 @@ export class Session {
       request: () => {},
       mark: () => {},
     });
-    let op = Math.max(0, ...numbers) + 1;
+    let op = this.nextOp;
     const { seed } = this.run;
     const { nodes } = this.recording;
     while (!operation.accepts(workload.ask(op, randomOf(seed, op), node), node, nodes)) op++;

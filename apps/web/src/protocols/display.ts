@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from "@quorate/kernel";
-import type { Settings } from "@quorate/lab";
+import type { Action, Settings } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../play/frame.ts";
@@ -64,6 +64,9 @@ export interface StageProps {
   /** Without these functions, it is only a picture. */
   readonly onSelect?: (node: NodeId) => void;
   readonly onLink?: (from: NodeId, to: NodeId) => void;
+  /** Sends a node the request that the words spell out: see `Workload.ask`. */
+  readonly onAsk?: (node: NodeId, words: readonly string[]) => void;
+  readonly onAct?: (...actions: readonly Action[]) => void;
 }
 
 export interface Display<V = unknown> extends Recordable<V> {
