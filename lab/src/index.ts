@@ -8,7 +8,14 @@ export { type Intervention, readToken, token } from "./run/intervention.ts";
 export { randomOf } from "./run/clients.ts";
 export { RunDigest } from "./run/digest.ts";
 export { BUDGET } from "./run/plan.ts";
-export { type Finding, type Outcome, play, type PlayOptions, type Spectator } from "./run/play.ts";
+export {
+  type Finding,
+  type Outcome,
+  Play,
+  play,
+  type PlayOptions,
+  type Spectator,
+} from "./run/play.ts";
 export {
   decodeRun,
   encodeRun,

@@ -6,7 +6,7 @@ import type { Subject } from "../subject.ts";
 import { RunDigest } from "./digest.ts";
 import { runOfSeed } from "./fleet.ts";
 import { token } from "./intervention.ts";
-import { play, type Spectator } from "./play.ts";
+import { Play, play, type Spectator } from "./play.ts";
 import { decodeRun, LISTED, type Run, RunError } from "./run.ts";
 import { SCENARIOS } from "./scenario.ts";
 import { listed, shrink } from "./shrink.ts";
@@ -54,6 +54,18 @@ test("a run of the scenario manual has only the listed operations, and ends when
   const run = decodeRun(`${line},until=400,do=100.ask.n1.1~120.ask.n2.2`, subject);
   const { asked, served, atMs } = play(subject, run);
   assert.deepEqual([asked, served, atMs], [2, 2, 400]);
+});
+
+test("a run that is advanced by parts, and gets its actions on the way, is the same run", () => {
+  const line = "maximum@1,nodes=3,seed=5,scenario=swarm,until=900";
+  const run = decodeRun(`${line},do=101.ask.n1.900~402.crash.n2`, subject);
+  const spectator = new RunDigest();
+  const parts = new Play(subject, decodeRun(`${line},do=300.crash.n3`, subject), { spectator });
+  for (let ms = 0; ms <= 900; ms += 50) {
+    parts.advanceTo(ms);
+    if (ms === 100) parts.revise(run.interventions);
+  }
+  assert.equal(spectator.text, digest(run));
 });
 
 // Digests of some seeds, which must be the same on every JavaScript engine. A change of the meaning

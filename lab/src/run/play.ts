@@ -120,7 +120,8 @@ interface Asked {
   readonly deadline: number;
 }
 
-class Play {
+/** A run that is being simulated. {@link play} takes it to its end; a viewer advances it by parts, and changes its future. */
+export class Play {
   private readonly run: Run;
   private readonly options: PlayOptions;
   private readonly cluster: Cluster;
@@ -130,7 +131,8 @@ class Play {
   private readonly simulation: AnySimulation;
   private readonly clients: Clients | undefined;
   private actors: Actor[] = [];
-  private readonly listed: readonly Timed[];
+  private isStarted = false;
+  private listed: readonly Timed[];
   private nextListed = 0;
   /** Disks have lost sectors, so all remaining nodes may be needed to repair them. */
   private corrupted = false;
@@ -208,9 +210,8 @@ class Play {
 
   toTheEnd(): Outcome {
     const { options } = this;
+    this.advanceTo(this.run.until ?? this.plan?.untilMs ?? Infinity);
     try {
-      for (const node of this.cluster.nodes) this.simulation.start(node);
-      this.loop(this.simulation, options.budget ?? budgetOf(this.run));
       if (this.finding === undefined) this.workload.ended?.();
     } catch (error) {
       this.stopped(error);
@@ -229,9 +230,25 @@ class Play {
     };
   }
 
-  private loop(simulation: AnySimulation, budget: number): void {
+  /** Simulates the events up to and at a time, unless the run ends before. Returns the violation, if there is one. */
+  advanceTo(ms: number): Finding | undefined {
+    try {
+      if (!this.isStarted) for (const node of this.cluster.nodes) this.simulation.start(node);
+      this.loop(this.simulation, ms, this.options.budget ?? budgetOf(this.run));
+    } catch (error) {
+      this.stopped(error);
+    }
+    this.isStarted = true;
+    return this.finding;
+  }
+
+  /** Replaces the listed actions. Those up to the time that the run has reached must be the same. */
+  revise(interventions: readonly Intervention[]): void {
+    this.listed = checked(interventions, this.cluster.nodes);
+  }
+
+  private loop(simulation: AnySimulation, end: number, budget: number): void {
     const safetyMs = this.plan?.safetyMs ?? Infinity;
-    const end = this.run.until ?? this.plan?.untilMs ?? Infinity;
     const { agenda } = this.view;
     let external = this.nextExternal(safetyMs);
     while (this.finding === undefined && !this.converged) {

@@ -18,17 +18,15 @@ export interface Tally {
 const STEP_MS = 10;
 
 /** The moments of a recording at which the protocol was interrupted. */
-const interruptions: WeakMap<Recording, readonly number[]> = new WeakMap();
+const interruptions: WeakMap<Recording, { nextMs: number; moments: number[] }> = new WeakMap();
 
 export function tallyOf({ recording, display, frame, nowMs }: Session, group: Group): Tally {
-  let moments = interruptions.get(recording);
-  if (moments === undefined) {
-    const count = Math.floor(recording.untilMs / STEP_MS);
-    const all = Array.from({ length: count }, (_, i) => i * STEP_MS);
-    moments = all.filter((ms) => {
-      return group.isInterrupted(display.headline(new Frame(recording, ms)).tone);
-    });
-    interruptions.set(recording, moments);
+  const checked = interruptions.get(recording) ?? { nextMs: 0, moments: [] };
+  interruptions.set(recording, checked);
+  const { moments } = checked;
+  for (; checked.nextMs <= nowMs; checked.nextMs += STEP_MS) {
+    const { tone } = display.headline(new Frame(recording, checked.nextMs));
+    if (group.isInterrupted(tone)) moments.push(checked.nextMs);
   }
   return {
     messages: firstAfter(recording.sentTimes, nowMs),

@@ -59,6 +59,11 @@ export class Frame<V = unknown> {
     return this.nodes.find((node) => node.id === id)!;
   }
 
+  /** The states of a node from an earlier time up to this moment, each with its start. */
+  statesOf(id: NodeId, sinceMs: number): readonly { atMs: number; value: NodeState<V> }[] {
+    return this.recording.states.get(id)!.between(sinceMs, this.atMs);
+  }
+
   /** The nodes that run and are not paused. */
   get running(): readonly FrameNode<V>[] {
     return this.nodes.filter(({ view, isPaused }) => view !== undefined && !isPaused);

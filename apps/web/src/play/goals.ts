@@ -7,16 +7,25 @@ import type { Recording } from "./recording.ts";
 /** Goals are checked at this interval. */
 const STEP_MS = 20;
 
-/** The times at which the goals are reached one after the other, up to `untilMs`. */
-export function reachedTimes(
-  recording: Recording,
-  goals: readonly Goal<unknown>[],
-  untilMs: number,
-): readonly number[] {
-  const times: number[] = [];
-  for (let ms = STEP_MS; ms <= untilMs && times.length < goals.length; ms += STEP_MS) {
-    const goal = goals[times.length]!;
-    if (goal.isReached(new Frame(recording, ms), times.at(-1) ?? 0)) times.push(ms);
+export class GoalTimes {
+  private readonly recording: Recording;
+  private readonly goals: readonly Goal<unknown>[];
+  /** The times at which the goals were reached, one after the other. */
+  private readonly times: number[] = [];
+  private nextMs = STEP_MS;
+
+  constructor(recording: Recording, goals: readonly Goal<unknown>[]) {
+    this.recording = recording;
+    this.goals = goals;
   }
-  return times;
+
+  /** Number of goals that are reached at a moment of the recording. */
+  reachedAt(ms: number): number {
+    const { recording, goals, times } = this;
+    for (; this.nextMs <= ms && times.length < goals.length; this.nextMs += STEP_MS) {
+      const frame = new Frame(recording, this.nextMs);
+      if (goals[times.length]!.isReached(frame, times.at(-1) ?? 0)) times.push(this.nextMs);
+    }
+    return times.filter((each) => each <= ms).length;
+  }
 }

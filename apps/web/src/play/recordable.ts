@@ -21,6 +21,8 @@ export interface Recordable<V> {
   chronicle?(): Spectator;
   /** Returns `before` if nothing that the page shows has changed. */
   view(process: Process<Vocabulary>, before: V | undefined): V;
+  /** What the recording keeps in place of a message, if the messages would take too much memory. */
+  keep?(message: unknown): unknown;
   /** The first position in a log that a record changes. */
   writes(record: unknown): number | undefined;
   request(request: unknown): { readonly text: string };

@@ -1,14 +1,16 @@
 /**
  * A recorded run: what the page shows at any moment up to its end. The recording is a function of the run, so time can
- * go back without simulating again, and a link to a moment only contains the run.
+ * go back without simulating again, and a link to a moment only contains the run. It grows as time advances.
  */
 
 import type { NodeId, Process, RequestId, Vocabulary } from "@quorate/kernel";
 import {
   type Action,
   actionText,
+  BUDGET,
   type Finding,
-  play,
+  type Intervention,
+  Play,
   type Run,
   type Spectator,
 } from "@quorate/lab";
@@ -55,6 +57,11 @@ export interface Operated {
     | undefined;
 }
 
+/** The longest time that is skipped in search of the next event. */
+const QUIET_MS = 2_000;
+/** The budget of steps for each node of a large cluster. An idle node that gossips takes 3,500 in ten minutes. */
+const STEPS_EACH = 30_000;
+
 const DOWN = { view: undefined, isPaused: false, isStalled: false, unsyncedFrom: Infinity };
 const NO_CUTS: ReadonlySet<string> = new Set();
 
@@ -76,12 +83,13 @@ export class Recording<V = unknown> implements Spectator {
   readonly happenings: Happening[] = [];
   readonly operations: Operated[] = [];
   /** Duration of the recording in virtual time. There are no events after a violation. */
-  readonly untilMs: number;
-  readonly finding: Finding | undefined;
+  untilMs = 0;
+  finding: Finding | undefined;
   /** The display's own observer of this run. */
   readonly chronicle: Spectator | undefined;
 
   private readonly display: Recordable<V>;
+  private readonly play: Play;
   private simulation: { readonly now: number } = { now: 0 };
   private readonly requests: Map<RequestId, Operated> = new Map();
   /** Minor events since the last major one. */
@@ -90,16 +98,28 @@ export class Recording<V = unknown> implements Spectator {
   private readonly unsynced: Map<NodeId, { readonly position: number; readonly index: number }[]> =
     new Map();
 
-  constructor(display: Recordable<V>, run: Run, untilMs: number) {
+  constructor(display: Recordable<V>, run: Run) {
     this.display = display;
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));
     this.timers = new Map(this.nodes.map((node) => [node, new Track()]));
     this.chronicle = display.chronicle?.();
     const spectator = this.chronicle === undefined ? this : both(this, this.chronicle);
-    const { finding } = play(display.subject, { ...run, until: untilMs }, { spectator });
-    this.finding = finding;
-    this.untilMs = untilMs;
+    const budget = this.nodes.length * STEPS_EACH;
+    this.play = new Play(display.subject, run, { spectator, ...(budget > BUDGET && { budget }) });
+    this.finding = this.play.advanceTo(0);
+  }
+
+  /** Continues the simulation, unless it has reached that time. */
+  extend(ms: number): void {
+    if (Math.floor(ms) <= this.untilMs) return;
+    this.untilMs = Math.floor(ms);
+    this.finding = this.play.advanceTo(this.untilMs);
+  }
+
+  /** Replaces the actions after `untilMs`. */
+  revise(interventions: readonly Intervention[]): void {
+    this.play.revise(interventions);
   }
 
   private get now(): number {
@@ -117,12 +137,18 @@ export class Recording<V = unknown> implements Spectator {
 
   /** The next time at which a message is sent or arrives, or another event happens. */
   nextAfter(ms: number): number {
+    while (this.untilMs < Math.min(this.recordedAfter(ms), ms + QUIET_MS)) {
+      this.extend(this.untilMs + 1);
+    }
+    return Math.min(this.recordedAfter(ms), ms + QUIET_MS);
+  }
+
+  private recordedAfter(ms: number): number {
     const sent = this.sentTimes[firstAfter(this.sentTimes, ms)] ?? Infinity;
     const arriving = this.flights
       .slice(firstAfter(this.sentTimes, ms - 200), firstAfter(this.sentTimes, ms))
       .flatMap(({ arrivesMs = 0 }) => (arrivesMs > ms ? [arrivesMs] : []));
-    const next = Math.min(sent, ...arriving);
-    return next === Infinity ? ms + 100 : next;
+    return Math.min(sent, ...arriving);
   }
 
   // Events, in the order of the simulation.
@@ -196,7 +222,8 @@ export class Recording<V = unknown> implements Spectator {
     const sentMs = this.now;
     const [delay] = delays;
     const arrivesMs = delay === undefined ? undefined : sentMs + delay;
-    this.flights.push({ from, to, sentMs, arrivesMs, message });
+    const kept = this.display.keep?.(message) ?? message;
+    this.flights.push({ from, to, sentMs, arrivesMs, message: kept });
     this.sentTimes.push(sentMs);
   }
 

@@ -53,6 +53,19 @@ test("an action in the past drops the later ones", async () => {
   assert.equal(game.furthestMs, 601);
 });
 
+test("the simulation continues, unless an action is in the past", async () => {
+  const game = await session("raft");
+  const { recording } = game;
+  game.seek(5_000.5);
+  game.act({ type: "crash", node: "n1" });
+  game.step();
+  game.act({ type: "start", node: "n1" });
+  assert.equal(game.recording, recording);
+  game.seek(5_000);
+  game.act({ type: "crash", node: "n2" });
+  assert.notEqual(game.recording, recording);
+});
+
 test("a run that is played for hours ends, without a violation", async () => {
   const game = await session("raft");
   game.seek(36_000_000);

@@ -15,10 +15,10 @@ import {
 
 import type { Display, Operation } from "../protocols/display.ts";
 import { Frame } from "./frame.ts";
-import { reachedTimes } from "./goals.ts";
+import { GoalTimes } from "./goals.ts";
 import { Recording } from "./recording.ts";
 
-/** A recording ends at least so long after the shown moment. */
+/** The longest time that an operation skips. */
 const AHEAD_MS = 2_000;
 
 /** Longer runs take too much memory, and more steps than the simulator allows. */
@@ -49,7 +49,7 @@ export class Session {
   /** The latest moment that was shown since the last action. */
   furthestMs: number;
   recording: Recording;
-  private reached: { readonly recording: Recording; readonly times: readonly number[] } | undefined;
+  private goals: GoalTimes;
 
   /** Starts at the end of the run, if it has one. */
   constructor(display: Display, run: Run) {
@@ -57,13 +57,9 @@ export class Session {
     this.run = { ...run, until: undefined };
     this.nowMs = Math.min(run.until ?? 0, LONGEST_MS);
     this.furthestMs = this.nowMs;
-    this.recording = this.record();
-  }
-
-  private record(): Recording {
-    // Longer each time, since every recording begins at the start of the run.
-    const untilMs = Math.min(Math.ceil(this.nowMs * 1.5), LONGEST_MS) + 2 * AHEAD_MS;
-    return new Recording(this.display, this.run, untilMs);
+    this.recording = new Recording(display, this.run);
+    this.goals = new GoalTimes(this.recording, display.goals);
+    this.recording.extend(this.nowMs);
   }
 
   /** The last moment of the run: after a violated invariant, nothing happens any more. */
@@ -77,12 +73,7 @@ export class Session {
 
   /** Number of the protocol's goals that are reached by now. */
   get goalsReached(): number {
-    const { recording, display } = this;
-    if (this.reached?.recording !== recording) {
-      const times = reachedTimes(recording, display.goals, recording.untilMs);
-      this.reached = { recording, times };
-    }
-    return this.reached.times.filter((ms) => ms <= this.nowMs).length;
+    return this.goals.reachedAt(this.nowMs);
   }
 
   get majorTimes(): readonly number[] {
@@ -91,9 +82,9 @@ export class Session {
 
   /** Shows another moment. */
   seek(ms: number): void {
+    this.recording.extend(Math.min(ms, this.endMs));
     this.nowMs = Math.min(Math.max(0, ms), this.endMs);
     this.furthestMs = Math.max(this.furthestMs, this.nowMs);
-    if (this.recording.untilMs < this.nowMs + AHEAD_MS) this.recording = this.record();
   }
 
   /** Shows the next moment at which something happens. */
@@ -111,7 +102,13 @@ export class Session {
     this.run = { ...this.run, interventions: [...earlier, ...added] };
     this.nowMs = atMs;
     this.furthestMs = atMs;
-    this.recording = this.record();
+    if (this.recording.untilMs < atMs) this.recording.revise(this.run.interventions);
+    else {
+      // A simulation cannot go back, so it is repeated from the start.
+      this.recording = new Recording(this.display, this.run);
+      this.goals = new GoalTimes(this.recording, this.display.goals);
+    }
+    this.recording.extend(atMs);
   }
 
   /** Sends an operation of a client to a node. */
