@@ -1,4 +1,7 @@
-/** Invariants of membership, checked on a whole cluster from outside. Numbers: docs/internals/protocols/gossip.md. */
+/**
+ * Invariants of membership, checked on a whole cluster from outside. Numbers: docs/internals/protocols/gossip.md.
+ * They run after each step, so they read only the records in which a table differs from the initial members.
+ */
 
 import type { Invariant, NodeId } from "@quorate/kernel";
 
@@ -42,8 +45,9 @@ class OwnIncarnations implements Invariant<Serf> {
     const { self } = swim.states;
     const announced = this.announced.get(keyOf(self)) ?? 0;
     this.announced.set(keyOf(self), Math.max(announced, self.incarnation));
-    for (const record of swim.members.all()) {
-      const { name, incarnation } = record;
+    for (const { name, record } of swim.members.differences()) {
+      if (record === undefined) continue;
+      const { incarnation } = record;
       if (incarnation > (this.announced.get(keyOf(record)) ?? FIRST)) {
         return `${node} has incarnation ${incarnation} of ${name}, which ${name} never announced`;
       }
@@ -61,34 +65,40 @@ function keyOf({ name, address }: MemberRecord): string {
 class IncarnationsIncrease implements Invariant<Serf> {
   readonly name = "gossip-I3";
   readonly sentence = "the incarnation of a present member never decreases in a table";
-  /** Of the members that were present after each node's last step. */
+  /** After each node's last step; 0 for a member that was not present. */
   private readonly known: Map<NodeId, ReadonlyMap<Name, Incarnation>> = new Map();
 
   check(node: NodeId, { swim }: Serf, restarted: boolean): string | undefined {
     const before = restarted ? undefined : this.known.get(node);
-    const present = new Map<Name, Incarnation>();
-    for (const record of swim.members.all()) {
-      const { name, incarnation } = record;
-      if (incarnation < (before?.get(name) ?? 0)) {
-        return `${node} went back to incarnation ${incarnation} of ${name}`;
+    const now = new Map<Name, Incarnation>();
+    for (const { name, initial, record } of swim.members.differences()) {
+      const lowest = before?.get(name) ?? presentAt(initial);
+      if (record !== undefined && record.incarnation < lowest) {
+        return `${node} went back to incarnation ${record.incarnation} of ${name}`;
       }
-      if (isPresent(record)) present.set(name, incarnation);
+      now.set(name, presentAt(record));
     }
-    this.known.set(node, present);
+    this.known.set(node, now);
     return undefined;
   }
+}
+
+function presentAt(record: MemberRecord | undefined): Incarnation {
+  return record !== undefined && isPresent(record) ? record.incarnation : 0;
 }
 
 class SuspectsHaveTimeouts implements Invariant<Serf> {
   readonly name = "gossip-I4";
   readonly sentence = "a member is suspect if and only if its suspicion timer runs";
 
-  check(node: NodeId, { swim }: Serf): string | undefined {
-    for (const { name, state } of swim.members.all()) {
-      const runs = swim.states.suspicions.has(name);
-      if ((state === "suspect") !== runs) {
-        return `at ${node}, ${name} is ${state} ${runs ? "with" : "without"} a suspicion`;
-      }
+  check(node: NodeId, { swim: { members, states } }: Serf): string | undefined {
+    for (const { name, record } of members.differences()) {
+      if (record?.state !== "suspect" || states.suspicions.has(name)) continue;
+      return `at ${node}, ${name} is suspect without a suspicion`;
+    }
+    for (const name of states.suspicions.keys()) {
+      const state = members.get(name)?.state ?? "suspect";
+      if (state !== "suspect") return `at ${node}, ${name} is ${state} with a suspicion`;
     }
     return undefined;
   }
@@ -99,9 +109,14 @@ class CountsMatch implements Invariant<Serf> {
   readonly sentence = "a table's counts match its records";
 
   check(node: NodeId, { swim: { members } }: Serf): string | undefined {
-    const records = members.all();
-    const present = records.filter(isPresent).length;
-    if (present === members.present && records.length === members.known) return undefined;
+    let [known, present] = [members.base.records.length, members.base.present];
+    for (const { initial, record } of members.differences()) {
+      if (initial !== undefined) known--;
+      if (initial !== undefined && isPresent(initial)) present--;
+      if (record !== undefined) known++;
+      if (record !== undefined && isPresent(record)) present++;
+    }
+    if (present === members.present && known === members.known) return undefined;
     return `${node} counts ${members.known} members, ${members.present} of them present`;
   }
 }

@@ -20,7 +20,7 @@ export const gossip: Subject<SerfVocabulary, Serf> = {
   version: 1,
   summary: "SWIM with Lifeguard, and Serf's events and intents on it",
   parameters: {
-    nodes: { summary: "number of nodes", fallback: 5, min: 2, max: 500, swarm: [3, 5, 7] },
+    nodes: { summary: "number of nodes", fallback: 5, min: 2, max: 1_000, swarm: [3, 5, 7] },
     suspicionMult: {
       summary: "suspicion timeout in probe intervals, times log n",
       fallback: 4,

@@ -7,6 +7,7 @@
  */
 
 import type { MemberRecord, Name } from "../swim/member.ts";
+import type { InitialMembers } from "../swim/member-table.ts";
 import type { SerfConfig } from "./config.ts";
 import { LamportClock } from "./lamport.ts";
 import {
@@ -55,6 +56,21 @@ export interface IntentResult {
 
 const NOTHING: IntentResult = { isNew: false, refute: false, events: [] };
 
+/** Simulated nodes share the entries of their initial members, as they share the records. */
+const INITIAL_ENTRIES: WeakMap<InitialMembers, readonly Entry[]> = new WeakMap();
+
+function initialEntries(initial: InitialMembers): readonly Entry[] {
+  const entries =
+    INITIAL_ENTRIES.get(initial) ??
+    initial.records.map((record) => Object.freeze(joinedEntry(record, "alive", 0)));
+  INITIAL_ENTRIES.set(initial, entries);
+  return entries;
+}
+
+function joinedEntry(record: MemberRecord, status: MemberStatus, ltime: LTime): Entry {
+  return { record, status, statusLTime: ltime, leaveLTime: ltime, goneAt: Infinity, prune: false };
+}
+
 export class MemberList {
   /** The clock of intents. */
   readonly clock: LamportClock = new LamportClock();
@@ -66,7 +82,10 @@ export class MemberList {
 
   constructor(config: SerfConfig) {
     this.config = config;
-    for (const record of config.initialMembers?.records ?? []) this.onJoin(record);
+    if (config.initialMembers === undefined) return;
+    for (const entry of initialEntries(config.initialMembers)) {
+      this.entries.set(entry.record.name, entry);
+    }
   }
 
   get size(): number {
@@ -121,8 +140,7 @@ export class MemberList {
     this.gone.delete(name);
     const status = entry === undefined && recent?.type === "leave" ? "leaving" : "alive";
     const statusLTime = entry?.statusLTime ?? recent?.ltime ?? 0;
-    const times = { statusLTime, leaveLTime: statusLTime, goneAt: Infinity };
-    const joined = this.set({ record, status, ...times, prune: false }, "join");
+    const joined = this.set(joinedEntry(record, status, statusLTime), "join");
     if (this.entries.size <= this.config.membersMax) return [joined];
     const [oldest] = this.gone;
     return oldest === undefined ? [joined] : [joined, ...this.remove(oldest)];

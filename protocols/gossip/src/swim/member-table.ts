@@ -14,6 +14,15 @@ import { isPresent, type MemberRecord, type Name, VERSIONS } from "./member.ts";
 export interface InitialMembers {
   readonly records: readonly MemberRecord[];
   readonly slots: { readonly [name: Name]: number };
+  /** Number of those that are alive or suspect. */
+  readonly present: number;
+}
+
+/** A member of which a table has another record than the initial members. `undefined`: no record. */
+export interface Difference {
+  readonly name: Name;
+  readonly initial: MemberRecord | undefined;
+  readonly record: MemberRecord | undefined;
 }
 
 /** @param records - Frozen by the call. Their names are unique. */
@@ -27,6 +36,7 @@ export function initialMembers(records: readonly MemberRecord[]): InitialMembers
   return Object.freeze({
     records: Object.freeze(records.slice()),
     slots: Object.freeze(slots),
+    present: records.filter(isPresent).length,
   });
 }
 
@@ -43,7 +53,7 @@ export function aliveMembers(names: readonly Name[]): InitialMembers {
 const NONE: InitialMembers = initialMembers([]);
 
 export class MemberTable {
-  private readonly base: InitialMembers;
+  readonly base: InitialMembers;
   /** Records that differ from those of `base`, by slot; `undefined` if the member was removed. */
   private readonly changed: Map<number, MemberRecord | undefined> = new Map();
   /** Members that are not in `base`. Their slots follow those of `base`. */
@@ -55,11 +65,11 @@ export class MemberTable {
   /** How many members of `base` were removed. */
   private removed = 0;
   /** Number of members that are alive or suspect. */
-  present = 0;
+  present: number;
 
   constructor(base: InitialMembers = NONE) {
     this.base = base;
-    for (const record of base.records) if (isPresent(record)) this.present++;
+    this.present = base.present;
   }
 
   /** Number of members, dead ones and those that left included. */
@@ -147,6 +157,19 @@ export class MemberTable {
       if (record !== undefined) records.push(record);
     }
     return records;
+  }
+
+  /** How the table differs from `base`. The work does not grow with the number of initial members. */
+  differences(): readonly Difference[] {
+    const differences: Difference[] = [];
+    for (const [slot, record] of this.changed) {
+      const initial = this.base.records[slot]!;
+      differences.push({ name: initial.name, initial, record });
+    }
+    for (const record of this.own) {
+      differences.push({ name: record.name, initial: undefined, record });
+    }
+    return differences;
   }
 
   private slotOf(name: Name): number | undefined {
