@@ -1,6 +1,6 @@
 /**
  * A minimal execution layer: its state is the number of transactions so far. A payload begins with that number, so it is
- * valid after one state only.
+ * valid after one state only. A payload that spends a coin for the second time is invalid.
  */
 
 import type { Block, BlockId, EngineOutput, Hash } from "@quorate/blockchain";
@@ -15,6 +15,8 @@ import {
   text,
   uint,
 } from "@quorate/kernel";
+
+import { paymentOf } from "./payments.ts";
 
 interface Payload {
   /** Number of transactions before this block. */
@@ -55,12 +57,36 @@ export class Execution {
     return encode(PAYLOAD, { before: this.at(parent).count, transactions });
   }
 
+  /** Those of the transactions that spend a coin which the chain up to `parent`, or an earlier one of them, has spent. */
+  doubleSpends(parent: Hash, transactions: readonly string[]): readonly string[] {
+    let spent: Set<string | undefined> | undefined;
+    return transactions.filter((transaction) => {
+      const coin = paymentOf(transaction)?.coin;
+      if (coin === undefined) return false;
+      spent ??= new Set(this.transactionsUpTo(parent).map((each) => paymentOf(each)?.coin));
+      if (spent.has(coin)) return true;
+      spent.add(coin);
+      return false;
+    });
+  }
+
+  private transactionsUpTo(hash: Hash): readonly string[] {
+    const transactions: string[] = [];
+    let at: Executed | undefined = this.at(hash);
+    while (at !== undefined) {
+      transactions.push(...at.transactions);
+      at = this.executed.get(at.block.parent) ?? this.archive.get(at.block.height - 1);
+    }
+    return transactions;
+  }
+
   /** Whether the payload is valid on the state after the parent. */
   validate(hash: Hash, block: Block): boolean {
     const { count } = this.at(block.parent);
     const payload = readPayload(block.payload);
     if (payload === undefined || payload.before !== count) return false;
     const { transactions } = payload;
+    if (this.doubleSpends(block.parent, transactions).length > 0) return false;
     this.executed.set(hash, { block, transactions, count: count + transactions.length });
     return true;
   }
@@ -114,6 +140,11 @@ export class Execution {
     invariant(executed !== undefined, "blockchain-H3: a block is validated after its parent");
     return executed;
   }
+}
+
+/** The transactions of a block; none if its payload is malformed. */
+export function transactionsOf({ payload }: Block): readonly string[] {
+  return readPayload(payload)?.transactions ?? [];
 }
 
 function readPayload(payload: Uint8Array): Payload | undefined {

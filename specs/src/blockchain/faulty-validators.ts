@@ -25,11 +25,7 @@ class DividingValidator extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     if (message.type !== "proposal") return;
     const { proposal } = message;
-    const { block } = proposal;
-    const twin = this.signedProposal({
-      ...proposal,
-      block: { ...block, timestamp: block.timestamp + 1 },
-    });
+    const twin = this.signedProposal(twinOf(proposal));
     for (const each of [proposal, twin]) {
       this.sendTo(ctx, each.block, { type: "proposal", proposal: each });
       this.support(ctx, each);
@@ -57,6 +53,27 @@ class DividingValidator extends ProofOfStake {
       if (place <= this.faulty || place % 2 === timestamp % 2) ctx.send(peer, message);
     }
   }
+}
+
+/** Proposes another block to every second validator. It sends all of them its prevotes for both, which are evidence. */
+export class DoubleSigner extends ProofOfStake {
+  protected override broadcast(ctx: Ctx, message: Message): void {
+    if (message.type !== "proposal") return super.broadcast(ctx, message);
+    const twin = this.signedProposal(twinOf(message.proposal));
+    for (const [i, peer] of this.peers.entries()) {
+      ctx.send(peer, i % 2 === 0 ? message : { type: "proposal", proposal: twin });
+    }
+    const { height, round, block } = twin;
+    const hash = hashOf(this.config.crypto, block);
+    const vote = this.signedVote({ kind: "prevote", height, round, hash });
+    super.broadcast(ctx, { type: "votes", height, votes: [vote] });
+  }
+}
+
+/** The same proposal with another block. */
+function twinOf(proposal: Proposal): Proposal {
+  const { block } = proposal;
+  return { ...proposal, block: { ...block, timestamp: block.timestamp + 1 } };
 }
 
 /** Proposes nothing. */

@@ -197,6 +197,8 @@ export class Ledger<E extends Engine = Engine>
     switch (output.type) {
       case "build": {
         const { parent, timestamp } = output;
+        for (const each of this.execution.doubleSpends(parent, [...this.pool]))
+          this.pool.delete(each);
         const payload = this.execution.build(parent, [...this.pool]);
         return this.executeLater(ctx, { type: "built", parent, timestamp, payload });
       }

@@ -1,9 +1,9 @@
-/** Proof of stake for the lab, with faulty validators. */
+/** Proof of stake for the lab, with faulty validators. The action `upgrade` installs software that signs twice. */
 
 import { ProofOfStake, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
 
-import { ATTACKS } from "./faulty-validators.ts";
+import { ATTACKS, DoubleSigner } from "./faulty-validators.ts";
 import type { Ledger, LedgerVocabulary } from "./ledger.ts";
 import { stakeBugs } from "./stake-bugs.ts";
 import { chainSubject } from "./subject.ts";
@@ -40,7 +40,7 @@ export const proofOfStake: Subject<
   ],
   bugs: stakeBugs.map(({ bug }) => bug),
   invariants: stakeInvariants,
-  make(settings, common, nodes, bug) {
+  make(settings, common, nodes, bug, release) {
     const validators = nodes.map((address) => ({ address, power: 1 }));
     const genesis = stakeGenesis(common.crypto, validators, FIRST);
     const config = {
@@ -51,6 +51,7 @@ export const proofOfStake: Subject<
       growthMs: 200,
       resendMs: 300,
     };
+    if (release > 0) return { genesis, isFaulty: true, engine: new DoubleSigner(config) };
     const isFaulty = nodes.slice(0, settings["faulty"]).includes(common.signer?.address ?? "");
     if (isFaulty) {
       return {

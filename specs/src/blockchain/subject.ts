@@ -35,12 +35,13 @@ export interface ChainProtocol<E extends Engine> {
   readonly bugs: readonly Bug[];
   /** Invariants in addition to those of all engines. */
   readonly invariants?: () => readonly Invariant<E>[];
-  /** Creates the engine of a node. */
+  /** Creates the engine of a node. `release`: the number of its upgrades, which only a listed action performs. */
   make(
     settings: Settings,
     common: Common,
     nodes: readonly NodeId[],
     bug: string | undefined,
+    release: number,
   ): Made<E>;
   /** Number of nodes that may fail while the others still produce blocks. */
   lost(settings: Settings): number;
@@ -111,14 +112,14 @@ function open<E extends Engine>(
     },
     releases: 1,
     recoveryMs: 60_000,
-    create(self) {
+    create(self, release) {
       const follower = followers.indexOf(self);
       const peers = follower < 0 ? nodes.filter((node) => node !== self) : [];
       const common = {
         ...commonOf(settings, peers),
         ...(follower < 0 && { signer: fakeSigner(self) }),
       };
-      const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug);
+      const { engine, genesis, ...place } = protocol.make(settings, common, nodes, bug, release);
       const withholds = isAmong(follower, settings["withholding"]!, followers.length);
       return new Ledger(engine, new Execution(genesis), {
         peers,

@@ -1,11 +1,12 @@
 /** Observes a chain: sends transactions, sets the clocks of nodes, and waits until all nodes have the same head. */
 
 import type { EngineVocabulary, First } from "@quorate/blockchain";
-import type { Broken, NodeId } from "@quorate/kernel";
+import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 
 import { EMPTY_PAYLOAD } from "./execution.ts";
 import type { Ledger, LedgerRequest, LedgerVocabulary } from "./ledger.ts";
+import { paying } from "./payments.ts";
 
 export const MARKS: readonly Mark[] = [{ name: "proposed", text: "a node proposes a block" }];
 
@@ -56,8 +57,11 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
     if (finalized.height > 0 && this.marks.has(FINAL.name)) this.world.mark(FINAL.name);
   }
 
-  ask(op: number): LedgerRequest {
-    return { type: "submit", transaction: `tx${op}` };
+  /** The words of a payment are its coin and its payee. */
+  ask(op: number, _random: Random, _node: NodeId, words: readonly string[] = []): LedgerRequest {
+    const [coin, payee] = words;
+    const isPayment = coin !== undefined && payee !== undefined;
+    return { type: "submit", transaction: isPayment ? paying({ coin, payee }) : `tx${op}` };
   }
 
   answered(): Settled {

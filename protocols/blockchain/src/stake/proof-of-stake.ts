@@ -73,7 +73,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private step: "waiting" | "propose" | "prevote" | "precommit" | "decided" = "waiting";
   private locked: Backed | undefined;
   private valid: Backed | undefined;
-  private proposals: ProposalBook = new ProposalBook();
+  proposals: ProposalBook = new ProposalBook();
   votes: VoteBook = new VoteBook();
   /** Timeouts that have begun in this round. */
   private timing: Set<VoteKind> = new Set();
