@@ -47,7 +47,7 @@ exec "${process.execPath}" "${COMMAND}" zookeeper "\${args[@]}"
     ZOOKEEPER_PORT_OFFSET: "21000",
   };
   const settings = Object.entries(environment).map((pair) => pair.join("="));
-  const plugins = ["-p", "no:cacheprovider", "-p", "kazoo_certificates"];
+  const plugins = ["-p", "no:cacheprovider", "-p", "kazoo_certificates", "-p", "kazoo_login"];
   const pytest = [PYTHON, "-m", "pytest", "-q", ...plugins, ...selection];
   const { status, stdout } = await run(
     "env",
