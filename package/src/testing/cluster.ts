@@ -1,6 +1,6 @@
 /**
  * A cluster for a test: real nodes with real ports and disks, each in a thread of the test's process. A thread can be
- * stopped at any instruction, so a crash or a pause is one for the node, and a test that blocks its own thread does not
+ * stopped without a shutdown, so a crash or a pause is one for the node, and a test that blocks its own thread does not
  * block the cluster.
  */
 

@@ -10,15 +10,14 @@ export interface NodePlan {
   readonly flags: Readonly<Record<string, unknown>>;
   /** Those of the last run, which the node uses again. */
   readonly addresses: Addresses;
-  /** A number that the thread waits to become 0 while it is paused. */
-  readonly gate: SharedArrayBuffer;
 }
 
 export type ToNode =
   | { readonly type: "locate"; readonly member: string; readonly addresses: Addresses }
   | { readonly type: "separate"; readonly members: readonly string[] }
   | { readonly type: "disk"; readonly state: DiskState }
-  | { readonly type: "pause" };
+  /** The node stands still while the 32-bit number in `gate` is 1. */
+  | { readonly type: "pause"; readonly gate: SharedArrayBuffer };
 
 export type FromNode =
   /** The node accepts other members. The ports of its services are missing still. */
@@ -27,4 +26,5 @@ export type FromNode =
   | ({ readonly type: "leader" } & Leadership)
   /** The last request has taken effect. */
   | { readonly type: "done" }
+  | { readonly type: "paused" }
   | { readonly type: "failed"; readonly reason: string };

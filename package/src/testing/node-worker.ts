@@ -44,14 +44,14 @@ function handle(node: RunningNode, message: ToNode): void {
       disk.state = message.state;
       return send({ type: "done" });
     case "pause":
-      return void pause();
+      return void pause(message.gate);
   }
 }
 
-async function pause(): Promise<void> {
-  await pauseServiceThreads(plan.gate);
-  send({ type: "done" });
-  Atomics.wait(new Int32Array(plan.gate), 0, 1);
+async function pause(gate: SharedArrayBuffer): Promise<void> {
+  await pauseServiceThreads(gate);
+  send({ type: "paused" });
+  Atomics.wait(new Int32Array(gate), 0, 1);
 }
 
 /** Runs the node until its thread ends. */

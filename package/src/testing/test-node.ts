@@ -4,6 +4,7 @@ import { rmSync, readdirSync } from "node:fs";
 import path from "node:path";
 import { Worker } from "node:worker_threads";
 
+import { endThread } from "@quorate/host/end-thread";
 import type { Addresses, Leadership } from "@quorate/server";
 
 import type { FromNode, NodePlan, ToNode } from "./messages.ts";
@@ -38,6 +39,7 @@ export class TestNode {
   private exited: Promise<unknown> = Promise.resolve();
   /** Calls of {@link ask} and {@link start}, in order. */
   private readonly waiting: Waiting[] = [];
+  private readonly pausing: (() => void)[] = [];
 
   constructor(options: TestNodeOptions) {
     this.options = options;
@@ -67,7 +69,6 @@ export class TestNode {
         dataDir,
       },
       addresses: this.addresses,
-      gate: this.gate.buffer,
     };
     const file = new URL("../../bin/node-worker.mjs", import.meta.url);
     // Options of the test's process, such as loaders, are not for the node.
@@ -92,7 +93,7 @@ export class TestNode {
   async ask(request: ToNode): Promise<void> {
     const { worker } = this;
     if (worker === undefined) throw new Error(`${this.name} does not run`);
-    if (this.isPaused && request.type !== "pause") throw new Error(`${this.name} is paused`);
+    if (this.isPaused) throw new Error(`${this.name} is paused`);
     worker.ref();
     worker.postMessage(request, []);
     await this.wait();
@@ -105,9 +106,13 @@ export class TestNode {
 
   /** Stands still, with all its connections, until {@link resume}. */
   async pause(): Promise<void> {
-    if (this.isRunning && this.isPaused) return;
+    const { worker } = this;
+    if (worker === undefined) throw new Error(`${this.name} does not run`);
+    if (this.isPaused) return;
     Atomics.store(this.gate, 0, 1);
-    await this.ask({ type: "pause" });
+    worker.ref();
+    await this.pauseAt(this.gate.buffer, worker);
+    worker.unref();
   }
 
   resume(): void {
@@ -117,10 +122,18 @@ export class TestNode {
 
   /** Terminates the thread of the node without a shutdown, like a crash. */
   async kill(): Promise<void> {
+    const { thread, worker, exited } = this;
     // Keeps the process running until the thread has ended, also the thread of a node that has failed.
-    this.thread?.ref();
-    await this.thread?.terminate();
-    await this.exited;
+    thread?.ref();
+    if (worker === undefined || this.isPaused) await thread?.terminate();
+    else await endThread(worker, (gate) => this.pauseAt(gate, worker));
+    await exited;
+  }
+
+  /** Resolves when the thread is paused, or has ended. */
+  private async pauseAt(gate: SharedArrayBuffer, worker: Worker): Promise<void> {
+    worker.postMessage({ type: "pause", gate } satisfies ToNode, []);
+    await Promise.race([new Promise<void>((resolve) => this.pausing.push(resolve)), this.exited]);
   }
 
   private wait(): Promise<void> {
@@ -139,6 +152,8 @@ export class TestNode {
         return this.waiting.shift()?.resolve();
       case "done":
         return this.waiting.shift()?.resolve();
+      case "paused":
+        return this.pausing.splice(0).forEach((resolve) => resolve());
       case "leader":
         return this.options.onLeader(message);
       case "failed":

@@ -73,5 +73,4 @@ export interface ServiceMethods {
   answer(request: Request): Promise<HttpResponse>;
   upgrade(upgrade: Upgrade): void;
   renewTls(tls: PlainTls): void;
-  pause(gate: SharedArrayBuffer): void;
 }

@@ -8,6 +8,7 @@ import { Worker } from "node:worker_threads";
 
 import { pause } from "@quorate/calls";
 import { Channel, type Far, HostError, type ThreadProcesses } from "@quorate/host";
+import { endThread } from "@quorate/host/end-thread";
 import { type AcceptUpgrade, json, type Route } from "@quorate/http";
 import { connectionDescriptors, lendDescriptors, memoryBytes, RenewableTls } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
@@ -40,7 +41,7 @@ const CLOSE_MS = 3000;
 const STALLED_MS = 30_000;
 
 /** The running threads that this thread has started. */
-const threads = new Set<Far<ServiceMethods>>();
+const threads = new Set<Channel>();
 
 /** A service with figures that are not at hand. */
 export interface RunningService extends PreparedService {
@@ -59,7 +60,7 @@ export function prepareThread(
 
 /** Lets the threads of all services stand still while the 32-bit number in `gate` is 1, for tests. */
 export async function pauseServiceThreads(gate: SharedArrayBuffer): Promise<void> {
-  await Promise.allSettled(Array.from(threads, (far) => far.call("pause", gate)));
+  await Promise.allSettled(Array.from(threads, (channel) => channel.pause(gate)));
 }
 
 class ServiceThread {
@@ -68,6 +69,7 @@ class ServiceThread {
   private readonly far: Far<ServiceMethods>;
   private readonly processes: ThreadProcesses;
   private readonly tunnel: Tunnel;
+  private readonly terminate: () => Promise<void>;
   private figures: Figures = { stats: {}, stall: "", size: undefined, metrics: "" };
   private refreshing: Promise<unknown> | undefined;
   private closing: Promise<void> | undefined;
@@ -91,7 +93,8 @@ class ServiceThread {
     });
     const channel = new Channel({ port: this.worker, errors: ERRORS, onError: fail });
     this.far = channel.far();
-    threads.add(this.far);
+    threads.add(channel);
+    this.terminate = () => endThread(this.worker, (gate) => channel.pause(gate));
     this.tunnel = new Tunnel(channel);
     this.processes = node.hostThread({
       channel,
@@ -106,7 +109,7 @@ class ServiceThread {
     this.worker.on("error", (error: Error) => (cause = explained(error)));
     this.worker.once("exit", () => {
       if (this.isPrepared && !this.isClosed) fail(cause);
-      threads.delete(this.far);
+      threads.delete(channel);
       channel.close(cause);
       this.processes.close();
       this.tunnel.close();
@@ -121,7 +124,7 @@ class ServiceThread {
       .call("prepare")
       .catch(async (error: unknown) => {
         this.isClosed = true;
-        await this.worker.terminate();
+        await this.terminate();
         throw error;
       });
     this.isPrepared = true;
@@ -207,7 +210,7 @@ class ServiceThread {
 
   /** The thread outlives its service until the node has stopped its processes, which transfer their leadership first. */
   private async end(): Promise<void> {
-    if (this.isClosed && this.processes.size === 0) await this.worker.terminate();
+    if (this.isClosed && this.processes.size === 0) await this.terminate();
   }
 }
 

@@ -71,8 +71,6 @@ channel.serve<ServiceMethods>({
     }
   },
   renewTls: (renewed) => tls?.renew(tlsOf(renewed)),
-  // The response leaves first.
-  pause: (gate) => void setImmediate(() => Atomics.wait(new Int32Array(gate), 0, 1)),
 });
 
 function tlsOf({ options, revoked }: PlainTls): RenewableOptions {

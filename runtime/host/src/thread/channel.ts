@@ -21,6 +21,7 @@ export interface Far<T extends Methods<T>> {
 /** A call, with the id 0 if it gets no response, or a response. */
 type Message =
   | readonly [type: "call", id: number, name: string, parameters: readonly unknown[]]
+  | readonly [type: "pause", id: number, gate: SharedArrayBuffer]
   | readonly [type: "result", id: number, value: unknown]
   | readonly [type: "error", id: number, error: PlainError];
 
@@ -76,14 +77,13 @@ export class Channel {
   far<T extends Methods<T>>(): Far<T> {
     return {
       tell: (name, ...parameters) => this.send(["call", 0, name, parameters]),
-      call: (name, ...parameters) => {
-        if (this.closedBy !== undefined) return Promise.reject(this.closedBy);
-        return new Promise((resolve, reject) => {
-          this.calls.set(++this.lastId, { resolve, reject });
-          this.send(["call", this.lastId, name, parameters]);
-        });
-      },
+      call: (name, ...parameters) => this.request((id) => ["call", id, name, parameters]),
     };
+  }
+
+  /** Pauses the other thread while the 32-bit number in `gate` is 1. Resolves when it runs no further code. */
+  pause(gate: SharedArrayBuffer): Promise<void> {
+    return this.request((id) => ["pause", id, gate]);
   }
 
   /** Rejects all pending and later calls, and ignores further messages. */
@@ -110,17 +110,32 @@ export class Channel {
     return Object.setPrototypeOf(Object.assign(new Error(), fields), prototype as Error) as Error;
   }
 
+  private request<Result>(messageOf: (id: number) => Message): Promise<Result> {
+    if (this.closedBy !== undefined) return Promise.reject(this.closedBy);
+    return new Promise((resolve, reject) => {
+      this.calls.set(++this.lastId, { resolve, reject });
+      this.send(messageOf(this.lastId));
+    });
+  }
+
   private send(message: Message): void {
     if (this.closedBy !== undefined || this.queue.push(message) > 1) return;
-    queueMicrotask(() => {
-      const { queue } = this;
-      this.queue = [];
-      this.options.port.postMessage(queue, []);
-    });
+    queueMicrotask(() => this.flush());
+  }
+
+  private flush(): void {
+    const { queue } = this;
+    this.queue = [];
+    if (queue.length > 0) this.options.port.postMessage(queue, []);
   }
 
   private receive(message: Message): void {
     if (message[0] === "call") return this.run(message[1], message[2], message[3]);
+    if (message[0] === "pause") {
+      this.send(["result", message[1], undefined]);
+      this.flush();
+      return void Atomics.wait(new Int32Array(message[2]), 0, 1);
+    }
     const call = this.calls.get(message[1]);
     this.calls.delete(message[1]);
     if (message[0] === "result") call?.resolve(message[2] as never);

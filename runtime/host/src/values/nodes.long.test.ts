@@ -14,6 +14,7 @@ import { until } from "@quorate/testkit/wait";
 import { readSurvivor, writeMember } from "../founding.ts";
 import { Node } from "../node.ts";
 import { Channel } from "../thread/channel.ts";
+import { endThread } from "../thread/end-thread.ts";
 import {
   addShelf,
   assertWrites,
@@ -107,7 +108,7 @@ test("a group in a thread keeps its values through the end of that thread, and f
     assert.equal(Math.floor(node.groups[0]!.status().values!.usedBytes / VALUE_BYTES), KEYS);
     // A transaction is running when the thread ends.
     for (let i = 0; i < 42; i++) await shelf.call("put", write(n++));
-    await worker.terminate();
+    await endThread(worker, (gate) => channel.pause(gate));
     channel.close(new Error("ended"));
     processes.close();
     node.suspend([1]);
