@@ -29,7 +29,7 @@ export const GROUPS: readonly Group[] = [
     protocols: ["raft", "paxos", "zab"],
     leader: "leader",
     operation: "Write",
-    interruption: "without a leader",
+    interruption: "unable to commit",
     isInterrupted: (tone) => tone !== "good",
   },
   {
@@ -119,6 +119,10 @@ export class Contest {
     return this.sessions[0]!.nowMs;
   }
 
+  get endMs(): number {
+    return Math.min(...this.sessions.map(({ endMs }) => endMs));
+  }
+
   get furthestMs(): number {
     return this.sessions[0]!.furthestMs;
   }
@@ -129,7 +133,7 @@ export class Contest {
   }
 
   seek(ms: number): void {
-    for (const session of this.sessions) session.seek(ms);
+    for (const session of this.sessions) session.seek(Math.min(ms, this.endMs));
   }
 
   /** Shows the next moment at which something happens in one of the protocols. */

@@ -1,6 +1,5 @@
 /** Counts what a protocol has done up to a moment. */
 
-import { Frame } from "../play/frame.ts";
 import type { Recording } from "../play/recording.ts";
 import type { Session } from "../play/session.ts";
 import { firstAfter } from "../play/track.ts";
@@ -14,24 +13,20 @@ export interface Tally {
   readonly interruptedMs: number;
 }
 
-/** The state is checked at this interval. */
-const STEP_MS = 10;
-
-/** The moments of a recording at which the protocol was interrupted. */
-const interruptions: WeakMap<Recording, { nextMs: number; moments: number[] }> = new WeakMap();
+/** For each millisecond of a recording, how many before it were interrupted. It grows with the shown time. */
+const interruptions: WeakMap<Recording, number[]> = new WeakMap();
 
 export function tallyOf({ recording, display, frame, nowMs }: Session, group: Group): Tally {
-  const checked = interruptions.get(recording) ?? { nextMs: 0, moments: [] };
-  interruptions.set(recording, checked);
-  const { moments } = checked;
-  for (; checked.nextMs <= nowMs; checked.nextMs += STEP_MS) {
-    const { tone } = display.headline(new Frame(recording, checked.nextMs));
-    if (group.isInterrupted(tone)) moments.push(checked.nextMs);
+  const sums = interruptions.get(recording) ?? [0];
+  interruptions.set(recording, sums);
+  while (sums.length <= nowMs) {
+    const { tone } = display.headline(frame.at(sums.length - 1));
+    sums.push(sums.at(-1)! + (group.isInterrupted(tone) ? 1 : 0));
   }
   return {
     messages: firstAfter(recording.sentTimes, nowMs),
     writes: firstAfter(recording.syncTimes, nowMs),
     served: frame.operations.filter(({ response }) => response?.isServed === true).length,
-    interruptedMs: firstAfter(moments, nowMs) * STEP_MS,
+    interruptedMs: sums[Math.floor(nowMs)]!,
   };
 }

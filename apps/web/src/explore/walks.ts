@@ -1,35 +1,48 @@
 /** The models of the page, small enough to be explored by hand. */
 
 import { commitInvariants, ThreePhaseCommit, TwoPhaseCommit } from "@quorate/commit";
+import { paxosFormat, paxosInvariants } from "@quorate/consensus/paxos";
 import { raftFormat, raftInvariants } from "@quorate/consensus/raft";
-import { commitModel, raftModel, siteFormat } from "@quorate/specs/models";
+import { zabFormat, zabInvariants } from "@quorate/consensus/zab";
+import { commitModel, paxosModel, raftModel, siteFormat, zabModel } from "@quorate/specs/models";
 
 import { type Walk, walkOf } from "./walk.ts";
 
-const raftText = raftFormat();
+const LOG = {
+  nodes: 3,
+  elections: 3,
+  heartbeats: 0,
+  quorumChecks: 0,
+  proposals: 1,
+  crashes: 1,
+  terms: 3,
+  inFlight: 0,
+  electionsOnly: false,
+  slowDisk: false,
+};
 
 export const WALKS: readonly Walk[] = [
-  walkOf(
-    raftModel({
-      nodes: 3,
-      elections: 3,
-      heartbeats: 0,
-      quorumChecks: 0,
-      proposals: 1,
-      crashes: 1,
-      terms: 3,
-      inFlight: 0,
-      electionsOnly: false,
-      slowDisk: false,
-    }),
-    {
-      name: "raft",
-      title: "Raft with three nodes",
-      summary: "Any timer may expire at any moment, and messages arrive in any order.",
-      rules: raftInvariants(),
-      state: (process) => raftText.state(process),
-    },
-  ),
+  walkOf(raftModel(LOG), {
+    name: "raft",
+    title: "Raft with three nodes",
+    summary: "Any timer may expire at any moment, and messages arrive in any order.",
+    rules: raftInvariants(),
+    state: (process) => raftFormat().state(process),
+  }),
+  walkOf(paxosModel(LOG), {
+    name: "paxos",
+    title: "Multi-Paxos with three nodes",
+    summary: "Any node may prepare a higher ballot at any moment.",
+    rules: paxosInvariants(),
+    state: (process) => paxosFormat().state(process),
+  }),
+  walkOf(zabModel({ ...LOG, timers: { finalize: 2 } }), {
+    name: "zab",
+    title: "Zab with three nodes",
+    summary: "Election, discovery and synchronisation, with messages in any order.",
+    rules: zabInvariants(),
+    state: (process) => zabFormat().state(process),
+  }),
   walkOf(
     commitModel({ participants: 2, transactions: 1, crashes: 1, slowDisk: false }, () => {
       return new TwoPhaseCommit();

@@ -4,11 +4,15 @@ import type { NodeId } from "@quorate/kernel";
 import type { Action } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
 
+import { reconnecting, toggling } from "../play/cuts.ts";
 import type { Frame } from "../play/frame.ts";
 import { repairsOf } from "../play/repairs.ts";
-import type { Display, Operation } from "../protocols/display.ts";
+import type { Deed, Display, Operation } from "../protocols/display.ts";
 
-export interface ActsProps {
+/** Larger clusters have no button for each link, and no line for each node. */
+export const FEW_NODES = 9;
+
+interface ActsProps {
   readonly frame: Frame;
   readonly display: Display;
   readonly selected: NodeId | undefined;
@@ -19,7 +23,6 @@ export interface ActsProps {
 export function Acts(props: ActsProps): ComponentChildren {
   const { frame, display, selected, onOperate, onAct } = props;
   const target = targetOf(frame, display, selected);
-  const repairs = repairsOf(frame);
   return (
     <div class="acts">
       <div class="buttons" role="group" aria-label="Clients and repairs">
@@ -35,15 +38,7 @@ export function Acts(props: ActsProps): ComponentChildren {
             {operation.label}
           </button>
         ))}
-        <button
-          type="button"
-          id="repair"
-          title="Starts all nodes and repairs all links and disks. Key: h"
-          disabled={repairs.length === 0}
-          onClick={() => onAct(...repairs)}
-        >
-          Repair everything
-        </button>
+        <Deeds deeds={deedsOf(frame, display, selected)} onAct={onAct} />
       </div>
       {selected === undefined ? (
         <p class="hint">
@@ -57,6 +52,21 @@ export function Acts(props: ActsProps): ComponentChildren {
   );
 }
 
+function Deeds({ deeds, onAct }: Pick<ActsProps, "onAct"> & { readonly deeds: readonly Deed[] }) {
+  return deeds.map(({ label, key, hint, actions }) => (
+    <button
+      key={key}
+      type="button"
+      id={`act-${key}`}
+      title={hint === undefined ? `Key: ${key}` : `${hint}. Key: ${key}`}
+      disabled={actions.length === 0}
+      onClick={() => onAct(...actions)}
+    >
+      {label}
+    </button>
+  ));
+}
+
 function NodeActs({
   frame,
   selected,
@@ -65,21 +75,10 @@ function NodeActs({
   return (
     <div class="buttons node-acts" role="group" aria-label={`Faults of ${selected}`}>
       <strong>{selected}</strong>
-      {actsOf(frame, selected).map(({ label, key, actions }) => (
-        <button
-          key={key}
-          type="button"
-          id={`act-${key}`}
-          title={`Key: ${key}`}
-          disabled={actions.length === 0}
-          onClick={() => onAct(...actions)}
-        >
-          {label}
-        </button>
-      ))}
+      <Deeds deeds={actsOf(frame, selected)} onAct={onAct} />
       <span class="links">
         {frame.nodes
-          .filter(({ id }) => id !== selected)
+          .filter(({ id }) => id !== selected && frame.nodes.length <= FEW_NODES)
           .map(({ id }) => {
             const isCut = frame.isCut(selected, id) || frame.isCut(id, selected);
             return (
@@ -88,10 +87,12 @@ function NodeActs({
                 type="button"
                 class="link-button"
                 aria-pressed={isCut}
-                aria-label={`Link to ${id}: ${isCut ? "cut" : "works"}`}
+                title={`${isCut ? "Repair" : "Cut"} the link to ${id}`}
                 onClick={() => onAct(...linkActions(frame, selected, id))}
               >
-                {isCut ? `✕ ${id}` : `– ${id}`}
+                <span class="unseen">Cut the link to </span>
+                <span aria-hidden="true">{isCut ? "✕ " : "– "}</span>
+                {id}
               </button>
             );
           })}
@@ -110,14 +111,19 @@ export function targetOf(
   return isRunning ? display.target(frame, selected) : display.target(frame);
 }
 
-interface NodeAct {
-  readonly label: string;
-  readonly key: string;
-  readonly actions: readonly Action[];
+/** What can be done to the cluster now, besides the operations of clients. */
+export function deedsOf(
+  frame: Frame,
+  display: Display,
+  selected: NodeId | undefined,
+): readonly Deed[] {
+  const hint = "Starts all nodes and repairs all links and disks";
+  const repair = { label: "Repair all", key: "h", hint, actions: repairsOf(frame) };
+  return [...(display.deeds?.(frame, selected) ?? []), repair];
 }
 
 /** What can be done to a node now. Without actions, it is impossible. */
-export function actsOf(frame: Frame, node: NodeId): readonly NodeAct[] {
+export function actsOf(frame: Frame, node: NodeId): readonly Deed[] {
   const { view, isPaused, isStalled } = frame.node(node);
   const isUp = view !== undefined;
   const others = frame.nodes.filter(({ id }) => id !== node);
@@ -136,20 +142,18 @@ export function actsOf(frame: Frame, node: NodeId): readonly NodeAct[] {
       ? {
           label: "Reconnect",
           key: "i",
-          actions: others.flatMap(({ id }) => bothWays("mend", node, id)),
+          actions: reconnecting(frame.cuts, node),
         }
       : { label: "Isolate", key: "i", actions: [{ type: "partition", way: "both", side: [node] }] },
   ];
 }
 
-function bothWays(type: "sever" | "mend", a: NodeId, b: NodeId): readonly Action[] {
-  return [
-    { type, from: a, to: b },
-    { type, from: b, to: a },
-  ];
-}
-
 /** Cuts a link, or repairs it. */
 export function linkActions(frame: Frame, a: NodeId, b: NodeId): readonly Action[] {
-  return bothWays(frame.isCut(a, b) || frame.isCut(b, a) ? "mend" : "sever", a, b);
+  return toggling(
+    frame.cuts,
+    frame.nodes.map(({ id }) => id),
+    a,
+    b,
+  );
 }

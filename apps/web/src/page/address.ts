@@ -5,7 +5,7 @@
 
 import { decodeRun, type Run, RunError, subjectOf } from "@quorate/lab";
 
-import { loadDisplay, PROTOCOLS } from "../protocols/catalogue.ts";
+import { loadDisplay } from "../protocols/catalogue.ts";
 import type { Display } from "../protocols/display.ts";
 
 export interface Place {
@@ -17,14 +17,12 @@ export interface Place {
  * Reads the part of an address after the `#`.
  * @throws RunError with the reason if it is invalid.
  */
-export async function placeAt(hash: string): Promise<Place | undefined> {
-  const line = decodeURIComponent(hash.replace(/^#/, ""));
-  if (line === "") return undefined;
+export async function placeAt(hash: string): Promise<Place> {
+  const line = unescaped(hash.replace(/^#/, ""));
   const name = subjectOf(line);
   const display = await loadDisplay(name);
   if (display === undefined) {
-    const names = PROTOCOLS.map((each) => each.name).join(", ");
-    throw new RunError(`this page does not show ${name}, only ${names}`);
+    throw new RunError(`there is no picture of ${name}; quorate replay --causes prints its steps`);
   }
   const run = decodeRun(line, display.subject);
   const { version } = display.subject;
@@ -32,4 +30,12 @@ export async function placeAt(hash: string): Promise<Place | undefined> {
     throw new RunError(`the run is of ${name}@${run.version}, but this is ${name}@${version}`);
   }
   return { display, run };
+}
+
+function unescaped(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw new RunError("a % in the address starts no character");
+  }
 }

@@ -1,33 +1,51 @@
 /** Calls a function for each frame that the browser draws, with the time since the last one. */
 
+import { IS_EMBEDDED } from "./embedding.ts";
+
 /** The longest time between two frames that counts, since browsers pause pages in the background. */
 const FRAME_MS = 100;
+
+/** Whether the reader has asked for as little motion as possible. */
+export function prefersStillness(): boolean {
+  return matchMedia("(prefers-reduced-motion: reduce)").matches;
+}
 
 export class Animation {
   private readonly onFrame: (passedMs: number) => void;
   private lastMs = 0;
+  private request = 0;
   private isRunning = false;
+  /** An embedded page waits while the page around it is scrolled elsewhere. */
+  private isInSight = !IS_EMBEDDED;
 
   constructor(onFrame: (passedMs: number) => void) {
     this.onFrame = onFrame;
+    if (!IS_EMBEDDED) return;
+    new IntersectionObserver((changes) => {
+      this.isInSight = changes.at(-1)!.isIntersecting;
+      this.schedule();
+    }).observe(document.body);
   }
 
   start(): void {
-    if (this.isRunning) return;
     this.isRunning = true;
     this.lastMs = performance.now();
-    requestAnimationFrame((ms) => this.frame(ms));
+    this.schedule();
   }
 
   stop(): void {
     this.isRunning = false;
+    this.schedule();
   }
 
-  private frame(ms: number): void {
-    if (!this.isRunning) return;
-    const passedMs = Math.min(FRAME_MS, Math.max(0, ms - this.lastMs));
-    this.lastMs = ms;
-    this.onFrame(passedMs);
-    requestAnimationFrame((next) => this.frame(next));
+  private schedule(): void {
+    cancelAnimationFrame(this.request);
+    if (!this.isRunning || !this.isInSight) return;
+    this.request = requestAnimationFrame((ms) => {
+      const passedMs = Math.min(FRAME_MS, Math.max(0, ms - this.lastMs));
+      this.lastMs = ms;
+      this.onFrame(passedMs);
+      this.schedule();
+    });
   }
 }

@@ -6,16 +6,19 @@ import { loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
 import type { Lesson } from "../protocols/lesson.ts";
 import { Session } from "../play/session.ts";
 import { placeAt } from "./address.ts";
-import { Animation } from "./animation.ts";
+import { Animation, prefersStillness } from "./animation.ts";
+import { type Chapter, Contents } from "./contents.tsx";
 import { LessonPage } from "./lesson-page.tsx";
 import { Navigation } from "./navigation.tsx";
+import { USUAL_SPEED } from "./player.ts";
 
-/** Virtual milliseconds per millisecond. */
-const SPEED = 0.1;
 /** A part of a run never takes longer than this on the screen. */
 const LONGEST_MS = 6_000;
 
-const LESSONS = (await Promise.all(PROTOCOLS.map(loadLessons))).flat();
+const CHAPTERS: readonly Chapter[] = await Promise.all(
+  PROTOCOLS.map(async (protocol) => ({ protocol, lessons: await loadLessons(protocol) })),
+);
+const LESSONS = CHAPTERS.flatMap(({ lessons }) => lessons);
 
 interface Reading {
   readonly lesson: Lesson;
@@ -35,22 +38,21 @@ export class Book {
     this.root = root;
   }
 
-  /** Shows `#lessons` or `#lessons/NAME/STEP`. */
+  /** Shows the list for `#lessons` or `#lessons/PROTOCOL`, and a lesson for `#lessons/NAME/STEP`. */
   async open(hash: string): Promise<void> {
-    this.close();
     const [, name, step = "1"] = hash.split("/");
     const lesson = LESSONS.find((each) => each.name === name);
     if (lesson === undefined) {
-      this.reading = undefined;
-      return this.draw();
+      this.draw();
+      return focus(`#lessons-${CSS.escape(name ?? "")}`);
     }
-    const { display, run } = (await placeAt(`#${lesson.run}`))!;
+    const { display, run } = await placeAt(lesson.run);
     const session = new Session(display, run);
-    const index = Math.min(lesson.steps.length - 1, Math.max(0, (Number(step) || 1) - 1));
-    session.seek(lesson.steps[index]!.atMs);
+    const index = Math.min(lesson.steps.length, Math.max(0, (Number(step) || 1) - 1));
+    session.seek(lesson.steps[index]?.atMs ?? lesson.endMs);
     this.reading = { lesson, session, step: index, chosen: undefined };
     this.draw();
-    document.querySelector<HTMLElement>("main h1")?.focus();
+    focus("main h1");
   }
 
   close(): void {
@@ -66,16 +68,19 @@ export class Book {
 
   private choose(answer: number): void {
     this.reading = { ...this.reading!, chosen: answer };
-    const isStill = matchMedia("(prefers-reduced-motion: reduce)").matches;
-    if (isStill) this.reading.session.seek(this.endMs);
+    if (prefersStillness()) this.reading.session.seek(this.endMs);
     else this.animation.start();
     this.draw();
+    focus("#next");
   }
 
   private advance(passedMs: number): void {
     const { session, lesson, step } = this.reading!;
     const fromMs = lesson.steps[step]!.atMs;
-    const speed = Math.max(SPEED, (this.endMs - fromMs) / LONGEST_MS);
+    const speed = Math.max(
+      session.display.speed ?? USUAL_SPEED,
+      (this.endMs - fromMs) / LONGEST_MS,
+    );
     session.seek(Math.min(this.endMs, session.nowMs + passedMs * speed));
     if (session.nowMs >= this.endMs) this.animation.stop();
     this.draw();
@@ -89,7 +94,7 @@ export class Book {
     history.replaceState(null, "", `#lessons/${lesson.name}/${step + 2}`);
     this.draw();
     // The button that had the focus is gone, and the next question is above its place.
-    document.querySelector<HTMLElement>(".question")?.focus();
+    focus(".question");
   }
 
   private again(): void {
@@ -113,10 +118,10 @@ export class Book {
     render(
       <>
         <header>
-          <Navigation current="lessons" />
+          <Navigation current="lessons" protocol={reading?.session.run.subject} />
         </header>
         {reading === undefined ? (
-          <Contents />
+          <Contents chapters={CHAPTERS} />
         ) : (
           <LessonPage
             {...reading}
@@ -132,21 +137,6 @@ export class Book {
   }
 }
 
-function Contents() {
-  return (
-    <main class="contents">
-      <h1>Lessons</h1>
-      <p class="hint">
-        Each shows a run of the real protocol, and asks what happens next. About two minutes each.
-      </p>
-      <ol>
-        {LESSONS.map(({ name, title, source, steps }) => (
-          <li key={name}>
-            <a href={`#lessons/${name}`}>{title}</a>
-            <span class="hint">{`${source} · ${steps.length} questions`}</span>
-          </li>
-        ))}
-      </ol>
-    </main>
-  );
+function focus(selector: string): void {
+  document.querySelector<HTMLElement>(selector)?.focus();
 }

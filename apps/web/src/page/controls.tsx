@@ -2,80 +2,65 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { Session } from "../play/session.ts";
+import type { Player } from "./player.ts";
 
 /** Virtual milliseconds per millisecond. */
-const SPEEDS: readonly (readonly [number, string])[] = [
-  [0.01, "1/100"],
-  [0.03, "1/30"],
-  [0.1, "1/10"],
-  [0.3, "1/3"],
-  [1, "real time"],
-];
+const SPEEDS: readonly number[] = [0.01, 0.03, 0.1, 0.3, 1, 3];
 
-interface ControlsProps {
-  readonly session: Pick<Session, "nowMs" | "furthestMs" | "majorTimes">;
-  readonly isPlaying: boolean;
-  readonly speed: number;
-  readonly onPlay: () => void;
-  readonly onSpeed: (speed: number) => void;
-  readonly onSeek: (ms: number) => void;
-  readonly onStep: () => void;
-}
-
-export function Controls(props: ControlsProps): ComponentChildren {
-  const { session, isPlaying, speed, onPlay, onSpeed, onSeek, onStep } = props;
-  const { nowMs, furthestMs } = session;
+export function Controls({ player }: { readonly player: Player }): ComponentChildren {
+  const { timeline, isPlaying, speed } = player;
+  const [nowMs, furthestMs] = [Math.floor(timeline.nowMs), Math.floor(timeline.furthestMs)];
+  const speeds = [...new Set([...SPEEDS, speed])].toSorted((a, b) => a - b);
   return (
-    <div class="controls" role="group" aria-label="Time">
-      <button type="button" class="primary" id="play" onClick={onPlay}>
+    <section class="card time controls" aria-label="Time">
+      <button type="button" class="primary" id="play" onClick={() => player.toggle()}>
         {isPlaying ? "Pause" : "Play"}
       </button>
-      <button type="button" id="step" onClick={onStep} title="Key: . (full stop)">
+      <button type="button" id="step" onClick={() => player.step()} title="Key: . (full stop)">
         Next event
       </button>
-      <label>
-        Speed{" "}
-        <select
-          id="speed"
-          value={String(speed)}
-          onChange={({ currentTarget }) => onSpeed(Number(currentTarget.value))}
-        >
-          {SPEEDS.map(([value, text]) => (
-            <option key={text} value={String(value)}>
-              {text}
-            </option>
-          ))}
-        </select>
-      </label>
-      <TimeLine session={session} onSeek={onSeek} />
-      <output id="clock" aria-label="Virtual time">
-        {`${Math.round(nowMs)} ms`}
-        {furthestMs > nowMs + 1 && <small>{` of ${Math.round(furthestMs)}`}</small>}
-      </output>
-    </div>
+      <select
+        id="speed"
+        aria-label="Speed"
+        value={String(speed)}
+        onChange={({ currentTarget }) => player.setSpeed(Number(currentTarget.value))}
+      >
+        {speeds.map((each) => (
+          <option key={each} value={String(each)}>
+            {`Speed ${each}×`}
+          </option>
+        ))}
+      </select>
+      <div class="scrubber">
+        <Slider player={player} />
+        <span id="clock">
+          {`${nowMs} ms`}
+          {furthestMs > nowMs && <small>{` of ${furthestMs}`}</small>}
+        </span>
+      </div>
+    </section>
   );
 }
 
-function TimeLine({ session, onSeek }: Pick<ControlsProps, "session" | "onSeek">) {
-  const maxMs = Math.max(1_000, session.furthestMs);
+function Slider({ player }: { readonly player: Player }): ComponentChildren {
+  const { nowMs, furthestMs, endMs, majorTimes } = player.timeline;
+  const maxMs = Math.min(endMs, Math.max(1_000, furthestMs));
+  const marks = majorTimes
+    .filter((ms) => ms <= furthestMs)
+    .map((ms) => Math.round((ms / Math.max(1, maxMs)) * 996));
   return (
     <div class="timeline">
       <svg viewBox="0 0 1000 8" preserveAspectRatio="none" aria-hidden="true">
-        {session.majorTimes
-          .filter((ms) => ms <= session.furthestMs)
-          .map((ms, i) => (
-            <rect key={i} x={(ms / maxMs) * 996} y="0" width="3" height="8" />
-          ))}
+        <path d={Array.from(new Set(marks), (x) => `M${x} 0h3v8h-3z`).join("")} />
       </svg>
       <input
         id="time"
         type="range"
         min="0"
         max={String(Math.ceil(maxMs))}
-        value={String(Math.round(session.nowMs))}
-        aria-label="Time: drag to go back"
-        onInput={({ currentTarget }) => onSeek(Number(currentTarget.value))}
+        value={String(Math.floor(nowMs))}
+        aria-label="Virtual time in milliseconds"
+        onInput={({ currentTarget }) => player.seek(Number(currentTarget.value))}
       />
     </div>
   );

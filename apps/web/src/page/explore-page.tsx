@@ -25,7 +25,7 @@ export class Explorer {
     render(
       <>
         <header>
-          <Navigation current="explore" />
+          <Navigation current="explore" protocol={walk?.name} />
         </header>
         {walk === undefined ? <Contents /> : <Explored walk={walk} choices={choices} />}
       </>,

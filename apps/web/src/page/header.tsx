@@ -1,85 +1,105 @@
-/** The head of every page: the protocol, the size of the cluster, and the address of the moment. */
+/** The head of the page on which a cluster runs: the protocol, its size, and the address of the moment. */
 
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 
+import type { Session } from "../play/session.ts";
 import { PROTOCOLS } from "../protocols/catalogue.ts";
+import { IS_EMBEDDED } from "./embedding.ts";
 import { Navigation } from "./navigation.tsx";
 
 interface HeaderProps {
-  readonly protocol: string;
-  readonly nodes: number;
-  readonly sizes: readonly number[] | undefined;
-  /** The run up to the shown moment. */
-  readonly line: string;
-  readonly isCopied: boolean;
-  readonly onProtocol: (name: string) => void;
-  readonly onNodes: (nodes: number) => void;
-  readonly onShare: () => void;
-  readonly onRestart: () => void;
+  readonly session: Session;
+  /** Starts a new run with this number of nodes. */
+  readonly onBegin: (nodes: number | undefined) => void;
 }
 
 const SIZES: readonly number[] = [3, 4, 5, 7];
 
-export function Header(props: HeaderProps): ComponentChildren {
-  const {
-    protocol,
-    nodes,
-    sizes = SIZES,
-    line,
-    isCopied,
-    onProtocol,
-    onNodes,
-    onShare,
-    onRestart,
-  } = props;
+export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
+  const { display, run, line } = session;
+  const { sizes = SIZES } = display;
+  const { nodes } = run.settings;
   return (
     <header>
-      <Navigation current="play" />
-      <label>
-        <span class="unseen">Protocol</span>
-        <select
-          id="protocol"
-          value={protocol}
-          onChange={({ currentTarget }) => onProtocol(currentTarget.value)}
-        >
-          {PROTOCOLS.map(({ name, title }) => (
-            <option key={name} value={name}>
-              {title}
-            </option>
-          ))}
-        </select>
-      </label>
-      <label>
-        <span class="unseen">Number of nodes</span>
+      {!IS_EMBEDDED && <Navigation current="play" protocol={run.subject} />}
+      {!IS_EMBEDDED && <Choice protocol={run.subject} />}
+      {nodes !== undefined && sizes.length > 0 && (
         <select
           id="nodes"
+          aria-label="Number of nodes"
           value={String(nodes)}
-          onChange={({ currentTarget }) => onNodes(Number(currentTarget.value))}
+          onChange={({ currentTarget }) => onBegin(Number(currentTarget.value))}
         >
-          {sizes.map((size) => (
-            <option key={size} value={String(size)}>
-              {`${size} nodes`}
-            </option>
-          ))}
+          {[...new Set([...sizes, nodes])]
+            .toSorted((a, b) => a - b)
+            .map((size) => (
+              <option key={size} value={String(size)}>
+                {`${size} nodes`}
+              </option>
+            ))}
         </select>
-      </label>
-      <button type="button" id="restart" onClick={onRestart}>
-        Start again
+      )}
+      <button type="button" id="restart" onClick={() => onBegin(nodes)}>
+        New run
       </button>
-      <details class="share">
-        <summary>Share this moment</summary>
-        <div class="card">
-          <p>The address contains everything that was done, so a link shows exactly this moment.</p>
-          {/* Browsers have no clipboard for pages over plain HTTP, except on this machine. */}
-          {isSecureContext && (
-            <button type="button" id="share" onClick={onShare}>
-              {isCopied ? "Copied" : "Copy the link"}
-            </button>
-          )}
-          <p>The same run in a terminal:</p>
-          <code>{`quorate replay ${line}`}</code>
-        </div>
-      </details>
+      {IS_EMBEDDED ? (
+        <a class="share" href={`#${line}`}>
+          Open in the lab
+        </a>
+      ) : (
+        <Share line={line} />
+      )}
     </header>
+  );
+}
+
+/** The address changes, and so the page. */
+function Choice({ protocol }: { readonly protocol: string }): ComponentChildren {
+  return (
+    <select
+      id="protocol"
+      aria-label="Protocol"
+      value={protocol}
+      onChange={({ currentTarget }) => {
+        location.hash = currentTarget.value;
+      }}
+    >
+      {PROTOCOLS.map(({ name, title }) => (
+        <option key={name} value={name}>
+          {title}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+/** @param line - The run up to the shown moment. */
+function Share({ line }: { readonly line: string }): ComponentChildren {
+  const [isCopied, setCopied] = useState(false);
+  const copy = async (): Promise<void> => {
+    await navigator.clipboard.writeText(new URL(`#${line}`, location.href).href);
+    setCopied(true);
+  };
+  return (
+    <details class="share">
+      <summary>Share</summary>
+      <div class="card">
+        <p>The address contains everything that was done, so a link shows exactly this moment.</p>
+        {/* Browsers have no clipboard for pages over plain HTTP, except on this machine. */}
+        {isSecureContext && (
+          <button
+            type="button"
+            id="share"
+            onClick={() => void copy()}
+            onBlur={() => setCopied(false)}
+          >
+            {isCopied ? "Copied" : "Copy the link"}
+          </button>
+        )}
+        <p>The same run in a terminal:</p>
+        <code>{`quorate replay ${line}`}</code>
+      </div>
+    </details>
   );
 }

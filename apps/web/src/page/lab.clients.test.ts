@@ -55,7 +55,7 @@ test("a beginner elects a leader, loses it, loses the majority, and recovers", a
   await headline(page, /No majority: only 2 of 5 nodes run/);
   await page.click("#write");
   await done(page, 4);
-  await page.click("#repair");
+  await page.click("#act-h");
   await headline(page, /leads term/);
   await page.click("#write");
   await done(page, 5);

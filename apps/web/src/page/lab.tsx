@@ -1,129 +1,80 @@
-/** The state of the whole page, and its events. */
+/** The part of the page on which one cluster runs: its state, and its events. */
 
 import type { NodeId } from "@quorate/kernel";
 import { type Action, RunError } from "@quorate/lab";
 import { render } from "preact";
 
-import { repairsOf } from "../play/repairs.ts";
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay } from "../protocols/catalogue.ts";
 import type { Display, Operation } from "../protocols/display.ts";
-import { actsOf, targetOf } from "./acts.tsx";
+import { actsOf, deedsOf, targetOf } from "./acts.tsx";
 import { placeAt } from "./address.ts";
-import { Animation } from "./animation.ts";
 import { Header } from "./header.tsx";
+import { saveAddress, type Saving } from "./location.ts";
 import { PlayPage } from "./play-page.tsx";
+import { Player } from "./player.ts";
+import { Problem } from "./problem.tsx";
 
-const DEFAULT_SPEED = 0.1;
+const FIRST_PROTOCOL = "raft";
 const SEEDS = 1_000;
-/** While time passes, the address follows at this interval. Browsers limit the number of its changes. */
-const SAVE_MS = 1_000;
 
 export class Lab {
   private readonly root: HTMLElement;
+  private readonly player: Player = new Player(() => {
+    this.save(this.player.isPlaying ? "follow" : "replace");
+  });
   private session: Session | undefined;
-  private problem = "";
-  private isPlaying = false;
-  private readonly animation: Animation = new Animation((ms) => this.advance(ms));
-  private speed = DEFAULT_SPEED;
   private selected: NodeId | undefined;
-  private isCopied = false;
-  private savedMs = 0;
 
   constructor(root: HTMLElement) {
     this.root = root;
   }
 
-  /** Shows what the address says. */
+  /** Starts a new run for `#` or `#PROTOCOL`, or shows the moment `#LINE`. */
   async open(hash: string): Promise<void> {
-    this.stop();
-    this.problem = "";
+    const named = await loadDisplay(hash.slice(1) || FIRST_PROTOCOL);
+    if (named !== undefined) return this.begin(named, undefined, "replace");
     try {
-      const place = await placeAt(hash);
-      if (place === undefined)
-        return this.begin((await loadDisplay("raft"))!, undefined, "replace");
-      this.session = new Session(place.display, place.run);
-      // The run before may have had more nodes.
-      if (!this.session.recording.nodes.some((node) => node === this.selected)) {
-        this.selected = undefined;
-      }
+      const { display, run } = await placeAt(hash);
+      this.load(new Session(display, run));
+      this.draw();
     } catch (error) {
-      if (!(error instanceof RunError || error instanceof URIError)) throw error;
-      this.problem = error.message;
+      if (!(error instanceof RunError)) throw error;
+      this.session = undefined;
+      render(<Problem text={error.message} start="#" />, this.root);
     }
-    this.draw();
   }
 
-  /** Another part of the page is shown. */
+  /** Another address is shown. */
   close(): void {
-    this.stop();
+    this.player.stop();
   }
 
   /** Starts a new run with a random seed. */
-  private begin(
-    display: Display,
-    nodes: number | undefined,
-    how: "push" | "replace" = "push",
-  ): void {
+  private begin(display: Display, nodes: number | undefined, how: Saving): void {
     const seed = 1 + Math.floor(Math.random() * SEEDS);
-    this.session = new Session(
+    const session = new Session(
       display,
       newRun(display, seed, nodes === undefined ? {} : { nodes }),
     );
+    display.opening?.(session);
     this.selected = undefined;
-    this.isCopied = false;
-    this.stop();
+    this.load(session);
+    this.player.autoplay();
     this.save(how);
   }
 
-  private save(how: "push" | "replace"): void {
-    this.isCopied = false;
-    this.savedMs = performance.now();
-    const address = `#${this.session!.line}`;
-    if (how === "push") history.pushState(null, "", address);
-    else history.replaceState(null, "", address);
+  private load(session: Session): void {
+    this.session = session;
+    this.player.load(session, session.display.speed);
+    // The run before may have had more nodes.
+    if (!session.recording.nodes.some((node) => node === this.selected)) this.selected = undefined;
+  }
+
+  private save(how: Saving): void {
+    saveAddress(this.session!.line, how);
     this.draw();
   }
-
-  // Time.
-
-  private play(): void {
-    this.isPlaying = true;
-    this.animation.start();
-    this.draw();
-  }
-
-  private stop(): void {
-    this.isPlaying = false;
-    this.animation.stop();
-  }
-
-  private pause(): void {
-    this.stop();
-    this.save("replace");
-  }
-
-  private advance(passedMs: number): void {
-    const session = this.session!;
-    session.seek(session.nowMs + passedMs * this.speed);
-    if (session.nowMs >= session.endMs) this.pause();
-    else if (performance.now() > this.savedMs + SAVE_MS) this.save("replace");
-    else this.draw();
-  }
-
-  private seek(ms: number): void {
-    this.stop();
-    this.session!.seek(ms);
-    this.save("replace");
-  }
-
-  private step(): void {
-    this.stop();
-    this.session!.step();
-    this.save("replace");
-  }
-
-  // Actions.
 
   private act(...actions: readonly Action[]): void {
     if (actions.length === 0) return;
@@ -132,7 +83,7 @@ export class Lab {
   }
 
   private operate(operation: Operation, node: NodeId): void {
-    if (operation.stopsAt !== undefined) this.stop();
+    if (operation.stopsAt !== undefined) this.player.stop();
     this.session!.operate(operation, node);
     this.save("push");
   }
@@ -140,7 +91,7 @@ export class Lab {
   /** A stage may ask at each key press, so the browser's history gets no entry. */
   private ask(node: NodeId, words: readonly string[]): void {
     this.session!.ask(node, words);
-    this.save("replace");
+    this.save("follow");
   }
 
   private select(node: NodeId): void {
@@ -152,74 +103,31 @@ export class Lab {
   press(key: string): boolean {
     const { session, selected } = this;
     if (session === undefined) return false;
-    const { display, frame, nowMs } = session;
+    if (this.player.press(key)) return true;
+    const { display, frame } = session;
+    const node = /^[1-9]$/.test(key) ? frame.nodes[Number(key) - 1] : undefined;
     const target = targetOf(frame, display, selected);
     const operation = display.operations.find((each) => each.key === key);
-    if (key === " ") this.toggle();
-    else if (key === ".") this.step();
-    else if (key === "ArrowLeft") this.seek(nowMs - 20);
-    else if (key === "ArrowRight") this.seek(nowMs + 20);
-    else if (key === "h") this.act(...repairsOf(frame));
-    else if (/^[1-9]$/.test(key) && Number(key) <= frame.nodes.length) {
-      this.select(frame.nodes[Number(key) - 1]!.id);
-    } else if (operation !== undefined && target !== undefined) this.operate(operation, target);
-    else if (selected !== undefined) {
-      const act = actsOf(frame, selected).find((each) => each.key === key);
-      if (act === undefined) return false;
-      this.act(...act.actions);
-    } else return false;
+    const deed = [
+      ...deedsOf(frame, display, selected),
+      ...(selected === undefined ? [] : actsOf(frame, selected)),
+    ].find((each) => each.key === key);
+    if (node !== undefined) this.select(node.id);
+    else if (operation !== undefined && target !== undefined) this.operate(operation, target);
+    else if (deed !== undefined) this.act(...deed.actions);
+    else return false;
     return true;
   }
 
-  private toggle(): void {
-    if (this.isPlaying) this.pause();
-    else this.play();
-  }
-
-  private async share(): Promise<void> {
-    this.save("replace");
-    await navigator.clipboard.writeText(location.href);
-    this.isCopied = true;
-    this.draw();
-  }
-
-  private async changeProtocol(name: string): Promise<void> {
-    this.begin((await loadDisplay(name))!, undefined);
-  }
-
   private draw(): void {
-    const { session, problem, isPlaying, speed, selected } = this;
-    if (problem !== "" || session === undefined) {
-      render(<Problem text={problem} />, this.root);
-      return;
-    }
-    const { display, run } = session;
-    const nodes = run.settings["nodes"]!;
+    const session = this.session!;
     render(
       <>
-        <Header
-          protocol={display.subject.name}
-          nodes={nodes}
-          sizes={display.sizes}
-          line={session.line}
-          isCopied={this.isCopied}
-          onProtocol={(name) => void this.changeProtocol(name)}
-          onNodes={(count) => this.begin(display, count)}
-          onShare={() => void this.share()}
-          onRestart={() => this.begin(display, nodes)}
-        />
+        <Header session={session} onBegin={(nodes) => this.begin(session.display, nodes, "push")} />
         <PlayPage
           session={session}
-          isPlaying={isPlaying}
-          speed={speed}
-          selected={selected}
-          onPlay={() => this.toggle()}
-          onSpeed={(wanted) => {
-            this.speed = wanted;
-            this.draw();
-          }}
-          onSeek={(ms) => this.seek(ms)}
-          onStep={() => this.step()}
+          player={this.player}
+          selected={this.selected}
           onSelect={(node) => this.select(node)}
           onAct={(...actions) => this.act(...actions)}
           onOperate={(operation, node) => this.operate(operation, node)}
@@ -229,16 +137,4 @@ export class Lab {
       this.root,
     );
   }
-}
-
-function Problem({ text }: { readonly text: string }) {
-  return (
-    <main class="problem">
-      <h1>This address shows no run</h1>
-      <p>{text}</p>
-      <p>
-        <a href="#">Start a new run</a>
-      </p>
-    </main>
-  );
 }

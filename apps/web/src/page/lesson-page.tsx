@@ -4,8 +4,8 @@ import type { ComponentChildren } from "preact";
 
 import type { Lesson, Step } from "../protocols/lesson.ts";
 import type { Session } from "../play/session.ts";
-import { Ring } from "../stage/ring.tsx";
-import { Legend } from "../stage/shapes.tsx";
+import { Picture } from "../stage/picture.tsx";
+import { Moment } from "./story.tsx";
 
 interface LessonPageProps {
   readonly lesson: Lesson;
@@ -23,32 +23,25 @@ export function LessonPage(props: LessonPageProps): ComponentChildren {
   const { display, frame } = session;
   const current = lesson.steps[step];
   const Panel = display.panel;
-  const Stage = display.stage ?? Ring;
-  const { finding } = frame;
   return (
-    <main class="play lesson">
-      <div class="headline">
-        <h1 tabIndex={-1}>{lesson.title}</h1>
-        <p>{lesson.source}</p>
-      </div>
-      <section class="card stage" aria-label="Cluster">
-        <Stage frame={frame} display={display} />
-        <Legend kinds={display.kinds} />
-        <p class="moment">
-          <time>{`${Math.round(frame.atMs)} ms`}</time>
-          {finding === undefined ? (
-            <span>{display.headline(frame).text}</span>
-          ) : (
-            <span class="violated">{`${finding.invariant} is violated: ${finding.text}`}</span>
-          )}
-        </p>
-      </section>
-      <div class="side">
+    <main class="screen lesson">
+      <div class="first">
+        <div class="headline">
+          <h1 tabIndex={-1}>{lesson.title}</h1>
+          <p>{lesson.source}</p>
+        </div>
+        <section class="card stage" aria-label="Cluster">
+          <Picture frame={frame} display={display} />
+          <Moment session={session} />
+        </section>
         {current === undefined ? (
           <End lesson={lesson} next={next} line={session.line} />
         ) : (
           <Question {...props} current={current} />
         )}
+      </div>
+      <div class="side">
+        {frame.finding !== undefined && <p class="card violated">{frame.finding.text}</p>}
         {Panel && <Panel frame={frame} />}
       </div>
     </main>
@@ -66,9 +59,14 @@ function Question({
   onAgain,
 }: LessonPageProps & { readonly current: Step }): ComponentChildren {
   return (
-    <section class="card question" aria-label="Question" tabIndex={-1}>
-      <p class="hint">{`Question ${step + 1} of ${lesson.steps.length}`}</p>
-      <p>{current.text}</p>
+    <section
+      class={`card question${chosen === undefined ? "" : " answered"}`}
+      aria-label="Question"
+      tabIndex={-1}
+    >
+      <p class="given">
+        <span class="hint">{`Question ${step + 1} of ${lesson.steps.length}`}</span> {current.text}
+      </p>
       <p class="asked">{current.question}</p>
       <ol>
         {current.answers.map((answer, i) => (

@@ -2,29 +2,28 @@
 
 import type { ComponentChildren } from "preact";
 
-export function Navigation({
-  current,
-}: {
+interface NavigationProps {
   readonly current: "play" | "side-by-side" | "lessons" | "explore" | "run";
-}): ComponentChildren {
+  /** The shown protocol, to which the links to playing and to the lessons lead. */
+  readonly protocol?: string | undefined;
+}
+
+export function Navigation({ current, protocol = "" }: NavigationProps): ComponentChildren {
+  const parts = [
+    ["play", protocol, "Play"],
+    ["lessons", protocol === "" ? "lessons" : `lessons/${protocol}`, "Lessons"],
+    ["side-by-side", "side-by-side", "Side by side"],
+    ["explore", "explore", "Explore"],
+    ["run", "run", "Explain a run"],
+  ];
   return (
     <nav aria-label="Parts of the lab">
       <span class="brand">Quorate lab</span>
-      <a href="#" aria-current={current === "play" ? "page" : undefined}>
-        Play
-      </a>
-      <a href="#side-by-side" aria-current={current === "side-by-side" ? "page" : undefined}>
-        Side by side
-      </a>
-      <a href="#lessons" aria-current={current === "lessons" ? "page" : undefined}>
-        Lessons
-      </a>
-      <a href="#explore" aria-current={current === "explore" ? "page" : undefined}>
-        Explore
-      </a>
-      <a href="#run" aria-current={current === "run" ? "page" : undefined}>
-        Explain a run
-      </a>
+      {parts.map(([part, address, text]) => (
+        <a key={part} href={`#${address}`} aria-current={part === current ? "page" : undefined}>
+          {text}
+        </a>
+      ))}
     </nav>
   );
 }

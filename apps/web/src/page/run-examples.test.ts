@@ -8,7 +8,7 @@ import { EXAMPLES } from "./run-examples.ts";
 
 for (const [title, text] of EXAMPLES) {
   test(`the example violates an invariant: ${title}`, async () => {
-    const { display, run } = (await placeAt(`#${text}`))!;
+    const { display, run } = await placeAt(text);
     assert.notEqual(play(display.subject, run).finding, undefined);
   });
 }

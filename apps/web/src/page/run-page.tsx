@@ -1,20 +1,32 @@
-/** Explains a run of `quorate replay`, `simulate` or `exam`. */
+/** Shows a run of `quorate replay`, `simulate` or `exam` at its end, and explains it. */
 
-import { encodeRun, RunError, type Run, shrink, type Subject, type TraceEvent } from "@quorate/lab";
+import { encodeRun, RunError, shrink, type TraceEvent } from "@quorate/lab";
 import { type ComponentChildren, render } from "preact";
 
-import { Explained, type Shown } from "../runs/explained.tsx";
-import { explain } from "../runs/explanation.ts";
-import { placeAt } from "./address.ts";
+import { Session } from "../play/session.ts";
+import { Causes, Verdict } from "../runs/explained.tsx";
+import { explain, type Explanation } from "../runs/explanation.ts";
+import { Picture } from "../stage/picture.tsx";
+import { type Place, placeAt } from "./address.ts";
+import { Controls } from "./controls.tsx";
 import { Navigation } from "./navigation.tsx";
+import { Player } from "./player.ts";
+import { EXAMPLES } from "./run-examples.ts";
+import { Events, Moment } from "./story.tsx";
 
 const PREFIX = "#run/";
-import { EXAMPLES } from "./run-examples.ts";
+
+interface Shown extends Place {
+  readonly explanation: Explanation;
+  /** The run, or the same one without its planted bug. */
+  readonly session: Session;
+  readonly selected: TraceEvent | undefined;
+}
 
 export class RunViewer {
   private readonly root: HTMLElement;
+  private readonly player: Player = new Player(() => this.draw());
   private shown: Shown | undefined;
-  private selected: TraceEvent | undefined;
   private problem = "";
 
   constructor(root: HTMLElement) {
@@ -23,38 +35,44 @@ export class RunViewer {
 
   /** Shows `#run/LINE`, or a form. */
   async open(hash: string): Promise<void> {
-    this.shown = undefined;
-    this.problem = "";
     try {
-      const place = await placeAt(hash.startsWith(PREFIX) ? hash.slice(PREFIX.length) : "");
-      if (place !== undefined) this.show(place.display.subject, place.run);
+      if (hash.length > PREFIX.length) {
+        const place = await placeAt(hash.slice(PREFIX.length));
+        return this.show(place, explain(place.display.subject, place.run), false);
+      }
     } catch (error) {
-      if (!(error instanceof RunError || error instanceof URIError)) throw error;
+      if (!(error instanceof RunError)) throw error;
       this.problem = error.message;
     }
     this.draw();
   }
 
   close(): void {
-    this.shown = undefined;
+    this.player.stop();
   }
 
-  press(): boolean {
-    return false;
+  press(key: string): boolean {
+    return this.shown !== undefined && this.player.press(key);
   }
 
-  private show(subject: Subject, run: Run): void {
-    const explanation = explain(subject, run);
-    this.shown = { subject, run, explanation };
-    this.selected = undefined;
-  }
-
-  private shrink(): void {
-    const { subject, run } = this.shown!;
-    const smaller = shrink(subject, run).run;
-    this.show(subject, smaller);
-    history.pushState(null, "", `${PREFIX}${encodeRun(smaller, subject)}`);
+  private show({ display, run }: Place, explanation: Explanation, isWithoutBug: boolean): void {
+    const bug = isWithoutBug ? undefined : run.bug;
+    const session = new Session(display, { ...run, bug, until: explanation.endMs });
+    this.shown = { display, run, explanation, session, selected: undefined };
+    this.player.load(session, display.speed);
     this.draw();
+  }
+
+  private select(selected: TraceEvent): void {
+    this.shown = { ...this.shown!, selected };
+    this.player.seek(selected.atMs);
+  }
+
+  /** The address changes, and so the page. */
+  private shrink(): void {
+    const { display, run } = this.shown!;
+    const { subject } = display;
+    location.hash = `${PREFIX}${encodeRun(shrink(subject, run).run, subject)}`;
   }
 
   private draw(): void {
@@ -62,25 +80,49 @@ export class RunViewer {
     render(
       <>
         <header>
-          <Navigation current="run" />
+          <Navigation current="run" protocol={shown?.run.subject} />
         </header>
-        <main class={shown === undefined ? "run" : "explained"}>
-          {shown === undefined ? (
-            <Start problem={problem} />
-          ) : (
-            <Explained
-              {...shown}
-              selected={this.selected}
-              onSelect={(event) => {
-                this.selected = event;
-                this.draw();
-              }}
-              onShrink={() => this.shrink()}
-            />
-          )}
-        </main>
+        {shown === undefined ? <Start problem={problem} /> : this.page(shown)}
       </>,
       this.root,
+    );
+  }
+
+  private page(shown: Shown): ComponentChildren {
+    const { display, run, explanation, session, selected } = shown;
+    const { frame } = session;
+    return (
+      <main class="screen explained">
+        <div class="first">
+          <Verdict {...explanation} />
+          <section class="card stage" aria-label="Cluster">
+            <Picture frame={frame} display={display} />
+            <Moment session={session}>
+              <a href={`#${session.line}`}>Play on from here</a>
+            </Moment>
+          </section>
+          <Controls player={this.player} />
+        </div>
+        <div class="side">
+          <Causes
+            explanation={explanation}
+            nodes={session.recording.nodes}
+            isWithoutBug={session.run.bug !== run.bug}
+            selected={selected}
+            onSelect={(event) => this.select(event)}
+            onWithoutBug={(isWithoutBug) => this.show(shown, explanation, isWithoutBug)}
+            onShrink={() => this.shrink()}
+          />
+        </div>
+        <div class="below">
+          {display.panel && <display.panel frame={frame} />}
+          <Events frame={frame} onSeek={(ms) => this.player.seek(ms)} />
+          <section class="card">
+            <h2>In a terminal</h2>
+            <code>{`quorate replay --causes ${encodeRun(run, display.subject)}`}</code>
+          </section>
+        </div>
+      </main>
     );
   }
 }
@@ -90,14 +132,14 @@ function Start({ problem }: { readonly problem: string }): ComponentChildren {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
     const text = document.querySelector<HTMLInputElement>("#line")!.value;
-    location.hash = `${PREFIX}${text.trim().replace(/^quorate replay (--\S+ )*/, "")}`;
+    location.hash = `${PREFIX}${text.trim().replace(/^quorate (?:replay|lab) (--\S+ )*/, "")}`;
   };
   return (
-    <div class="contents">
+    <main class="contents">
       <h1>Explain a run</h1>
       <p class="hint">
         <code>quorate simulate</code> and <code>quorate exam</code> print a line for each violated
-        invariant. This page shows the steps that led to it.
+        invariant. This page shows it in the protocol's picture, beside the steps that led to it.
       </p>
       <form onSubmit={onSubmit}>
         <input
@@ -118,6 +160,6 @@ function Start({ problem }: { readonly problem: string }): ComponentChildren {
           </li>
         ))}
       </ol>
-    </div>
+    </main>
   );
 }

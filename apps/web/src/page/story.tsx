@@ -3,7 +3,26 @@
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../play/frame.ts";
+import type { Session } from "../play/session.ts";
 import type { Display } from "../protocols/display.ts";
+
+interface MomentProps {
+  readonly session: Session;
+  readonly children?: ComponentChildren;
+}
+
+/** The state of the cluster in one line, below its picture. */
+export function Moment({ session: { display, frame }, children }: MomentProps): ComponentChildren {
+  const { finding } = frame;
+  return (
+    <p class="moment">
+      <time>{`${Math.floor(frame.atMs)} ms`}</time>
+      <span>{display.headline(frame).text}</span>
+      {finding !== undefined && <span class="violated">{`${finding.invariant} is violated`}</span>}
+      {children}
+    </p>
+  );
+}
 
 interface EventsProps {
   readonly frame: Frame;
@@ -44,7 +63,8 @@ interface GoalsProps {
   readonly reached: number;
 }
 
-export function Goals({ display: { goals, purpose }, reached }: GoalsProps): ComponentChildren {
+export function Goals({ display, reached }: GoalsProps): ComponentChildren {
+  const { goals, purpose, subject, title: protocol } = display;
   const current = goals[reached];
   const last = goals[reached - 1];
   return (
@@ -61,7 +81,7 @@ export function Goals({ display: { goals, purpose }, reached }: GoalsProps): Com
         ))}
       </ol>
       <div aria-live="polite">
-        <p class="lesson">
+        <p class="learned">
           {last === undefined ? (
             purpose
           ) : (
@@ -70,17 +90,17 @@ export function Goals({ display: { goals, purpose }, reached }: GoalsProps): Com
             </>
           )}
         </p>
-        {current === undefined ? (
-          <p class="task">
-            That is the whole protocol in use. Now go back in time and try another way, or see why
-            it works in the <a href="#lessons">lessons</a>.
-          </p>
-        ) : (
-          <p class="task">
-            <b>{current.title}.</b> {current.task}
-          </p>
-        )}
+        <p class="task">
+          {current === undefined ? (
+            "All tasks are done. Go back in time, and try another way."
+          ) : (
+            <>
+              <b>{current.title}.</b> {current.task}
+            </>
+          )}
+        </p>
       </div>
+      <a id="to-lessons" href={`#lessons/${subject.name}`}>{`Lessons: ${protocol}`}</a>
     </section>
   );
 }

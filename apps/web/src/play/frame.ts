@@ -3,19 +3,17 @@
 import type { NodeId } from "@quorate/kernel";
 import type { Finding, Spectator } from "@quorate/lab";
 
+import { blocks, type Cuts } from "./cuts.ts";
 import {
   type ArmedTimer,
   type Flight,
   type Happening,
-  linkOf,
   type NodeState,
   type Operated,
   type Recording,
 } from "./recording.ts";
 import { firstAfter } from "./track.ts";
 
-/** Longer than any message is on its way in the scenario `manual`. */
-const FLIGHT_MS = 100;
 /** A lost message is shown until then. */
 const LOST_MS = 18;
 
@@ -69,12 +67,16 @@ export class Frame<V = unknown> {
     return this.nodes.filter(({ view, isPaused }) => view !== undefined && !isPaused);
   }
 
+  get cuts(): Cuts {
+    return this.recording.cuts.at(this.atMs)!;
+  }
+
   get hasCuts(): boolean {
-    return this.recording.cuts.at(this.atMs)!.size > 0;
+    return this.cuts.length > 0;
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
-    return this.recording.cuts.at(this.atMs)!.has(linkOf(from, to));
+    return this.cuts.some((cut) => blocks(cut, from, to));
   }
 
   /** The running nodes that exchange messages with `id` in both directions, and itself. */
@@ -84,11 +86,13 @@ export class Frame<V = unknown> {
 
   get travelling(): readonly Travelling[] {
     const { atMs } = this;
-    return this.flights(atMs - FLIGHT_MS).flatMap((flight) => {
-      const duration = (flight.arrivesMs ?? flight.sentMs + LOST_MS) - flight.sentMs;
-      const part = (atMs - flight.sentMs) / Math.max(1, duration);
-      return part < 1 ? [{ flight, part }] : [];
-    });
+    return this.flights(atMs - Math.max(LOST_MS, this.recording.longestFlightMs)).flatMap(
+      (flight) => {
+        const duration = (flight.arrivesMs ?? flight.sentMs + LOST_MS) - flight.sentMs;
+        const part = (atMs - flight.sentMs) / Math.max(1, duration);
+        return part < 1 ? [{ flight, part }] : [];
+      },
+    );
   }
 
   /** Messages that were sent after a time, up to this moment. */

@@ -15,6 +15,7 @@ import {
   type Spectator,
 } from "@quorate/lab";
 
+import { type Cuts, cutsAfter } from "./cuts.ts";
 import { firstAfter, Track } from "./track.ts";
 import type { Sentence, Recordable } from "./recordable.ts";
 
@@ -63,23 +64,18 @@ const QUIET_MS = 2_000;
 const STEPS_EACH = 30_000;
 
 const DOWN = { view: undefined, isPaused: false, isStalled: false, unsyncedFrom: Infinity };
-const NO_CUTS: ReadonlySet<string> = new Set();
-
-/** The key of a directed link in a set of cuts. */
-export function linkOf(from: NodeId, to: NodeId): string {
-  return `${from}>${to}`;
-}
 
 export class Recording<V = unknown> implements Spectator {
   readonly nodes: readonly NodeId[];
   readonly flights: Flight[] = [];
   /** `sentMs` of each flight. */
   readonly sentTimes: number[] = [];
+  longestFlightMs = 0;
   /** The times at which disks have completed writes. */
   readonly syncTimes: number[] = [];
   readonly states: ReadonlyMap<NodeId, Track<NodeState<V>>>;
   readonly timers: ReadonlyMap<NodeId, Track<ArmedTimer | undefined>>;
-  readonly cuts: Track<ReadonlySet<string>> = new Track();
+  readonly cuts: Track<Cuts> = new Track();
   readonly happenings: Happening[] = [];
   readonly operations: Operated[] = [];
   /** Duration of the recording in virtual time. There are no events after a violation. */
@@ -146,7 +142,7 @@ export class Recording<V = unknown> implements Spectator {
   private recordedAfter(ms: number): number {
     const sent = this.sentTimes[firstAfter(this.sentTimes, ms)] ?? Infinity;
     const arriving = this.flights
-      .slice(firstAfter(this.sentTimes, ms - 200), firstAfter(this.sentTimes, ms))
+      .slice(firstAfter(this.sentTimes, ms - this.longestFlightMs), firstAfter(this.sentTimes, ms))
       .flatMap(({ arrivesMs = 0 }) => (arrivesMs > ms ? [arrivesMs] : []));
     return Math.min(sent, ...arriving);
   }
@@ -156,7 +152,7 @@ export class Recording<V = unknown> implements Spectator {
   opened(simulation: { readonly now: number }): void {
     this.simulation = simulation;
     for (const node of this.nodes) this.states.get(node)!.set(0, DOWN);
-    this.cuts.set(0, NO_CUTS);
+    this.cuts.set(0, []);
   }
 
   started(node: NodeId, process: Process<Vocabulary>): void {
@@ -225,6 +221,7 @@ export class Recording<V = unknown> implements Spectator {
     const kept = this.display.keep?.(message) ?? message;
     this.flights.push({ from, to, sentMs, arrivesMs, message: kept });
     this.sentTimes.push(sentMs);
+    this.longestFlightMs = Math.max(this.longestFlightMs, delay ?? 0);
   }
 
   noted(node: NodeId, note: unknown): void {
@@ -249,15 +246,16 @@ export class Recording<V = unknown> implements Spectator {
       case "release":
         this.change(action.node, { isStalled: action.type === "stall" });
         break;
-      case "sever":
-      case "mend":
-      case "partition":
-      case "heal":
-        this.cuts.set(this.now, this.cutsAfter(action));
+      case "calm":
+        for (const node of this.nodes) this.change(node, { isPaused: false, isStalled: false });
         break;
+      case "ask":
+      case "crash":
+      case "start":
+        return; // These are reported by their effects.
       default:
-        return; // The other actions are reported by their effects.
     }
+    this.cuts.set(this.now, cutsAfter(this.cuts.last!, action));
     this.tellFault(action);
   }
 
@@ -274,24 +272,6 @@ export class Recording<V = unknown> implements Spectator {
       return this.tell(undefined, `The link from ${from} to ${to} is ${verb}`, true);
     }
     this.tell("node" in action ? action.node : undefined, faultText(action), true);
-  }
-
-  private cutsAfter(
-    action: Extract<Action, { readonly type: "sever" | "mend" | "partition" | "heal" }>,
-  ): ReadonlySet<string> {
-    if (action.type === "heal") return NO_CUTS;
-    const cuts = new Set(this.cuts.last);
-    if (action.type === "sever") cuts.add(linkOf(action.from, action.to));
-    if (action.type === "mend") cuts.delete(linkOf(action.from, action.to));
-    if (action.type !== "partition") return cuts;
-    for (const inside of action.side) {
-      for (const outside of this.nodes) {
-        if (action.side.includes(outside)) continue;
-        if (action.way !== "out") cuts.add(linkOf(outside, inside));
-        if (action.way !== "in") cuts.add(linkOf(inside, outside));
-      }
-    }
-    return cuts;
   }
 
   asked(node: NodeId, id: RequestId, request: unknown): void {
@@ -321,6 +301,8 @@ function both(...spectators: readonly [Spectator, Spectator]): Spectator {
   return new Proxy({}, { get });
 }
 
+const PARTED = { both: "reach", out: "send to", in: "receive from" };
+
 function faultText(action: Action): string {
   switch (action.type) {
     case "pause":
@@ -332,7 +314,7 @@ function faultText(action: Action): string {
     case "release":
       return `The disk of ${action.node} works again`;
     case "partition":
-      return `${action.side.join(" and ")} can no longer reach the other nodes`;
+      return `${action.side.join(" and ")} can no longer ${PARTED[action.way]} the other nodes`;
     case "heal":
       return "All links are repaired";
     default:

@@ -22,7 +22,7 @@ import { Recording } from "./recording.ts";
 const AHEAD_MS = 2_000;
 
 /** Longer runs take too much memory, and more steps than the simulator allows. */
-const LONGEST_MS = 600_000;
+export const LONGEST_MS = 600_000;
 
 const SCENARIO = "manual";
 

@@ -9,6 +9,7 @@ import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../play/frame.ts";
 import type { Recordable } from "../play/recordable.ts";
+import type { Session } from "../play/session.ts";
 
 /** What a message is for. Each kind has a shape and a colour. */
 export type MessageKind = "vote" | "data" | "heartbeat" | "other";
@@ -41,6 +42,14 @@ export interface Operation {
   stopsAt?(frame: Frame): boolean;
 }
 
+/** A button that performs actions. Without any, it is disabled. */
+export interface Deed {
+  readonly label: string;
+  readonly key: string;
+  readonly hint?: string;
+  readonly actions: readonly Action[];
+}
+
 /** A task for a beginner. */
 export interface Goal<V> {
   readonly title: string;
@@ -60,6 +69,9 @@ export interface PanelProps<V> {
 export interface StageProps {
   readonly frame: Frame;
   readonly display: Display;
+  /** The size of its box in pixels. */
+  readonly width: number;
+  readonly height: number;
   readonly selected?: NodeId | undefined;
   /** Without these functions, it is only a picture. */
   readonly onSelect?: (node: NodeId) => void;
@@ -77,12 +89,20 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly sizes?: readonly number[];
   /** The protocol's picture: in play, in lessons and for a failing seed. Default: a ring with all links. */
   readonly stage?: (this: void, props: StageProps) => ComponentChildren;
+  /** `false` omits the space-time diagram below the first screen. */
+  readonly lanes?: false;
+  /** Virtual milliseconds per millisecond. Default: 0.1. */
+  readonly speed?: number;
   /** Settings of a new run that differ from the defaults of the subject. */
   readonly settings: Settings;
   /** The kinds of messages for the legend. None if the picture has its own. */
   readonly kinds: readonly (readonly [MessageKind, string])[];
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
+  /** What is done at the start of a new run, if nothing would move otherwise. */
+  opening?(session: Session): void;
+  /** Further buttons, after those of the operations. */
+  deeds?(frame: Frame<V>, selected: NodeId | undefined): readonly Deed[];
   face(view: V): Face;
   /** The state of a node in the transcripts of lessons. Default: the role and the detail of its face. */
   stateText?(view: V): string;

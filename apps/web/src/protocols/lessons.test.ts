@@ -30,7 +30,7 @@ function momentText(session: Session, sinceMs: number): string {
 }
 
 async function textOf(lesson: Lesson): Promise<string> {
-  const { display, run } = (await placeAt(`#${lesson.run}`))!;
+  const { display, run } = await placeAt(lesson.run);
   const session = new Session(display, run);
   const parts = [`${lesson.title} (${lesson.run})`];
   let sinceMs = -1;

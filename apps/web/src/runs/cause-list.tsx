@@ -15,7 +15,9 @@ interface CauseListProps {
 
 /** In pixels, as in the style sheet. */
 const ROW = 32;
-const COLUMN = 38;
+const COLUMN = 30;
+/** The lines of many nodes share this width, and have no names. */
+const WIDEST = 210;
 const DOT = 5;
 
 export function CauseList({
@@ -25,56 +27,62 @@ export function CauseList({
   selected,
   onSelect,
 }: CauseListProps): ComponentChildren {
-  const width = nodes.length * COLUMN;
-  const height = (events.length + 1) * ROW;
-  const x = (node: NodeId): number => (nodes.indexOf(node) + 0.5) * COLUMN;
-  const rows = new Map(events.map(({ step }, i) => [step, (i + 1.5) * ROW]));
+  const width = Math.min(WIDEST, nodes.length * COLUMN);
+  const column = width / nodes.length;
+  const height = events.length * ROW;
+  const x = (node: NodeId): number => (nodes.indexOf(node) + 0.5) * column;
+  const rows = new Map(events.map(({ step }, i) => [step, (i + 0.5) * ROW]));
   return (
     <div class="causes">
-      <svg width={width} height={height} viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
-        {nodes.map((node) => (
-          <g key={node}>
-            <text x={x(node)} y={ROW / 2 + 4}>
-              {node}
-            </text>
-            <line class="lane" x1={x(node)} x2={x(node)} y1={ROW} y2={height} />
-          </g>
-        ))}
-        {events.map((event) => (
-          <Arrow
-            key={event.step}
-            event={event}
-            from={rows.get(event.cause ?? -1)}
-            to={rows}
-            x={x}
-          />
-        ))}
-        {events.map((event, i) => (
-          <circle
-            key={event.step}
-            class={`step${event === selected ? " selected" : ""}${event.step < differsFrom ? " shared" : ""}`}
-            cx={x(event.node!)}
-            cy={(i + 1.5) * ROW}
-            r={event === selected ? DOT + 2 : DOT}
-          />
-        ))}
-      </svg>
-      <ol>
-        {events.map((event) => (
-          <li key={event.step}>
-            <button
-              type="button"
-              class="plain"
-              aria-pressed={event === selected}
-              title={eventText(event)}
-              onClick={() => onSelect(event)}
-            >
-              <time>{`${event.atMs} ms`}</time>
-              <span>{eventText(event)}</span>
-            </button>
-          </li>
-        ))}
-      </ol>
+      <div>
+        <svg class="names" width={width} height={20} aria-hidden="true">
+          {column > 20 &&
+            nodes.map((node) => (
+              <text key={node} x={x(node)} y={14}>
+                {node}
+              </text>
+            ))}
+        </svg>
+        <svg width={width} height={height} viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
+          {nodes.map((node) => (
+            <line key={node} class="lane" x1={x(node)} x2={x(node)} y1={0} y2={height} />
+          ))}
+          {events.map((event) => (
+            <Arrow
+              key={event.step}
+              event={event}
+              from={rows.get(event.cause ?? -1)}
+              to={rows}
+              x={x}
+            />
+          ))}
+          {events.map((event, i) => (
+            <circle
+              key={event.step}
+              class={`step${event === selected ? " selected" : ""}${event.step < differsFrom ? " shared" : ""}`}
+              cx={x(event.node!)}
+              cy={(i + 0.5) * ROW}
+              r={event === selected ? DOT + 2 : DOT}
+            />
+          ))}
+        </svg>
+        <ol>
+          {events.map((event) => (
+            <li key={event.step}>
+              <button
+                type="button"
+                class="plain"
+                aria-pressed={event === selected}
+                title={eventText(event)}
+                onClick={() => onSelect(event)}
+              >
+                <time>{`${event.atMs} ms`}</time>
+                <span>{eventText(event)}</span>
+              </button>
+            </li>
+          ))}
+        </ol>
+      </div>
     </div>
   );
 }

@@ -5,10 +5,16 @@ import {
   type Finding,
   play,
   type Run,
+  RunError,
   type Subject,
   type TraceEvent,
   Tracer,
 } from "@quorate/lab";
+
+import { LONGEST_MS } from "../play/session.ts";
+
+/** A recording of more steps takes too much memory. */
+const MOST_STEPS = 2_000_000;
 
 export interface Explanation {
   /** Undefined if every invariant held. */
@@ -17,7 +23,8 @@ export interface Explanation {
   readonly sentence: string | undefined;
   /** Number of steps of the whole run. */
   readonly steps: number;
-  /** The steps that led to the end of the run, in order. */
+  readonly endMs: number;
+  /** The steps that led to the end of the run, in order. None if it is too long to be traced. */
   readonly causes: readonly TraceEvent[];
   /** The same run without the planted bug; undefined if there is none, or if it had no effect. */
   readonly correct: CorrectRun | undefined;
@@ -35,23 +42,40 @@ export interface CorrectRun {
   readonly causes: readonly TraceEvent[];
 }
 
-/** @throws RunError if the run is invalid or too long to be traced. */
+/** @throws RunError if the run is invalid or too long to be shown. */
 export function explain(subject: Subject, run: Run): Explanation {
-  const { finding, events, steps } = traced(subject, run);
+  const { finding, steps, atMs: endMs } = play(subject, run);
+  if (endMs > LONGEST_MS || steps > MOST_STEPS) {
+    throw new RunError(
+      `it has ${steps} steps in ${endMs} ms; quorate replay --shrink makes it shorter`,
+    );
+  }
+  const { events } = traced(subject, run);
   const invariant = subject.invariants().find(({ name }) => name === finding?.invariant);
   return {
     finding,
     sentence: invariant?.sentence,
     steps,
+    endMs,
     causes: causesOf(events),
-    correct: run.bug === undefined ? undefined : correctRun(subject, run, events),
+    correct:
+      run.bug === undefined || events.length === 0 ? undefined : correctRun(subject, run, events),
   };
 }
 
-function traced(subject: Subject, run: Run) {
+function traced(
+  subject: Subject,
+  run: Run,
+): { finding?: Finding | undefined; events: readonly TraceEvent[] } {
   const tracer = new Tracer(subject.format);
-  const { finding, steps } = play(subject, run, { spectator: tracer });
-  return { finding, steps, events: tracer.finish() };
+  try {
+    const { finding } = play(subject, run, { spectator: tracer });
+    return { finding, events: tracer.finish() };
+  } catch (error) {
+    // The run is valid, so the trace has become too long.
+    if (error instanceof RunError) return { events: [] };
+    throw error;
+  }
 }
 
 /** Both runs have the same steps until the bug has an effect, since they have the same seed. */

@@ -1,26 +1,39 @@
-/** Places on the ring. */
+/** Places on the ring, in pixels. */
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-export const WIDTH = 540;
-export const CENTRE: Point = { x: WIDTH / 2, y: 218 };
-const RADIUS = 168;
-
-/** The size of nodes, which are smaller if there are many. */
-export function radiusOf(count: number): number {
-  return count <= 6 ? 38 : 30;
+/** The room that a node needs around its centre. */
+interface Margins {
+  readonly top: number;
+  readonly side: number;
+  readonly bottom: number;
 }
 
-/** The place of a node: the first at the top, then clockwise. */
-export function placeOf(index: number, count: number): Point {
-  const angle = (index / count) * 2 * Math.PI - Math.PI / 2;
-  return {
-    x: CENTRE.x + RADIUS * 1.25 * Math.cos(angle),
-    y: CENTRE.y + RADIUS * Math.sin(angle),
-  };
+/** A ring is at most so much wider than high. */
+const STRETCH = 1.7;
+
+/** The places of the nodes in a box: the first at the top, then clockwise. */
+export function placesOf(
+  count: number,
+  width: number,
+  height: number,
+  margins: Margins,
+): readonly Point[] {
+  const angles = Array.from({ length: count }, (_, i) => (i / count) * 2 * Math.PI);
+  const depth = Math.max(1, ...angles.map((angle) => 1 - Math.cos(angle)));
+  const reach = Math.max(0.5, ...angles.map(Math.sin));
+  const roomX = (width / 2 - margins.side) / reach;
+  const roomY = (height - margins.top - margins.bottom) / depth;
+  const radiusX = Math.min(roomX, STRETCH * roomY);
+  const radiusY = Math.min(roomY, 1.2 * roomX);
+  const top = margins.top + ((roomY - radiusY) * depth) / 2;
+  return angles.map((angle) => ({
+    x: width / 2 + radiusX * Math.sin(angle),
+    y: top + radiusY * (1 - Math.cos(angle)),
+  }));
 }
 
 /** The point that has covered a part of the way, from the edge of one node to that of another. */
@@ -28,12 +41,6 @@ export function between(from: Point, to: Point, part: number, gap: number): Poin
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const share = (gap + part * (length - 2 * gap)) / length;
   return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share };
-}
-
-/** The height of a ring, with the texts below the lowest node. */
-export function heightOf(count: number): number {
-  const places = Array.from({ length: count }, (_, i) => placeOf(i, count).y);
-  return Math.max(...places) + radiusOf(count) + 36;
 }
 
 /** An arc around a point, clockwise from the top, as a path. `part`: 1 is the whole circle. */

@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 
 import type { FrameNode, Travelling } from "../play/frame.ts";
 import type { Display, StageProps } from "../protocols/display.ts";
-import { arc, between, heightOf, placeOf, type Point, radiusOf, WIDTH } from "./geometry.ts";
+import { arc, between, placesOf, type Point } from "./geometry.ts";
 import { Cross, Shape } from "./shapes.tsx";
 
 export function Ring({
@@ -14,14 +14,19 @@ export function Ring({
   selected,
   onSelect,
   onLink,
+  width,
+  height,
 }: StageProps): ComponentChildren {
   const { nodes } = frame;
-  const places = new Map(nodes.map(({ id }, i) => [id, placeOf(i, nodes.length)]));
-  const gap = radiusOf(nodes.length) + 9;
+  const radius = Math.max(24, Math.min(36, Math.min(width, height) / (nodes.length + 6)));
+  const margins = { top: radius + 11, side: radius + 22, bottom: radius + 25 };
+  const points = placesOf(nodes.length, width, height, margins);
+  const places = new Map(nodes.map(({ id }, i) => [id, points[i]!]));
+  const gap = radius + 8;
   return (
     <svg
       class="ring"
-      viewBox={`0 0 ${WIDTH} ${heightOf(nodes.length)}`}
+      viewBox={`0 0 ${width} ${height}`}
       role="group"
       aria-label="Nodes and messages"
     >
@@ -47,15 +52,15 @@ export function Ring({
           node={node}
           display={display}
           at={places.get(node.id)!}
-          radius={radiusOf(nodes.length)}
+          radius={radius}
           nowMs={frame.atMs}
           isSelected={node.id === selected}
           {...(onSelect && { onSelect })}
         />
       ))}
-      {frame.travelling.map((each) => (
+      {frame.travelling.map((each, i) => (
         <Message
-          key={`${each.flight.from}${each.flight.to}${each.flight.sentMs}${display.isReply(each.flight.message)}`}
+          key={i}
           travelling={each}
           display={display}
           ends={[places.get(each.flight.from)!, places.get(each.flight.to)!]}
@@ -109,22 +114,21 @@ function Node(props: NodeProps): ComponentChildren {
     <g
       class={`node ${tone}${isSelected ? " selected" : ""}`}
       data-node={id}
-      aria-label={[id, role, face?.detail].filter(Boolean).join(", ")}
-      {...(onSelect === undefined ? { role: "img" } : buttonOf(id, isSelected, onSelect))}
+      {...(onSelect && buttonOf(id, isSelected, onSelect))}
     >
-      {isSelected && <circle class="halo" cx={at.x} cy={at.y} r={radius + 13} />}
+      {isSelected && <circle class="halo" cx={at.x} cy={at.y} r={radius + 10} />}
       <circle class="body" cx={at.x} cy={at.y} r={radius} />
-      {tone === "leading" && <circle class="crown" cx={at.x} cy={at.y} r={radius - 5} />}
-      <Timer node={node} display={display} at={at} radius={radius + 6} nowMs={nowMs} />
-      <text class="name" x={at.x} y={at.y + (face === undefined || face.detail === "" ? 6 : 0)}>
+      {tone === "leading" && <circle class="crown" cx={at.x} cy={at.y} r={radius - 3} />}
+      <Timer node={node} display={display} at={at} radius={radius + 5} nowMs={nowMs} />
+      <text class="name" x={at.x} y={at.y + (face === undefined || face.detail === "" ? 5 : -1)}>
         {id}
       </text>
       {face !== undefined && (
-        <text class="detail" x={at.x} y={at.y + 16}>
+        <text class="detail" x={at.x} y={at.y + 12}>
           {face.detail}
         </text>
       )}
-      <text class="role" x={at.x} y={at.y + radius + 25}>
+      <text class="role" x={at.x} y={at.y + radius + 20}>
         {isStalled ? `${role}, disk stalled` : role}
       </text>
     </g>
@@ -154,7 +158,7 @@ function Timer({ node, display, at, radius, nowMs }: Omit<NodeProps, "isSelected
     return null;
   const leftMs = timer.dueMs - nowMs;
   return (
-    <path class="timer" d={arc(at, radius, leftMs / display.timer.maxMs)}>
+    <path class="timer" aria-hidden="true" d={arc(at, radius, leftMs / display.timer.maxMs)}>
       <title>{`${display.timer.text}: expires in ${Math.round(leftMs)} ms`}</title>
     </path>
   );

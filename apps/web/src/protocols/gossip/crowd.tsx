@@ -4,8 +4,10 @@ import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
 import type { StageProps } from "../display.ts";
-import { CENTRE, type Point, WIDTH } from "../../stage/geometry.ts";
+import type { Point } from "../../stage/geometry.ts";
 
+const WIDTH = 540;
+const CENTRE: Point = { x: WIDTH / 2, y: 218 };
 const HEIGHT = 2 * CENTRE.y;
 /** The angle between two nodes in a row: the golden angle, which fills a disc evenly. */
 const ANGLE = Math.PI * (3 - Math.sqrt(5));

@@ -8,7 +8,7 @@ import { groupsOf, lackingIn } from "./voters.ts";
 export const LOG_GOALS: readonly Goal<LogView>[] = [
   {
     title: "Elect a leader",
-    task: "Press Play. The arc around each node is its election timer: the first one to expire starts an election.",
+    task: "The arc around each node is its election timer: the first one to expire starts an election.",
     lesson:
       "A majority voted for this leader. Each node votes once per term, so no term has two leaders.",
     isReached: (frame) => leaderOf(frame) !== undefined,

@@ -1,0 +1,36 @@
+/** The protocol's picture in a box that takes the room that is left, and its legend. */
+
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+
+import type { StageProps } from "../protocols/display.ts";
+import { Ring } from "./ring.tsx";
+import { Legend } from "./shapes.tsx";
+
+type Size = Pick<StageProps, "width" | "height">;
+
+export function Picture(props: Omit<StageProps, keyof Size>): ComponentChildren {
+  const { stage: Stage = Ring, title, kinds } = props.display;
+  const box = useRef<HTMLDivElement>(null);
+  const [size, setSize] = useState<Size>();
+  useLayoutEffect(() => {
+    const element = box.current!;
+    const measure = (): void => {
+      const { width, height } = element.getBoundingClientRect();
+      setSize({ width: Math.floor(width), height: Math.floor(height) });
+    };
+    const observer = new ResizeObserver(measure);
+    observer.observe(element);
+    measure();
+    return () => observer.disconnect();
+  }, []);
+  return (
+    <>
+      {/* It takes the focus since a picture that is too tall scrolls. */}
+      <div class="picture" ref={box} role="group" aria-label={`Picture: ${title}`} tabIndex={0}>
+        {size !== undefined && <Stage key={title} {...props} {...size} />}
+      </div>
+      <Legend kinds={kinds} />
+    </>
+  );
+}
