@@ -2,7 +2,7 @@
  * The code for browsers: the page of apps/web and the portable entry points, as ES modules with common chunks. A user's
  * bundler keeps only the declarations that a program uses.
  */
-import { cpSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
 
@@ -27,11 +27,15 @@ export async function writeBrowserCode(directory, entries) {
     write: false,
   });
   const isOfLibrary = importedBy(metafile.outputs, Object.values(libraries));
-  cpSync(PUBLIC, directory, { recursive: true });
+  // Only nodes and `quorate lab` read these.
+  const compress = (file, text) => writeFileSync(`${file}.gz`, gzipSync(text, { level: 9 }));
+  mkdirSync(directory, { recursive: true });
+  for (const name of readdirSync(PUBLIC)) {
+    compress(path.join(directory, name), readFileSync(path.join(PUBLIC, name)));
+  }
   for (const { path: file, text } of outputFiles) {
     if (isOfLibrary(file)) writeFileSync(file, markedPure(file, text));
-    // Only nodes and `quorate lab` read these.
-    else writeFileSync(`${file}.gz`, gzipSync(text, { level: 9 }));
+    else compress(file, text);
   }
   writeFileSync(`${directory}/package.json`, '{ "type": "module", "sideEffects": false }\n');
   return Object.keys(metafile.inputs);

@@ -4,12 +4,16 @@
  * correct since chunks have no cycles and do not assign to exported variables later.
  */
 import { isBuiltin } from "node:module";
+import path from "node:path";
 
 import hostGlobals from "./host-globals.cjs";
 import { replaced, statementsOf } from "./syntax.mjs";
 
-/** @param isProgram - No other file imports the chunk, so it may use `await` at its top level. */
-export function toCommonJs(file, text, isProgram) {
+/**
+ * @param isProgram - No other file imports the chunk, so it may use `await` at its top level.
+ * @param shared - The exported names of each chunk that is no entry point, by its file name. Such a chunk exports a list.
+ */
+export function toCommonJs(file, text, isProgram, shared) {
   if (text.includes("__esm(")) throw new Error(`${file}: CommonJS requires a bundled ES module`);
   const statements = statementsOf(file, text);
   const imports = [];
@@ -17,10 +21,10 @@ export function toCommonJs(file, text, isProgram) {
   const changes = statements.flatMap((statement) => {
     switch (statement.type) {
       case "ImportDeclaration":
-        imports.push(importText(statement));
+        imports.push(importText(statement, shared));
         return [[statement, ""]];
       case "ExportNamedDeclaration":
-        exported.push(...statement.specifiers.map((each) => pair(each.exported, each.local)));
+        exported.push(...statement.specifiers);
         return [[statement, ""]];
       case "ExportDefaultDeclaration":
       case "ExportAllDeclaration":
@@ -40,8 +44,11 @@ export function toCommonJs(file, text, isProgram) {
   const start = `${shebang}"use strict";${hostImport(code, statements)}${imports.join("")}`;
   if (isProgram) return `${start}(async()=>{${code}})();`;
   if (declaredIn(statements).has("module")) throw new Error(`${file} declares the name module`);
+  const locals = new Map(exported.map((each) => [each.exported.name, each.local.name]));
+  const list = shared.get(path.basename(file))?.map((name) => locals.get(name));
   // Node finds the names for `import` only in this form.
-  return `${start}${code};module.exports={${exported.join(",")}};`;
+  const object = `{${Array.from(locals, (pair) => pair.join(":")).join()}}`;
+  return `${start}${code};module.exports=${list === undefined ? object : `[${list.join()}]`};`;
 }
 
 /** Imports the names of host-globals.cjs that a chunk uses, and so shadows the global ones. */
@@ -56,21 +63,18 @@ function declaredIn(statements) {
   return new Set(declared.map(({ id, local }) => (id ?? local)?.name));
 }
 
-function importText({ source, specifiers }) {
+function importText({ source, specifiers }, shared) {
   const loaded = load(source.value);
+  const names = shared.get(path.basename(source.value));
+  const pair = ({ imported, local }) =>
+    `${names?.indexOf(imported.name) ?? imported.name}:${local.name}`;
   const named = specifiers.filter(({ imported }) => imported !== undefined);
   const patterns = [
     // The default export of a CommonJS module is the whole module.
     ...specifiers.filter((each) => !named.includes(each)).map(({ local }) => local.name),
-    ...(named.length > 0
-      ? [`{${named.map((each) => pair(each.imported, each.local)).join()}}`]
-      : []),
+    ...(named.length > 0 ? [`{${named.map(pair).join()}}`] : []),
   ];
   return patterns.map((pattern) => `const ${pattern}=${loaded};`).join("") || `${loaded};`;
-}
-
-function pair(key, value) {
-  return `${key.name}:${value.name}`;
 }
 
 /** An expression for a module that also works in a user's bundle. */

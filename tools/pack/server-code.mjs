@@ -46,9 +46,14 @@ export async function writeServerCode(directory, entries, external, version) {
   });
   mkdirSync(directory, { recursive: true });
   copyFileSync("tools/pack/host-globals.cjs", `${directory}/host-globals.cjs`);
+  const shared = new Map(
+    Object.entries(metafile.outputs)
+      .filter(([, { entryPoint }]) => entryPoint === undefined)
+      .map(([file, { exports }]) => [path.basename(file), exports]),
+  );
   for (const { path: file, text } of outputFiles) {
     const name = path.basename(file, ".js");
-    const code = toCommonJs(file, text, name in programs);
+    const code = toCommonJs(file, text, name in programs, shared);
     writeFileSync(file, minified(file, name in libraries ? code + RESTORE_NAMES : code));
   }
   return Object.keys(metafile.inputs);
@@ -66,6 +71,9 @@ function threads() {
 /** All files that modules locate by their own URL are in one folder. */
 function flatten({ onLoad }, programs, version) {
   onLoad({ filter: /\.m?js$/ }, ({ path: file }) => {
+    // prom-client uses it only for exemplars, which are off.
+    if (file.includes(path.normalize("@opentelemetry/api")))
+      return { contents: "module.exports={};" };
     if (file.includes("node_modules")) return undefined;
     if (file.endsWith(path.normalize("server/dist/version.js"))) {
       return { contents: `export const version = () => ${JSON.stringify(version)};` };
@@ -86,7 +94,10 @@ function flatten({ onLoad }, programs, version) {
 /** Variables get short names. Functions and classes keep theirs, for stack traces. */
 function minified(file, text) {
   const mangle = { toplevel: true, keepNames: true };
-  const { code, errors } = minifySync(file, text, { compress: false, mangle });
+  const { code, errors } = minifySync(file, text, {
+    compress: { target: "node20", keepNames: { function: true, class: true } },
+    mangle,
+  });
   if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
   // Node prints the whole line of an uncaught error.
   return inShortLines(file, code);
