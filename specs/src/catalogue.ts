@@ -5,10 +5,12 @@ import type { Subject } from "@quorate/lab";
 import { proofOfAuthority } from "./blockchain/authority.ts";
 import { proofOfStake } from "./blockchain/stake.ts";
 import { proofOfWork } from "./blockchain/work.ts";
+import { vectorClocks } from "./clocks/subject.ts";
 import { paxosCommit } from "./commit/paxos-commit.ts";
 import { threePhase } from "./commit/three-phase.ts";
 import { twoPhase } from "./commit/two-phase.ts";
 import { crdt } from "./crdt/subject.ts";
+import { crdtText } from "./crdt-text/subject.ts";
 import { gossip } from "./gossip/subject.ts";
 import { chubby } from "./locks/subject.ts";
 import { mesh } from "./mesh/subject.ts";
@@ -29,7 +31,9 @@ export const catalogue: readonly Subject[] = [
   proofOfStake,
   proofOfWork,
   gossip,
+  vectorClocks,
   crdt,
+  crdtText,
   mesh,
   chubby,
 ];
