@@ -34,7 +34,8 @@ export type ServerRequest =
 type Step = ServerRequest | { readonly type: "receive"; readonly sent: EventId };
 
 /** An event, with the stamp and the copy of its server after it. It is the record, the note and the message. */
-export type Event = EventId & Step & { readonly stamp: VersionVector; readonly copy: Copy };
+export type Event = EventId &
+  Step & { readonly wallMs: number; readonly stamp: VersionVector; readonly copy: Copy };
 
 export type ServerVocabulary = VocabularyOf<{
   Message: Event;
@@ -96,8 +97,9 @@ export class Server implements Process<ServerVocabulary> {
 
   /** Persists the event, so that its stamp is durable before it is sent (clocks-C2). */
   private record(ctx: Ctx, step: Step): Event {
+    const { self: node, now: wallMs } = ctx;
     const { clock, copy } = this;
-    const event = { ...step, node: ctx.self, number: ++this.events, stamp: clock.stamp, copy };
+    const event = { ...step, node, number: ++this.events, wallMs, stamp: clock.stamp, copy };
     ctx.persist(event);
     ctx.note(event);
     return event;

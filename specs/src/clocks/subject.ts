@@ -28,8 +28,8 @@ class LastWriteWins extends Server {
     super.merge(other);
     const { latest, siblings } = this.copy;
     const last = siblings.greatest(byTimestamp);
-    const entries = siblings.entries.map((entry) => {
-      return { ...entry, values: entry.values.filter((write) => write === last) };
+    const entries = siblings.entries.map(({ actor, counter, values, changed }) => {
+      return { actor, counter, values: values.filter((write) => write === last), changed };
     });
     this.copy = { latest, siblings: new DottedSet(entries) };
   }

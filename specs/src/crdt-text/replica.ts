@@ -6,7 +6,7 @@
  * A document is no plain data (K2), so this process is for the simulator, and not for the model checker.
  */
 
-import { Doc, resolveCursor, SharedText } from "@quorate/crdt/document";
+import { Doc, resolveCursor, SharedText, snapshotOf } from "@quorate/crdt/document";
 import type { Context, NodeId, Process, RequestId, VocabularyOf } from "@quorate/kernel";
 
 /** Identifies a character: the number of its author's node, and the author's count of earlier characters. */
@@ -93,18 +93,25 @@ export class TextReplica implements Process<TextVocabulary> {
     }
   }
 
+  /** The state vector: the number of characters of each client. */
+  get clocks(): ReadonlyMap<number, number> {
+    return snapshotOf(this.doc).clocks;
+  }
+
   /** The items in the order of the text, tombstones included. */
-  *items(): Generator<Item> {
+  items(): readonly Item[] {
+    const items: Item[] = [];
     const { store } = this.doc;
     const first = store.root("text").children?.first ?? -1;
     for (let item = first; item >= 0; item = store.next[item]!) {
-      yield {
+      items.push({
         client: store.logs[store.client[item]!]!.id,
         clock: store.clock[item]!,
         text: store.content[item] as string, // Edits insert nothing else.
         isDeleted: store.isDeleted(item),
-      };
+      });
     }
+    return items;
   }
 
   /** Runs a transaction. Persists and returns its update, if it has changed anything. */

@@ -29,7 +29,7 @@ const format: Format<TextVocabulary, TextReplica> = {
   message: ({ type, bytes }) => `${type}, ${bytes.length} bytes`,
   record: ({ length }) => `update, ${length} bytes`,
   request: ({ after, remove, insert }) => {
-    const parts = [remove > 0 && `delete ${remove}`, insert !== "" && `insert "${insert}"`];
+    const parts = [remove > 0 && `delete ${remove}`, insert !== "" && `insert '${insert}'`];
     const place = after.client === 0 ? "at the start" : `after n${after.client}:${after.clock}`;
     return `${parts.filter(Boolean).join(", ")} ${place}`;
   },

@@ -7,13 +7,14 @@ import {
   type ShopReplica,
   type ShopVocabulary,
 } from "@quorate/specs/crdt";
+import type { ComponentChildren } from "preact";
 
-import type { Frame } from "../../play/frame.ts";
-import type { Display, Goal, Headline, Operation, PanelProps } from "../display.ts";
+import type { Frame, FrameNode } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
-import { ColumnHeadings, NodeHeading } from "../../stage/headings.tsx";
+import type { Display, Goal, Headline, Operation, StageProps } from "../display.ts";
+import { isEditedApart, Replicas, type Versioned } from "./replicas.tsx";
 
-interface CrdtView {
+interface CartView extends Versioned {
   readonly cart: readonly string[];
   readonly visits: number;
   /** Replicas with equal texts have the same changes. */
@@ -22,55 +23,49 @@ interface CrdtView {
 
 type Request = ShopVocabulary["Request"];
 
-const GOALS: readonly Goal<CrdtView>[] = [
+const GOALS: readonly Goal<CartView>[] = [
   {
     title: "Edit",
-    task: "Press Play. Then select a node and press Add: when do the others have the item?",
-    lesson: "The node accepted the edit on its own, and sent it to all others afterwards.",
-    isReached: (frame) => servedAfter(frame, 0).length > 0 && isConverged(frame),
+    task: "Select n2 and press Add: when do the others have the item?",
+    lesson: "The replica accepted the edit on its own, and sent it to all others afterwards.",
+    isReached: (frame) => isConverged(frame) && frame.operations.some(({ node }) => node === "n2"),
   },
   {
     title: "Edit apart",
-    task: "Isolate a node. Press Visit there, and at another node.",
-    lesson: "Both edits were accepted, although the nodes could not reach each other.",
-    isReached: (frame, sinceMs) => {
-      const served = servedAfter(frame, sinceMs);
-      const isApart = served.some((a) => served.some((b) => frame.isCut(a.node, b.node)));
-      return isApart && !isConverged(frame);
-    },
+    task: "Isolate a replica. Select it and press Visit, then do so at another one.",
+    lesson: "Both edits were accepted, although the replicas could not reach each other.",
+    isReached: (frame, sinceMs) => !isConverged(frame) && isEditedApart(frame, sinceMs),
   },
   {
     title: "Converge",
-    task: "Press Repair everything, and wait.",
+    task: "Press Reconnect.",
     lesson: "Both visits count. The merged value does not depend on the order of the messages.",
     isReached: isConverged,
   },
 ];
 
-export const display: Display<CrdtView> = {
+export const display: Display<CartView> = {
   subject,
-  title: "CRDT",
+  title: "CRDT: cart and counter",
   purpose:
-    "Each of these servers accepts changes on its own, even while it reaches no other. The data type merges them, so that all have the same value in the end.",
+    "Each of these replicas accepts changes on its own, even while it reaches no other. The data type merges them, so that all have the same value in the end.",
+  sizes: [2, 3, 4, 5],
   settings: { nodes: 3 },
+  stage: CartPicture,
   timer: undefined,
   kinds: [
-    ["data", "changes"],
-    ["heartbeat", "versions"],
+    ["data", "delta"],
+    ["heartbeat", "version vector"],
   ],
   operations: [
-    operation("Add", "a", "An item is added to the cart at the selected node"),
-    operation("Remove", "x", "An item is removed from the cart at the selected node"),
-    operation("Visit", "v", "The counter of visits is increased at the selected node"),
+    operation("Add", "a", "An item is added to the cart at the selected replica"),
+    operation("Remove", "x", "An item is removed from the cart at the selected replica"),
+    operation("Visit", "v", "The counter of visits is increased at the selected replica"),
   ],
   goals: GOALS,
   view: (process, before) => viewOf(process as unknown as ShopReplica, before),
   writes: () => undefined,
-  face: ({ visits, cart }) => ({
-    tone: "following",
-    role: cart.length === 0 ? "empty cart" : cart.join(", "),
-    detail: visits === 1 ? "1 visit" : `${visits} visits`,
-  }),
+  face: (view) => ({ tone: "following", role: cartText(view), detail: visitsText(view) }),
   kindOf: (message) => (typeOf(message) === "digest" ? "heartbeat" : "data"),
   isReply: (message) => (message as { readonly answer?: boolean }).answer === true,
   request: (request) => ({ text: requestText(request as Request) }),
@@ -81,7 +76,6 @@ export const display: Display<CrdtView> = {
   sentence: (node, note) => sentence(node, note as ShopVocabulary["Note"]),
   target: ({ running }, selected) => selected ?? running[0]?.id,
   headline: headlineOf,
-  panel: CrdtPanel,
 };
 
 function operation(label: string, key: string, hint: string): Operation {
@@ -100,12 +94,18 @@ function requestText(request: Request): string {
 }
 
 /** Returns `before` if nothing has changed. */
-function viewOf(replica: ShopReplica, before: CrdtView | undefined): CrdtView {
+function viewOf(replica: ShopReplica, before: CartView | undefined): CartView {
   const version = JSON.stringify(replica.version);
   if (before?.version === version) return before;
-  if (replica.version.size === 0) return { cart: [], visits: 0, version };
+  // An actor is the name of its node, then `~` and its incarnation.
+  const vector = new Map<NodeId, number>();
+  for (const actor of replica.version.actors) {
+    const node = actor.split("~")[0]!;
+    vector.set(node, (vector.get(node) ?? 0) + replica.version.get(actor));
+  }
+  if (vector.size === 0) return { cart: [], visits: 0, version, vector };
   const { cart, visits } = replica.value;
-  return { cart: [...cart].toSorted(), visits, version };
+  return { cart: [...cart].toSorted(), visits, version, vector };
 }
 
 function sentence(node: NodeId, note: ShopVocabulary["Note"]): Sentence | undefined {
@@ -122,15 +122,11 @@ function sentence(node: NodeId, note: ShopVocabulary["Note"]): Sentence | undefi
   }
 }
 
-function isConverged({ running }: Frame<CrdtView>): boolean {
+function isConverged({ running }: Frame<CartView>): boolean {
   return running.every(({ view }) => view!.version === running[0]!.view!.version);
 }
 
-function servedAfter({ operations }: Frame<CrdtView>, sinceMs: number) {
-  return operations.filter(({ atMs, response }) => atMs > sinceMs && response?.isServed === true);
-}
-
-function headlineOf(frame: Frame<CrdtView>): Headline {
+function headlineOf(frame: Frame<CartView>): Headline {
   if (isConverged(frame)) {
     return {
       text: "All replicas have the same value",
@@ -145,28 +141,17 @@ function headlineOf(frame: Frame<CrdtView>): Headline {
   };
 }
 
-function CrdtPanel({ frame, onSelect }: PanelProps<CrdtView>) {
-  return (
-    <section class="card logs" aria-label="Values">
-      <h2>Values</h2>
-      <table>
-        <ColumnHeadings columns={["cart", "visits"]} />
-        <tbody>
-          {frame.nodes.map(({ id, view }) => (
-            <tr key={id}>
-              <NodeHeading id={id} onSelect={onSelect} />
-              <td>
-                <span class="entry stored">
-                  {view === undefined ? "down" : view.cart.join(", ") || "empty"}
-                </span>
-              </td>
-              <td>
-                <span class="entry stored">{view?.visits ?? "–"}</span>
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </section>
+function CartPicture(props: StageProps): ComponentChildren {
+  const value = ({ view }: FrameNode<CartView>) => (
+    <p class="cart">{view !== undefined && `${cartText(view)} · ${visitsText(view)}`}</p>
   );
+  return <Replicas {...props} vectorName="version vector" value={value} />;
+}
+
+function cartText({ cart }: CartView): string {
+  return cart.length === 0 ? "empty cart" : cart.join(", ");
+}
+
+function visitsText({ visits }: CartView): string {
+  return visits === 1 ? "1 visit" : `${visits} visits`;
 }

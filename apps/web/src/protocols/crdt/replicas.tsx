@@ -1,0 +1,161 @@
+/** Replicas as cards, one below the other, and beside them their links with the messages on them. */
+
+import type { NodeId } from "@quorate/kernel";
+import type { ComponentChildren } from "preact";
+
+import { actsOf } from "../../page/acts.tsx";
+import type { Frame, FrameNode } from "../../play/frame.ts";
+import { Cross, Shape } from "../../stage/shapes.tsx";
+import type { StageProps } from "../display.ts";
+
+/** The part of a view that all replicas have. */
+export interface Versioned {
+  /** For each author, the number of its changes that the replica has. */
+  readonly vector: ReadonlyMap<NodeId, number>;
+}
+
+interface ReplicasProps<V> extends StageProps {
+  /** What the data type calls its vector. */
+  readonly vectorName: string;
+  /** The value of a replica, also while it is down. */
+  readonly value: (node: FrameNode<V>) => ComponentChildren;
+  readonly metadata?: (view: V) => ComponentChildren;
+}
+
+export function Replicas<V extends Versioned>(props: ReplicasProps<V>): ComponentChildren {
+  const frame = props.frame as Frame<V>; // The page passes the frames of this display.
+  return (
+    <div class="replicas" style={{ "--count": frame.nodes.length }}>
+      <Links {...props} />
+      <div class="cards">
+        {frame.nodes.map((node) => (
+          <Card key={node.id} {...props} frame={frame} node={node} />
+        ))}
+      </div>
+    </div>
+  );
+}
+
+interface CardProps<V> extends ReplicasProps<V> {
+  readonly frame: Frame<V>;
+  readonly node: FrameNode<V>;
+}
+
+function Card<V extends Versioned>(props: CardProps<V>): ComponentChildren {
+  const { frame, node, selected, onSelect, onAct } = props;
+  const { id, view } = node;
+  const isolate = actsOf(frame, id).find(({ key }) => key === "i")!;
+  const fault = faultOf(frame, node);
+  return (
+    <div class={fault === "" ? "replica" : "replica faulty"} role="group" aria-label={id}>
+      <div class="top">
+        {onSelect === undefined ? (
+          <b class={`name by-${id}`}>{id}</b>
+        ) : (
+          <button
+            type="button"
+            class={`name by-${id}`}
+            data-node={id}
+            aria-pressed={id === selected}
+            onClick={() => onSelect(id)}
+          >
+            {id}
+          </button>
+        )}
+        {props.value(node)}
+        {onAct !== undefined && (
+          <button type="button" class="isolate" onClick={() => onAct(...isolate.actions)}>
+            {isolate.label}
+            <span class="unseen">{` ${id}`}</span>
+          </button>
+        )}
+      </div>
+      {view !== undefined && props.metadata?.(view)}
+      <p class="vector">
+        {view !== undefined && <Vector frame={frame} name={props.vectorName} view={view} />}
+        <b class="fault">{fault}</b>
+      </p>
+    </div>
+  );
+}
+
+/** A counter is underlined while another replica has a greater one. */
+function Vector(props: { frame: Frame<Versioned>; name: string; view: Versioned }) {
+  const { frame, name, view } = props;
+  const counters = frame.nodes.map(({ id }) => {
+    const count = view.vector.get(id) ?? 0;
+    const lags = frame.nodes.some((other) => (other.view?.vector.get(id) ?? 0) > count);
+    return <span key={id} class={lags ? "lags" : ""}>{`${id}:${count}`}</span>;
+  });
+  return [name, ...counters];
+}
+
+function faultOf(frame: Frame, { id, view, isPaused, isStalled }: FrameNode<unknown>): string {
+  if (view === undefined) return "down";
+  if (isPaused) return "paused";
+  if (isStalled) return "disk stalled";
+  const others = frame.nodes.filter((other) => other.id !== id);
+  return others.length > 0 && others.every((other) => frame.isCut(id, other.id)) ? "isolated" : "";
+}
+
+/** An arc for each link. Coordinates are per cent of the box, whose height depends on the cards. */
+function Links({ frame, display, onLink }: StageProps): ComponentChildren {
+  const ids = frame.nodes.map(({ id }) => id);
+  const yOf = (id: NodeId): number => ((ids.indexOf(id) + 0.5) * 100) / ids.length;
+  const bulge = (a: NodeId, b: NodeId): number => {
+    return (85 * Math.abs(ids.indexOf(a) - ids.indexOf(b))) / (ids.length - 1);
+  };
+  const along = (from: NodeId, to: NodeId, part: number) => ({
+    x: `${100 - 4 * part * (1 - part) * bulge(from, to)}%`,
+    y: `${yOf(from) + (yOf(to) - yOf(from)) * part}%`,
+  });
+  const links = ids.flatMap((a, i) => {
+    return ids.slice(i + 1).map((b) => ({ a, b, isCut: frame.isCut(a, b) || frame.isCut(b, a) }));
+  });
+  const origin = { x: 0, y: 0 };
+  return (
+    <svg class="wires" aria-hidden="true">
+      <svg viewBox="0 0 100 100" preserveAspectRatio="none">
+        {links.map(({ a, b, isCut }) => {
+          const d = `M100 ${yOf(a)}Q${100 - 2 * bulge(a, b)} ${(yOf(a) + yOf(b)) / 2} 100 ${yOf(b)}`;
+          return (
+            <g key={d}>
+              <path class={isCut ? "wire cut" : "wire"} d={d} />
+              {onLink !== undefined && <path class="grip" d={d} onClick={() => onLink(a, b)} />}
+            </g>
+          );
+        })}
+      </svg>
+      {links
+        .filter(({ isCut }) => isCut)
+        .map(({ a, b }) => (
+          <svg key={a + b} class="on-wire" {...along(a, b, 0.5)}>
+            <Cross at={origin} size={4} />
+          </svg>
+        ))}
+      {frame.travelling.map(({ flight: { from, to, arrivesMs, message }, part }, i) => (
+        <svg
+          key={i}
+          class="on-wire"
+          {...along(from, to, arrivesMs === undefined ? part / 2 : part)}
+        >
+          <Shape
+            kind={display.kindOf(message)}
+            isReply={display.isReply(message)}
+            at={origin}
+            size={5}
+          />
+        </svg>
+      ))}
+    </svg>
+  );
+}
+
+/** Whether two replicas that cannot reach each other have accepted edits since a time. */
+export function isEditedApart(frame: Frame, sinceMs: number): boolean {
+  const served = frame.operations.filter(({ atMs, response }) => {
+    return atMs > sinceMs && response?.isServed === true;
+  });
+  const nodes = [...new Set(served.map(({ node }) => node))];
+  return nodes.some((a) => nodes.some((b) => frame.isCut(a, b)));
+}
