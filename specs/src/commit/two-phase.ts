@@ -7,6 +7,8 @@ import type { Site, SiteVocabulary } from "./site.ts";
 import { commitSubject } from "./subject.ts";
 import { twoPhaseBugs } from "./two-phase-bugs.ts";
 
+export type { Done, Site, SiteRecord } from "./site.ts";
+
 /** In the order of their numbers on the command line. */
 export const PRESUMPTIONS: readonly Presumption[] = ["abort", "commit", "nothing"];
 

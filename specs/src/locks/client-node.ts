@@ -271,5 +271,5 @@ export class ClientNode implements Process<CellVocabulary> {
 }
 
 export function isClientNote(note: CellVocabulary["Note"]): note is ClientNote {
-  return note.type !== "replica";
+  return note.type !== "replica" && note.type !== "write";
 }

@@ -22,6 +22,8 @@ const TICK_MS = 100;
 export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabulary, CellReplica> {
   readonly replica: Replica<MultiPaxosVocabulary, CellResult>;
   readonly server: CellServer;
+  /** Time of the last step. */
+  now = 0;
   /** Calls of clients without an answer. */
   private readonly calls: Map<number, { readonly client: NodeId; readonly number: string }> =
     new Map();
@@ -42,7 +44,7 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
     return this.replica.machine as Cell;
   }
 
-  recover(record: CellVocabulary["Record"]): void {
+  recover(record: CellReplica["Record"]): void {
     this.replica.recover(record);
   }
 
@@ -100,6 +102,7 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
 
   /** Processes outputs and responses of the replica until there are none. Returns whether there were any. */
   private finish(ctx: Ctx): boolean {
+    this.now = ctx.now;
     const hasReported = this.outputs.length + this.responses.length > 0;
     while (this.outputs.length + this.responses.length > 0) {
       const step = this.step(ctx);

@@ -13,9 +13,11 @@ import type { Cell, CellResult, SessionSettings } from "@quorate/locks";
 
 import { cellBugs, PRODUCTION } from "./bugs.ts";
 import { ClientNode } from "./client-node.ts";
+import { FILE_SERVER, FileServer, IGNORES_SEQUENCERS, Unfenced } from "./file-server.ts";
 import { ServerNode } from "./server-node.ts";
 import type { CellVocabulary } from "./vocabulary.ts";
 import { type CellNode, CellWorkload, INVARIANTS, MARKS } from "./workload.ts";
+import { Writer } from "./writer.ts";
 
 const parameters: Parameters = {
   servers: { summary: "number of replicas", fallback: 3, min: 1, max: 9, swarm: [3, 3, 5] },
@@ -26,6 +28,12 @@ const parameters: Parameters = {
     min: 0,
     max: 1,
     swarm: [0, 0, 0, 1],
+  },
+  fileServer: {
+    summary: "1: the holder of the lock writes to a file server, which checks its sequencer",
+    fallback: 0,
+    min: 0,
+    max: 1,
   },
 };
 
@@ -44,7 +52,7 @@ export const chubby: Subject<CellVocabulary, CellNode> = {
   parameters,
   invariants: () => INVARIANTS,
   marks: MARKS,
-  bugs: cellBugs.map(({ bug }) => bug),
+  bugs: [...cellBugs.map(({ bug }) => bug), IGNORES_SEQUENCERS],
   format: cellFormat(),
   open,
 };
@@ -52,7 +60,9 @@ export const chubby: Subject<CellVocabulary, CellNode> = {
 function open(settings: Settings, bug: string | undefined): Cluster<CellVocabulary, CellNode> {
   const servers = Array.from({ length: settings["servers"]! }, (_, i) => `n${i + 1}`);
   const clients = Array.from({ length: settings["clients"]! }, (_, i) => `c${i + 1}`);
-  const nodes = [...servers, ...clients];
+  const hasFileServer = settings["fileServer"] === 1;
+  const nodes = [...servers, ...clients, ...(hasFileServer ? [FILE_SERVER] : [])];
+  const Client = hasFileServer ? Writer : ClientNode;
   const isBounded = settings["drifting"] === 0;
   const paxos = multiPaxosDefaults({ voters: servers });
   const planted = cellBugs.find((each) => each.bug.name === bug);
@@ -68,7 +78,9 @@ function open(settings: Settings, bug: string | undefined): Cluster<CellVocabula
     releases: 1,
     recoveryMs: 60_000,
     create: (node) => {
-      if (clients.includes(node)) return new ClientNode({ servers, settings: SESSIONS, Session });
+      if (clients.includes(node)) return new Client({ servers, settings: SESSIONS, Session });
+      if (node === FILE_SERVER)
+        return bug === IGNORES_SEQUENCERS.name ? new Unfenced() : new FileServer();
       const replica = new Replica(new MultiPaxos(paxos), new Cell(), REPLICA_DEFAULTS);
       return new ServerNode(replica, new CellServer(SESSIONS));
     },
@@ -84,16 +96,21 @@ function cellFormat(): Format<CellVocabulary, CellNode> {
   return {
     message(message) {
       if (message.type === "replica") return replicas.message(message.message);
+      if (message.type === "write") return `write with ${message.sequencer}`;
       const what = message.type === "call" ? message.call : message.answer;
       return `${message.type} ${message.number} ${plainText(what)}`;
     },
-    record: (record) => replicas.record(record),
+    record: (record) => (record.type === "written" ? plainText(record) : replicas.record(record)),
     request: ({ type, path }) => `${type} ${path}`,
     response: plainText,
     output: plainText,
-    note: (note) => (note.type === "replica" ? replicas.note(note.note) : note.type),
+    note(note) {
+      if (note.type === "replica") return replicas.note(note.note);
+      return note.type === "write" ? plainText(note) : note.type;
+    },
     state(process) {
       if (process instanceof ServerNode) return replicas.state(process.replica);
+      if (process instanceof FileServer) return `written under ${process.generation}`;
       const { session, now, lock } = process;
       const state = session === undefined ? "no session" : `${session.name} ${session.state(now)}`;
       return lock === undefined ? state : `${state}, holds the lock as ${lock}`;

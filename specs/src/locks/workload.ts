@@ -4,11 +4,12 @@ import type { Broken, Invariant, NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 
 import { ClientNode, isClientNote } from "./client-node.ts";
+import { FileServer } from "./file-server.ts";
 import { ServerNode } from "./server-node.ts";
 import type { CellVocabulary, Operation } from "./vocabulary.ts";
 import { FILES, LOCK, Checker } from "./checker.ts";
 
-export type CellNode = ServerNode | ClientNode;
+export type CellNode = ServerNode | ClientNode | FileServer;
 
 export const INVARIANTS: readonly Invariant<unknown>[] = [
   { name: "locks-S1", sentence: "a session exists as long as its client has a valid lease" },
@@ -18,6 +19,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
     sentence: "a client with a valid lease holds the locks that it believes to hold",
   },
   { name: "locks-L2", sentence: "no two clients hold a lock under the same lock generation" },
+  { name: "locks-F1", sentence: "no write of a former holder follows one of a later holder" },
 ];
 
 export const MARKS: readonly Mark[] = [
@@ -47,6 +49,8 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
   private readonly world: RunView<CellVocabulary, CellNode>;
   private readonly nodes: readonly NodeId[];
   private readonly checker: Checker;
+  /** The lock generation of the last write on the file server. */
+  private written = 0;
 
   /** @param isBounded - Whether clocks drift only as much as leases allow for. */
   constructor(
@@ -59,10 +63,24 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
     this.checker = new Checker(isBounded);
   }
 
+  /** A crash of the file server may have undone its last writes. */
+  started(_node: NodeId, process: CellNode): void {
+    if (process instanceof FileServer) this.written = process.generation;
+  }
+
   stepped(node: NodeId, process: CellNode): Broken | undefined {
+    if (process instanceof FileServer) return this.checkOrder(node, process);
     if (process instanceof ClientNode) return this.checker.check(node, process);
     this.checker.observe(process.cell);
     return undefined;
+  }
+
+  private checkOrder(node: NodeId, { generation }: FileServer): Broken | undefined {
+    const before = this.written;
+    this.written = generation;
+    if (generation >= before) return undefined;
+    const text = `${node} accepts a write with sequencer ${generation} after one with ${before}`;
+    return { invariant: "locks-F1", text };
   }
 
   noted(_node: NodeId, note: CellVocabulary["Note"]): void {

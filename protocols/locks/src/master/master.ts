@@ -88,6 +88,11 @@ export class Master {
     return this.leases.size;
   }
 
+  /** When the lease of a session ends, by the clock of this node. */
+  leaseEnd(session: string): number | undefined {
+    return this.leases.get(session)?.end;
+  }
+
   /** Whether the outcome of an effect matters. Those of earlier masters do not. */
   isWaitingFor(id: number): boolean {
     return this.running.has(id);
