@@ -30,7 +30,7 @@ export function Acts(props: ActsProps): ComponentChildren {
           <button
             key={operation.label}
             type="button"
-            id={operation.label.toLowerCase()}
+            id={operation.label.toLowerCase().replaceAll(" ", "-")}
             title={`${operation.hint}. Key: ${operation.key}`}
             disabled={target === undefined}
             onClick={() => target !== undefined && onOperate(operation, target)}

@@ -1,7 +1,7 @@
 /** One moment of a recording. */
 
 import type { NodeId } from "@quorate/kernel";
-import type { Finding, Spectator } from "@quorate/lab";
+import type { Finding, Settings, Spectator } from "@quorate/lab";
 
 import { blocks, type Cuts } from "./cuts.ts";
 import {
@@ -51,6 +51,10 @@ export class Frame<V = unknown> {
   /** The display's own observer. It has seen the whole recording, including what follows this moment. */
   get chronicle(): Spectator | undefined {
     return this.recording.chronicle;
+  }
+
+  get settings(): Settings {
+    return this.recording.settings;
   }
 
   node(id: NodeId): FrameNode<V> {

@@ -22,9 +22,11 @@ export class GoalTimes {
   /** Number of goals that are reached at a moment of the recording. */
   reachedAt(ms: number): number {
     const { recording, goals, times } = this;
-    for (; this.nextMs <= ms && times.length < goals.length; this.nextMs += STEP_MS) {
-      const frame = new Frame(recording, this.nextMs);
-      if (goals[times.length]!.isReached(frame, times.at(-1) ?? 0)) times.push(this.nextMs);
+    // A violation ends the run, and may be the goal.
+    const lastMs = ms === recording.finding?.atMs ? ms + STEP_MS - 1 : ms;
+    for (; this.nextMs <= lastMs && times.length < goals.length; this.nextMs += STEP_MS) {
+      const frame = new Frame(recording, Math.min(ms, this.nextMs));
+      if (goals[times.length]!.isReached(frame, times.at(-1) ?? 0)) times.push(frame.atMs);
     }
     return times.filter((each) => each <= ms).length;
   }

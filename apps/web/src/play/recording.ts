@@ -12,6 +12,7 @@ import {
   type Intervention,
   Play,
   type Run,
+  type Settings,
   type Spectator,
 } from "@quorate/lab";
 
@@ -67,6 +68,7 @@ const DOWN = { view: undefined, isPaused: false, isStalled: false, unsyncedFrom:
 
 export class Recording<V = unknown> implements Spectator {
   readonly nodes: readonly NodeId[];
+  readonly settings: Settings;
   readonly flights: Flight[] = [];
   /** `sentMs` of each flight. */
   readonly sentTimes: number[] = [];
@@ -96,6 +98,7 @@ export class Recording<V = unknown> implements Spectator {
 
   constructor(display: Recordable<V>, run: Run) {
     this.display = display;
+    this.settings = run.settings;
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));
     this.timers = new Map(this.nodes.map((node) => [node, new Track()]));

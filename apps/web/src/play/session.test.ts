@@ -97,29 +97,6 @@ test("cuts are those of the links that messages cannot use", async () => {
   }
 });
 
-/** Starts a transaction, and crashes its coordinator once the others are prepared. */
-async function withoutCoordinator(protocol: string): Promise<Session> {
-  const game = await session(protocol, 2);
-  const { display } = game;
-  game.seek(9);
-  game.operate(display.operations[0]!, "n1");
-  const isPrepared = (): boolean => {
-    const others = game.frame.nodes.filter(({ id }) => id !== "n1");
-    return others.every(({ view }) => display.face(view).role === "prepared");
-  };
-  while (!isPrepared()) game.seek(game.nowMs + 1);
-  game.act({ type: "crash", node: "n1" });
-  game.seek(3_000);
-  return game;
-}
-
-test("two-phase commit blocks without its coordinator, and three-phase commit does not", async () => {
-  const blocked = await withoutCoordinator("two-phase");
-  assert.equal(blocked.display.headline(blocked.frame).text, "n2, n3 and n4 wait for the outcome");
-  const free = await withoutCoordinator("three-phase");
-  assert.equal(free.display.headline(free.frame).text, "No transaction is open");
-});
-
 /** Plays until a condition holds, at most for a minute of virtual time. */
 function playUntil(game: Session, holds: (text: string) => boolean): void {
   while (!holds(game.display.headline(game.frame).text)) {

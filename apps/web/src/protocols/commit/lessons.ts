@@ -1,84 +1,190 @@
-/** Lessons about atomic commitment. */
+/** Lessons about atomic commitment. In each run n1 coordinates one transaction among n2, n3 and n4. */
 
 import type { Lesson } from "../lesson.ts";
+
+const TRANSACTION = "nodes=4,seed=1,scenario=manual,do=10.ask.n1.13";
+
+const committing: Lesson = {
+  name: "two-phase-commits",
+  title: "How two-phase commit works",
+  source: "Mohan, Lindsay & Obermarck, Transaction Management in R*, 1986",
+  run: `two-phase@1,${TRANSACTION}`,
+  steps: [
+    {
+      atMs: 27,
+      text: "A transaction has changed data on n2, n3 and n4. Its coordinator, n1, asks them to prepare.",
+      question: "What does a participant do before it votes yes?",
+      answers: [
+        "It commits",
+        "It forces its changes and its vote to disk",
+        "It asks the other participants",
+      ],
+      right: 1,
+      because:
+        "A yes promises that it can commit or abort, whatever the coordinator decides, and even after a crash.",
+    },
+    {
+      atMs: 48,
+      text: "All three are prepared, and in doubt: they keep their locks until the outcome arrives.",
+      question: "At which moment is the transaction committed?",
+      answers: [
+        "When the last yes is sent",
+        "When the coordinator's commit record is on disk",
+        "When all have acknowledged",
+      ],
+      right: 1,
+      because:
+        "Until then, a crash of n1 aborts it. Therefore n1 forces the record before it sends commit.",
+    },
+    {
+      atMs: 90,
+      text: "Each participant forces its own commit record, and acknowledges.",
+      question: "What does the coordinator need the acks for?",
+      answers: ["To answer the client", "To forget the transaction"],
+      right: 1,
+      because:
+        "After the last ack no participant will inquire. The end record need not be forced: without it, n1 only sends commit again.",
+    },
+  ],
+  endMs: 130,
+  conclusion:
+    "A commit takes two round trips. Each participant forces two writes, and the coordinator one, which is the decision.",
+};
 
 const blocking: Lesson = {
   name: "two-phase-blocks",
   title: "Why two-phase commit blocks",
   source: "Bernstein, Hadzilacos & Goodman, §7.4",
-  run: "two-phase@1,nodes=4,seed=2,scenario=manual,do=10.ask.n1.1~36.crash.n1~1501.start.n1",
+  run: `two-phase@1,${TRANSACTION}~45.crash.n1~1100.start.n1`,
   steps: [
     {
-      atMs: 12,
-      text: "A transaction has changed data on four nodes. Either all of them commit, or none. n1 coordinates: it asks all participants to prepare.",
-      question: "What does a participant promise with a yes?",
+      atMs: 45,
+      text: "n2, n3 and n4 have voted yes, and the coordinator crashes.",
+      question: "May the participants end the transaction among themselves?",
       answers: [
-        "That the transaction will commit",
-        "That it can commit or abort, whatever the coordinator decides",
-        "Nothing, it may change its vote",
+        "Yes, by a commit: all have voted yes",
+        "Yes, by an abort: none has committed",
+        "No, neither is safe",
       ],
-      right: 1,
+      right: 2,
       because:
-        "It writes the changes and its vote to disk before it answers, so that a crash does not break the promise.",
+        "n1 may have committed and answered its client. It may also have aborted, because a vote was late. Both look the same to them.",
     },
     {
-      atMs: 35,
-      text: "n2, n3 and n4 have voted yes, and are prepared. Now the coordinator crashes.",
-      question:
-        "May the three others commit? They can talk to each other, and all of them have voted yes.",
-      answers: [
-        "Yes, all of them have voted yes",
-        "No: n1 is a participant too, and may have voted no",
-      ],
+      atMs: 1_090,
+      text: "The participants are blocked. They inquire again and again, and keep their locks. Now n1 restarts.",
+      question: "The log of n1 has no record of the transaction. What does it answer?",
+      answers: ["Commit", "Abort", "It asks for the votes again"],
       right: 1,
       because:
-        "They may not abort either, since n1 could have decided to commit before it crashed. They are blocked, and keep their locks.",
-    },
-    {
-      atMs: 1_490,
-      text: "The participants have asked for the outcome again and again. No other node can answer. Now n1 restarts.",
-      question: "The disk of n1 contains no decision. What is the outcome?",
-      answers: ["Commit", "Abort"],
-      right: 1,
-      because:
-        "n1 cannot have told any node to commit, because it writes a decision to disk first.",
+        "It forces a commit to disk before it sends it. So without a record no node has committed: this is presumed abort.",
     },
   ],
-  endMs: 2_000,
+  endMs: 1_400,
   conclusion:
     "Two-phase commit is safe, but blocks while the coordinator is down. Therefore the coordinator should be a replicated group.",
+};
+
+const terminating: Lesson = {
+  name: "three-phase-terminates",
+  title: "How three-phase commit avoids blocking",
+  source: "Skeen, Nonblocking Commit Protocols, 1981",
+  run: `three-phase@1,quorum=0,${TRANSACTION}~90.crash.n1`,
+  steps: [
+    {
+      atMs: 48,
+      text: "The first phase is that of two-phase commit. All three participants vote yes.",
+      question: "What does the coordinator send next?",
+      answers: ["Commit", "Pre-commit: all have voted yes, but none may commit yet"],
+      right: 1,
+      because:
+        "So no node commits while a running participant is only prepared. That is the purpose of the third phase.",
+    },
+    {
+      atMs: 90,
+      text: "All participants are pre-committed, and the coordinator crashes.",
+      question: "What do the participants do after a timeout?",
+      answers: [
+        "They wait for n1",
+        "Each aborts",
+        "One takes its place, and asks for the states of the others",
+      ],
+      right: 2,
+      because: "This is the termination protocol. Their timeouts differ, so n2 begins.",
+    },
+    {
+      atMs: 514,
+      text: "n3 and n4 answer that they are pre-committed, like n2.",
+      question: "What does n2 decide?",
+      answers: ["Commit", "Abort", "Nothing without n1"],
+      right: 0,
+      because:
+        "After a pre-commit, n1 cannot have aborted. If all were only prepared, it could not have committed, and n2 would abort.",
+    },
+  ],
+  endMs: 570,
+  conclusion:
+    "The states of the running participants always allow a decision. This relies on a node that does not answer having crashed.",
 };
 
 const splitting: Lesson = {
   name: "three-phase-splits",
   title: "Why three-phase commit splits",
-  source: "Skeen, Nonblocking Commit Protocols, 1981",
-  run: "three-phase@1,nodes=4,quorum=0,seed=1,scenario=manual,do=10.ask.n1.1~44.partition.both.n3.n4",
+  source: "Bernstein, Hadzilacos & Goodman, §7.5",
+  run: `three-phase@1,quorum=0,${TRANSACTION}~39.partition.both.n4`,
   steps: [
     {
-      atMs: 43,
-      text: "Skeen's three-phase commit adds a phase: after all votes, the coordinator first sends pre-commit. Then each participant can tell that all have voted yes, and the others can end the transaction if the coordinator crashes. All nodes are prepared here. Now the network splits: n3 and n4 reach only each other.",
-      question: "n3 and n4 get no answer from the others. What does the protocol assume?",
-      answers: ["The others have crashed, and no node has committed", "The network is split"],
+      atMs: 100,
+      text: "The network has cut off n4 right after its yes. It is prepared, while n2 and n3 are pre-committed.",
+      question: "n1 gets no answer from n4. What does the original protocol assume?",
+      answers: ["n4 has crashed, so n1 may commit", "The network is split, so n1 must wait"],
       right: 0,
       because:
-        "The original protocol assumes that the network never fails. Neither n3 nor n4 has received pre-commit, so the rules let them abort.",
+        "It assumes a network that never fails. A crashed participant asks for the outcome when it restarts.",
     },
     {
-      atMs: 700,
-      text: "On the other side, n1 and n2 have had no answer of n3 and n4 either. n1 had all votes, and has committed.",
-      question: "What is the state of the transaction in the end?",
-      answers: [
-        "Committed on n1 and n2, aborted on n3 and n4",
-        "Committed everywhere after the repair",
-      ],
-      right: 0,
-      because: "Each side has followed the rules.",
+      atMs: 1_000,
+      text: "n1, n2 and n3 have committed. n4 runs the termination protocol, and gets no answer.",
+      question: "What does n4 decide?",
+      answers: ["Commit", "Abort", "Nothing"],
+      right: 1,
+      because:
+        "It takes the others for crashed. No running participant seems to be pre-committed, so no node should have committed.",
     },
   ],
-  endMs: 1_064,
+  endMs: 1_175,
   conclusion:
-    "Without a majority rule, a protocol that never blocks can split. With quorums, three-phase commit is safe, but nodes that reach no quorum are blocked.",
+    "Each side has followed the rules, and the decision is split. No commit protocol is both safe and free of blocking in a partition.",
 };
 
-export const LESSONS: readonly Lesson[] = [blocking, splitting];
+const quorums: Lesson = {
+  name: "three-phase-quorums",
+  title: "Three-phase commit with quorums",
+  source: "Skeen, A Quorum-Based Commit Protocol, 1982",
+  run: `three-phase@1,${TRANSACTION}~39.partition.both.n4~2000.heal`,
+  steps: [
+    {
+      atMs: 98,
+      text: "The same partition, but now a decision needs a quorum: two of the three participants. n2 and n3 are pre-committed.",
+      question: "May n1 commit without n4?",
+      answers: ["Yes, two are a quorum", "No, all must be pre-committed"],
+      right: 0,
+      because:
+        "An abort needs two pre-aborted participants, and a pre-committed one never becomes pre-aborted.",
+    },
+    {
+      atMs: 1_000,
+      text: "n4 runs the termination protocol, and gets no answer.",
+      question: "What does n4 decide?",
+      answers: ["Commit", "Abort", "Nothing"],
+      right: 2,
+      because:
+        "Alone it is no quorum. It is blocked until the network is repaired, and then receives the commit.",
+    },
+  ],
+  endMs: 2_135,
+  conclusion:
+    "With quorums the decision never splits, and only a minority blocks. This is the default of the library.",
+};
+
+export const LESSONS: readonly Lesson[] = [committing, blocking, terminating, splitting, quorums];

@@ -1,13 +1,53 @@
 /** Two-phase commit. */
 
+import type { NodeId } from "@quorate/kernel";
 import { twoPhase } from "@quorate/specs/two-phase";
 
-import { commitDisplay } from "./display.ts";
-import type { CommitView } from "./view.ts";
+import type { Frame } from "../../play/frame.ts";
 import type { Display } from "../display.ts";
+import { commitDisplay, commitGoal, reachesCoordinator } from "./display.tsx";
+import { type CommitView, type Doubt, reachedStates } from "./view.ts";
 
-export const display: Display<CommitView> = commitDisplay(
-  twoPhase,
-  "Two-phase commit",
-  "The others are blocked: they have voted yes, and only the coordinator can tell whether all did. Their locks stay until it returns.",
-);
+/** With cooperative termination, another participant may have the outcome. */
+function isBlocked(frame: Frame<CommitView>, node: NodeId, doubt: Doubt): boolean {
+  if (reachesCoordinator(frame, node, doubt)) return false;
+  return frame.settings["cooperative"] === 0 || reachedStates(frame, node, doubt) !== undefined;
+}
+
+export const display: Display<CommitView> = commitDisplay({
+  subject: twoPhase,
+  title: "Two-phase commit",
+  purpose:
+    "A transaction changes data on several servers, such as those of two banks. Either all of them commit, or none.",
+  settings: { nodes: 4 },
+  phases: [
+    ["voting", "prepare, vote"],
+    ["commit", "commit"],
+    ["abort", "abort"],
+  ],
+  isBlocked,
+  blocking:
+    "After a yes, a participant may neither commit nor abort on its own. It keeps its locks until it reaches the coordinator.",
+  goals: [
+    commitGoal(
+      "Each participant forced its prepared state to disk before it voted yes. The coordinator's forced write is the decision.",
+    ),
+    {
+      title: "Block",
+      task: "Press Up to the votes. Select the coordinator, crash it, and press Play.",
+      lesson:
+        "Only the coordinator's log can tell the outcome, so the participants inquire in vain. Their locks stay.",
+      isReached: (frame) =>
+        frame.running.some(({ id, view }) =>
+          view!.doubts.some((doubt) => isBlocked(frame, id, doubt)),
+        ),
+    },
+    {
+      title: "Recover",
+      task: "Let the participants inquire for a while. Then press Repair all.",
+      lesson: "The coordinator answers from its log. Without a commit record, it presumes abort.",
+      isReached: ({ running, nodes }) =>
+        running.length === nodes.length && running.every(({ view }) => view!.doubts.length === 0),
+    },
+  ],
+});

@@ -1,67 +1,60 @@
-/** What the page shows of a node that takes part in atomic commitment. */
+/** The transactions that have not ended at a node. */
 
-import type { CommitNode, TxId } from "@quorate/commit";
+import {
+  type Branch,
+  type CommitNode,
+  type PendingState,
+  type States,
+  type TxId,
+} from "@quorate/commit";
+import type { NodeId } from "@quorate/kernel";
 
-import type { Frame, FrameNode } from "../../play/frame.ts";
+import type { Frame } from "../../play/frame.ts";
 
-/** The state of a transaction at one node. */
-export type TxState =
-  | "collecting votes"
-  | "working"
-  | "prepared"
-  | "pre-committed"
-  | "pre-aborted"
-  | "committed"
-  | "aborted";
-
-export interface CommitView {
-  /** The latest transactions, the oldest first. */
-  readonly states: ReadonlyMap<TxId, TxState>;
-  /** To detect changes. */
-  readonly key: string;
+/** A participant has voted yes, and has no outcome. */
+export interface Doubt extends Pick<Branch, "participants"> {
+  readonly tx: TxId;
+  readonly state: PendingState;
 }
 
-/** More transactions than the page shows. */
-const KEPT = 8;
-
-const STATES: Readonly<Record<string, TxState>> = {
-  working: "working",
-  prepared: "prepared",
-  preCommitted: "pre-committed",
-  preAborted: "pre-aborted",
-  committed: "committed",
-  aborted: "aborted",
-};
+export interface CommitView {
+  /** The undecided transactions that the node coordinates. */
+  readonly undecided: readonly TxId[];
+  readonly doubts: readonly Doubt[];
+  /** All of this in words. */
+  readonly text: string;
+}
 
 /** Returns `before` if nothing has changed. */
 export function viewOf(
-  { part }: { readonly part: CommitNode },
+  { polls, branches }: CommitNode,
   before: CommitView | undefined,
 ): CommitView {
-  const known = new Set([
-    ...(before?.states.keys() ?? []),
-    ...part.branches.keys(),
-    ...part.polls.keys(),
-  ]);
-  const states = new Map<TxId, TxState>();
-  for (const tx of [...known].slice(-KEPT)) {
-    const ended = part.polls.has(tx) ? undefined : part.ended.fateOf(tx);
-    const own = part.branches.get(tx)?.state ?? ended ?? "";
-    const state = part.polls.has(tx) ? "collecting votes" : (STATES[own] ?? before?.states.get(tx));
-    if (state !== undefined) states.set(tx, state);
+  const undecided = [...polls.keys()];
+  const doubts = [...branches].flatMap(([tx, { state, participants }]) => {
+    const isPending = state === "prepared" || state === "preCommitted" || state === "preAborted";
+    return isPending ? [{ tx, state, participants }] : [];
+  });
+  const words = [
+    ...undecided.map((tx) => `coordinates ${tx}`),
+    ...doubts.map(({ tx, state }) => `${state} ${tx}`),
+  ];
+  const text = words.join(", ") || "idle";
+  return before?.text === text ? before : { undecided, doubts, text };
+}
+
+/** The states of the participants that `node` reaches; `undefined` if one of them is not in doubt, and so can tell the outcome. */
+export function reachedStates(
+  frame: Frame<CommitView>,
+  node: NodeId,
+  { tx, participants }: Doubt,
+): States | undefined {
+  const states = new Map<NodeId, PendingState>();
+  for (const { id, view } of frame.reachedBy(node)) {
+    if (!participants.includes(id)) continue;
+    const state = view!.doubts.find((doubt) => doubt.tx === tx)?.state;
+    if (state === undefined) return undefined;
+    states.set(id, state);
   }
-  const key = [...states].join(";");
-  return before?.key === key ? before : { states, key };
-}
-
-const PENDING: ReadonlySet<TxState> = new Set(["prepared", "pre-committed", "pre-aborted"]);
-
-/** The transaction for which a node has voted yes, and has no outcome. */
-export function pendingAt({ states }: CommitView): TxId | undefined {
-  return [...states].find(([, state]) => PENDING.has(state))?.[0];
-}
-
-/** The running nodes that wait for the outcome of a transaction. */
-export function inDoubt({ running }: Frame<CommitView>): readonly FrameNode<CommitView>[] {
-  return running.filter(({ view }) => pendingAt(view!) !== undefined);
+  return states;
 }

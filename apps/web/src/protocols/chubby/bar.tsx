@@ -1,0 +1,61 @@
+/** A period on the time line. */
+
+import type { ComponentChildren } from "preact";
+
+/** The horizontal scale of the time line. */
+export interface Axis {
+  /** The shown moment, and the start of the time line. */
+  readonly atMs: number;
+  readonly fromMs: number;
+  /** Pixels from the start; clamped to the time line. */
+  x(ms: number): number;
+}
+
+interface BarProps {
+  readonly axis: Axis;
+  readonly fromMs: number;
+  readonly endMs: number;
+  readonly y: number;
+  readonly height: number;
+  readonly look: string;
+  /** The first that fits is shown. */
+  readonly labels: readonly string[];
+}
+
+/** The width of a character in pixels, at most. */
+export const CHARACTER = 6.6;
+
+export function Bar({ axis, fromMs, endMs, y, height, look, labels }: BarProps): ComponentChildren {
+  const x = axis.x(fromMs);
+  const width = axis.x(endMs) - x;
+  if (width <= 0) return null;
+  const label = labels.find(({ length }) => length * CHARACTER + 6 <= width);
+  return (
+    <g class={`bar ${look}`}>
+      <rect x={x} y={y} width={width} height={height} rx={3} />
+      {label !== undefined && (
+        <text x={x + 4} y={y + height / 2}>
+          {label}
+        </text>
+      )}
+    </g>
+  );
+}
+
+interface FlagProps {
+  readonly x: number;
+  readonly y: number;
+  readonly look: "good" | "bad" | "quiet";
+  readonly text: string;
+  readonly anchor?: "start" | "end";
+}
+
+/** A word beside a moment. */
+export function Flag({ x, y, look, text, anchor = "start" }: FlagProps): ComponentChildren {
+  if (x <= 0) return null;
+  return (
+    <text class={`flag ${look}`} x={anchor === "start" ? x + 3 : x - 3} y={y} text-anchor={anchor}>
+      {text}
+    </text>
+  );
+}

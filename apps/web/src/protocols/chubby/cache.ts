@@ -1,0 +1,29 @@
+/** The files in the cache of a client (Burrows 2006, §2.7). */
+
+import type { NodeId } from "@quorate/kernel";
+import { FILES } from "@quorate/specs/chubby";
+
+import type { Frame } from "../../play/frame.ts";
+import { stateAt } from "./grace.ts";
+import { leasesOf } from "./leases.ts";
+import type { CellView } from "./view.ts";
+
+export interface Cache {
+  readonly paths: readonly string[];
+  /** Those that the most advanced replica has changed since. */
+  readonly stale: readonly string[];
+}
+
+/** A client in jeopardy does not use its cache, so it counts as empty. */
+export function cacheOf(frame: Frame<CellView>, client: NodeId): Cache {
+  const sessions = leasesOf(frame).clients.get(client)!;
+  const isUsed =
+    stateAt(sessions, frame.atMs) === "safe" ||
+    sessions.terms.at(frame.atMs)?.hasJeopardy === false;
+  const cached = (isUsed ? frame.node(client).view?.files : undefined) ?? [];
+  const current = leasesOf(frame).files.at(frame.atMs) ?? [];
+  return {
+    paths: FILES.filter((_, i) => cached[i] !== undefined),
+    stale: FILES.filter((_, i) => cached[i] !== undefined && cached[i] !== current[i]),
+  };
+}

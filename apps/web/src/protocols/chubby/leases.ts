@@ -1,0 +1,183 @@
+/**
+ * The leases of a run as the masters and the clients count them, with the holders of the lock and their writes. All times
+ * are those of the simulation: the clocks of the nodes may be offset, and may drift.
+ */
+
+import type { NodeId } from "@quorate/kernel";
+import type { Spectator } from "@quorate/lab";
+import {
+  type CellNode,
+  type CellVocabulary,
+  ClientNode,
+  FILES,
+  LOCK,
+  ServerNode,
+  type WriteNote,
+} from "@quorate/specs/chubby";
+
+import type { Frame } from "../../play/frame.ts";
+import { Track } from "../../play/track.ts";
+
+export interface Lease {
+  /** Counts the leases of one client on one side, from 1. */
+  readonly number: number;
+  readonly fromMs: number;
+  readonly endMs: number;
+}
+
+/** The session of a client after a step. */
+export interface Term {
+  readonly session: string;
+  readonly leaseEndMs: number;
+  readonly graceEndMs: number;
+  /** False for a client with a planted bug, which relies on its session after the end of the lease. */
+  readonly hasJeopardy: boolean;
+}
+
+/** Both sides of the sessions of one client. */
+export interface Sessions {
+  readonly atMaster: Lease[];
+  readonly atClient: Lease[];
+  readonly terms: Track<Term | undefined>;
+  /** When the cell has ended a session. */
+  readonly endTimes: number[];
+}
+
+export interface Holder {
+  readonly client: NodeId;
+  readonly generation: number;
+}
+
+export class Leases implements Spectator {
+  readonly clients: Map<NodeId, Sessions> = new Map();
+  /** The epoch of each replica while it is a master. */
+  readonly masters: Map<NodeId, Track<number | undefined>> = new Map();
+  readonly holders: Track<Holder | undefined> = new Track();
+  /** The content generation of each of `FILES`; 0 if it does not exist. */
+  readonly files: Track<readonly number[]> = new Track();
+  readonly writes: (WriteNote & { readonly atMs: number })[] = [];
+  private simulation: { readonly now: number } = { now: 0 };
+  /** The clock of each node at the start of the run. */
+  private readonly offsets: Map<NodeId, number> = new Map();
+  /** Clients by session. */
+  private readonly owners: Map<string, NodeId> = new Map();
+  /** The last end of a lease by a node's own clock, by node and session. */
+  private readonly ends: Map<string, number> = new Map();
+  /** Of the most advanced replica. */
+  private revision = 0;
+  private living: readonly string[] = [];
+
+  opened(simulation: { readonly now: number }): void {
+    this.simulation = simulation;
+  }
+
+  started(node: NodeId, process: CellNode): void {
+    if (process instanceof ServerNode && !this.masters.has(node))
+      this.masters.set(node, new Track());
+    if (!(process instanceof ClientNode) || this.clients.has(node)) return;
+    this.clients.set(node, { atMaster: [], atClient: [], terms: new Track(), endTimes: [] });
+  }
+
+  stopped(node: NodeId): void {
+    (this.masters.get(node) ?? this.clients.get(node)?.terms)?.set(this.simulation.now, undefined);
+  }
+
+  sent(from: NodeId, _to: NodeId, message: CellVocabulary["Message"]): void {
+    if (message.type === "call" && message.call.type === "begin")
+      this.owners.set(message.call.session, from);
+  }
+
+  noted(_node: NodeId, note: CellVocabulary["Note"]): void {
+    if (note.type === "write") this.writes.push({ ...note, atMs: this.simulation.now });
+  }
+
+  stepped(node: NodeId, process: CellNode): void {
+    if (!("now" in process)) return;
+    if (!this.offsets.has(node)) this.offsets.set(node, process.now);
+    if (process instanceof ClientNode) return this.observeClient(node, process);
+    this.observeMaster(node, process);
+    if (process.cell.revision > this.revision) this.observeCell(process);
+  }
+
+  private observeClient(node: NodeId, { session, now }: ClientNode): void {
+    const { terms, atClient } = this.clients.get(node)!;
+    const atMs = this.simulation.now;
+    if (session === undefined) {
+      if (terms.last !== undefined) terms.set(atMs, undefined);
+      return;
+    }
+    const leaseEnd = session.remainingMs(0);
+    if (!this.isNew(node, session.name, leaseEnd)) return;
+    const leaseEndMs = this.timeOf(node, now, leaseEnd);
+    const graceEndMs = this.timeOf(node, now, leaseEnd + session.remainingMs(leaseEnd));
+    const hasJeopardy = session.state(leaseEnd) !== "valid";
+    terms.set(atMs, { session: session.name, leaseEndMs, graceEndMs, hasJeopardy });
+    // An answer that has waited for a paused client grants a lease that is over.
+    if (leaseEndMs > atMs) this.add(atClient, leaseEndMs);
+  }
+
+  private observeMaster(node: NodeId, { server: { master }, cell, now }: ServerNode): void {
+    const epochs = this.masters.get(node)!;
+    if (epochs.last !== master?.epoch) epochs.set(this.simulation.now, master?.epoch);
+    if (master === undefined) return;
+    for (const session of cell.sessions.keys()) {
+      const end = master.leaseEnd(session);
+      if (end === undefined || !this.isNew(node, session, end)) continue;
+      this.add(this.sessionsOf(session).atMaster, this.timeOf(node, now, end));
+    }
+  }
+
+  private observeCell({ cell }: ServerNode): void {
+    const atMs = this.simulation.now;
+    this.revision = cell.revision;
+    this.files.set(
+      atMs,
+      FILES.map((path) => cell.files.get(path)?.contentGeneration ?? 0),
+    );
+    for (const session of this.living) {
+      if (!cell.sessions.has(session)) this.sessionsOf(session).endTimes.push(atMs);
+    }
+    this.living = [...cell.sessions.keys()];
+    const client = this.owners.get(cell.handles.firstHolder(LOCK)?.session ?? "");
+    const holder =
+      client === undefined
+        ? undefined
+        : { client, generation: cell.files.get(LOCK)?.lockGeneration ?? 0 };
+    if (holder?.generation !== this.holders.last?.generation) this.holders.set(atMs, holder);
+  }
+
+  private sessionsOf(session: string): Sessions {
+    return this.clients.get(this.owners.get(session)!)!;
+  }
+
+  private isNew(node: NodeId, session: string, end: number): boolean {
+    const key = `${node} ${session}`;
+    if (this.ends.get(key) === end) return false;
+    this.ends.set(key, end);
+    return true;
+  }
+
+  private add(leases: Lease[], endMs: number): void {
+    leases.push({ number: leases.length + 1, fromMs: this.simulation.now, endMs });
+  }
+
+  /** When the clock of a node, which shows `now`, shows `then`. Its rate is constant. */
+  private timeOf(node: NodeId, now: number, then: number): number {
+    const atMs = this.simulation.now;
+    const passed = now - this.offsets.get(node)!;
+    return Math.round(atMs + (then - now) * (passed === 0 ? 1 : atMs / passed));
+  }
+}
+
+export function leasesOf({ chronicle }: Frame): Leases {
+  return chronicle as Leases; // The display has created it.
+}
+
+/** The master with the latest epoch. */
+export function masterOf(frame: Frame): NodeId | undefined {
+  const epochs = [...leasesOf(frame).masters].flatMap(([node, track]) => {
+    const epoch = track.at(frame.atMs);
+    return epoch === undefined ? [] : [{ node, epoch }];
+  });
+  return epochs.toSorted((a, b) => a.epoch - b.epoch).at(-1)?.node;
+}

@@ -1,0 +1,185 @@
+/** The part of the display that two-phase and three-phase commit have in common. */
+
+import { type CommitVocabulary, parseTxId } from "@quorate/commit";
+import type { NodeId } from "@quorate/kernel";
+import type { Done, Site } from "@quorate/specs/two-phase";
+
+import type { Frame } from "../../play/frame.ts";
+import type { Sentence } from "../../play/recordable.ts";
+import type { Display, Face, Goal, Headline, Operation } from "../display.ts";
+import { type Phases, Sequence } from "./sequence.tsx";
+import { nodesIn, shownTransaction, type Transaction, Transactions } from "./transactions.ts";
+import { type CommitView, type Doubt, viewOf } from "./view.ts";
+
+type CommitFrame = Frame<CommitView>;
+
+/** What differs between the protocols. */
+export interface CommitProtocol extends Pick<
+  Display<CommitView>,
+  "subject" | "title" | "purpose" | "settings" | "goals"
+> {
+  readonly phases: Phases;
+  /** Whether a participant in doubt cannot get the outcome until a fault ends. */
+  isBlocked(frame: CommitFrame, node: NodeId, doubt: Doubt): boolean;
+  /** Why it cannot. */
+  readonly blocking: string;
+}
+
+const LIST = new Intl.ListFormat("en-GB");
+
+const TRANSACTION: Operation = {
+  label: "Transaction",
+  key: "t",
+  hint: "The selected node, or the first one, coordinates a transaction among all others",
+  accepts(request, node, nodes) {
+    const participants = request as readonly NodeId[]; // The only request of a site.
+    const others = nodes.filter((each) => each !== node);
+    return participants.join() === (others.length > 0 ? others : nodes).join();
+  },
+};
+
+const UP_TO_THE_VOTES: Operation = {
+  ...TRANSACTION,
+  label: "Up to the votes",
+  key: "v",
+  hint: "Starts a transaction, and stops time when the last vote is on its way",
+  stopsAt(frame) {
+    const transaction = shownTransaction(frame);
+    if (transaction === undefined || transaction.startMs < frame.operations.at(-1)!.atMs)
+      return false;
+    const voters = new Set(
+      transaction.entries.flatMap((each) => {
+        const isVote = each.type === "sent" && ["yes", "no", "read-only"].includes(each.name);
+        return isVote && each.atMs <= frame.atMs ? [each.from] : [];
+      }),
+    );
+    return transaction.participants.every((node) => voters.has(node));
+  },
+};
+
+export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
+  const { subject, title, purpose, settings, goals, phases } = protocol;
+  // The casts state the vocabulary of the subject.
+  return {
+    subject,
+    title,
+    purpose,
+    settings,
+    goals,
+    stage: (props) => <Sequence {...props} phases={phases} />,
+    lanes: false,
+    timer: undefined,
+    kinds: [],
+    operations: [TRANSACTION, UP_TO_THE_VOTES],
+    opening: (session) => session.operate(TRANSACTION, "n1"),
+    chronicle: () => new Transactions(),
+    view: (process, before) => viewOf((process as Site).part, before),
+    writes: () => undefined,
+    face: faceOf,
+    stateText: ({ text }) => text,
+    kindOf: () => "other",
+    isReply: () => false,
+    request: (request) => ({
+      text: `a transaction among ${(request as readonly NodeId[]).join(", ")}`,
+    }),
+    response: (response) => responseOf(response as Done | "overloaded"),
+    sentence: (node, note) => sentence(node, note as CommitVocabulary["Note"]),
+    target: ({ running }, selected) => selected ?? running[0]?.id,
+    headline: (frame) => headlineOf(frame, protocol),
+  };
+}
+
+function responseOf(response: Done | "overloaded") {
+  const text = response === "overloaded" ? response : response.outcome;
+  return { text, isServed: text === "committed" };
+}
+
+function faceOf({ undecided: [tx], doubts: [doubt] }: CommitView): Face {
+  if (tx !== undefined) return { tone: "leading", role: "coordinator", detail: tx };
+  if (doubt !== undefined) return { tone: "trying", role: "in doubt", detail: doubt.tx };
+  return { tone: "following", role: "idle", detail: "" };
+}
+
+function sentence(node: NodeId, note: CommitVocabulary["Note"]): Sentence {
+  switch (note.type) {
+    case "decided":
+      return { text: `${node} decides that ${note.tx} is ${note.outcome}`, isMajor: true };
+    case "inDoubt":
+      return { text: `${node} has no outcome of ${note.tx}, and inquires`, isMajor: false };
+    case "acknowledged":
+      return { text: `${node} has all acks of ${note.tx}`, isMajor: false };
+  }
+}
+
+function headlineOf(frame: CommitFrame, protocol: CommitProtocol): Headline {
+  const blocked = frame.running.filter(({ id, view }) => {
+    return view!.doubts.some((doubt) => protocol.isBlocked(frame, id, doubt));
+  });
+  // A violation may concern another transaction.
+  if (blocked.length > 0 && frame.finding === undefined) {
+    const text = `${are(blocked.map(({ id }) => id))} blocked`;
+    return { text, explanation: protocol.blocking, tone: "bad" };
+  }
+  const transaction = shownTransaction(frame);
+  if (transaction !== undefined) return progressOf(frame, transaction);
+  const explanation = "Start one: a coordinator asks all participants for their votes.";
+  return { text: "No transaction yet", explanation, tone: "good" };
+}
+
+function progressOf(frame: CommitFrame, transaction: Transaction): Headline {
+  const { id, coordinator } = transaction;
+  const committed = nodesIn(transaction, "committed", frame.atMs);
+  const aborted = nodesIn(transaction, "aborted", frame.atMs);
+  if (committed.length > 0 && aborted.length > 0) {
+    const explanation = `${are(committed)} committed, but ${are(aborted)} aborted.`;
+    return { text: `The decision on ${id} is split`, explanation, tone: "bad" };
+  }
+  const doubting = frame.running.filter(({ view }) => view!.doubts.some(({ tx }) => tx === id));
+  if (committed.length + aborted.length > 0) {
+    const text = `Transaction ${id} is ${committed.length > 0 ? "committed" : "aborted"}`;
+    if (doubting.length === 0)
+      return { text, explanation: "No running participant is in doubt.", tone: "good" };
+    return {
+      text,
+      explanation: `${are(doubting.map((each) => each.id))} still in doubt.`,
+      tone: "waiting",
+    };
+  }
+  if (
+    !frame.running.some(
+      ({ id: node, view }) => node === coordinator && view!.undecided.includes(id),
+    )
+  ) {
+    const explanation =
+      doubting.length > 0
+        ? "The participants in doubt inquire after a timeout."
+        : "Without all votes it cannot commit.";
+    return { text: `Transaction ${id} has lost its coordinator`, explanation, tone: "waiting" };
+  }
+  if (nodesIn(transaction, "pre-committed", frame.atMs).length > 0) {
+    const explanation =
+      "All have voted yes. The participants receive this fact before any node commits.";
+    return { text: `${coordinator} has sent pre-commit`, explanation, tone: "waiting" };
+  }
+  const explanation = `Transaction ${id} commits only if no participant votes no.`;
+  return { text: `${coordinator} collects the votes`, explanation, tone: "waiting" };
+}
+
+function are(nodes: readonly NodeId[]): string {
+  return `${LIST.format(nodes)} ${nodes.length === 1 ? "is" : "are"}`;
+}
+
+/** Whether a participant exchanges messages with the coordinator of a transaction. */
+export function reachesCoordinator(frame: CommitFrame, node: NodeId, { tx }: Doubt): boolean {
+  return frame.reachedBy(node).some(({ id }) => id === parseTxId(tx)!.coordinator);
+}
+
+/** The first goal of both protocols. */
+export function commitGoal(lesson: string): Goal<CommitView> {
+  return {
+    title: "Commit",
+    task: "Press Transaction, and follow the votes to the coordinator and its decision back. Now and then a participant votes no.",
+    lesson,
+    isReached: ({ operations }) => operations.some(({ response }) => response?.isServed === true),
+  };
+}

@@ -1,0 +1,41 @@
+/** The name and the role of a node at the head of its line in a diagram. */
+
+import type { NodeId } from "@quorate/kernel";
+import type { ComponentChildren } from "preact";
+
+import type { StageProps } from "../protocols/display.ts";
+
+interface NodeLabelProps extends Pick<StageProps, "frame" | "selected" | "onSelect"> {
+  readonly id: NodeId;
+  /** Shown unless the node has a fault. */
+  readonly role: string;
+}
+
+/** A button if nodes can be selected. */
+export function NodeLabel({
+  frame,
+  id,
+  role,
+  selected,
+  onSelect,
+}: NodeLabelProps): ComponentChildren {
+  const fault = faultOf(frame, id);
+  const shared = {
+    class: `node-label${fault === "" ? "" : " faulty"}`,
+    "data-node": id,
+    children: [<b key="id">{id}</b>, " ", <small key="role">{fault || role}</small>],
+  };
+  if (onSelect === undefined) return <span {...shared} />;
+  return (
+    <button type="button" aria-pressed={id === selected} onClick={() => onSelect(id)} {...shared} />
+  );
+}
+
+function faultOf(frame: StageProps["frame"], id: NodeId): string {
+  const { view, isPaused, isStalled } = frame.node(id);
+  if (view === undefined) return "down";
+  if (isPaused) return "paused";
+  if (isStalled) return "stalled";
+  const isCut = (other: NodeId): boolean => other === id || frame.isCut(id, other);
+  return frame.hasCuts && frame.nodes.every((other) => isCut(other.id)) ? "isolated" : "";
+}
