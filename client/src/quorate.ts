@@ -75,6 +75,7 @@ export function connect(
   return new Quorate(serviceAt(readAddresses(addresses), { ...options, timeoutMs }), timeoutMs);
 }
 
+/** The client that `connect` returns: keys, watches, locks and leaders. */
 export class Quorate {
   private readonly service: Service;
   private readonly writes: Writes;

@@ -1,4 +1,7 @@
-/** Chains of blocks under proof of authority, stake or work, and Merkle proofs. The application builds and judges payloads. */
+/**
+ * Chains of blocks under proof of authority, stake or work, and Merkle proofs. The application builds and judges payloads.
+ * @module quorate/blockchain
+ */
 
 export {
   type AuthorityConfig,

@@ -1,4 +1,7 @@
-/** Locks with sequencers, small files and their caches: the client of Chubby, with all that it can do. */
+/**
+ * Locks with sequencers, small files and their caches: the client of Chubby, with all that it can do.
+ * @module quorate/chubby
+ */
 
 export {
   type AcquireOptions,

@@ -1,4 +1,7 @@
-/** Logical clocks: they order events by causality, or show that events are concurrent. */
+/**
+ * Logical clocks: they order events by causality, or show that events are concurrent.
+ * @module quorate/clocks
+ */
 
 export {
   type Actor,

@@ -1,4 +1,7 @@
-/** Atomic commitment: a transaction commits on all of its participants or on none. */
+/**
+ * Atomic commitment: a transaction commits on all of its participants or on none.
+ * @module quorate/commit
+ */
 
 export {
   type AtomicCommit,

@@ -1,4 +1,7 @@
-/** Data types that converge without coordination: values with a schema, and documents in the format of Yjs. */
+/**
+ * Data types that converge without coordination: values with a schema, and documents in the format of Yjs.
+ * @module quorate/crdt
+ */
 
 export {
   boundedCounter,

@@ -1,4 +1,7 @@
-/** Documents that several people edit at the same time: the client of the service `documents`, for browsers and Node. */
+/**
+ * Documents that several people edit at the same time: the client of the service `documents`, for browsers and Node.
+ * @module quorate/documents
+ */
 
 export {
   type ApplyOptions,

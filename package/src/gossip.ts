@@ -1,4 +1,7 @@
-/** Membership, failure detection and broadcast by gossip: SWIM, Serf on top of it, and Plumtree over HyParView. */
+/**
+ * Membership, failure detection and broadcast by gossip: SWIM, Serf on top of it, and Plumtree over HyParView.
+ * @module quorate/gossip
+ */
 
 export {
   type BroadcastVocabulary,

@@ -1,4 +1,7 @@
-/** Keys, locks, leaders and live maps. */
+/**
+ * Keys, locks, leaders and live maps.
+ * @module quorate
+ */
 
 export {
   type CallOutcome,

@@ -1,4 +1,7 @@
-/** Write a protocol, simulate it under faults, check all runs of a small cluster, and judge the histories of clients. */
+/**
+ * Write a protocol, simulate it under faults, check all runs of a small cluster, and judge the histories of clients.
+ * @module quorate/lab
+ */
 
 export {
   bool,

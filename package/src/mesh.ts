@@ -1,4 +1,7 @@
-/** Replicated counters, sets, registers and presence in the processes of an application, without a leader or a server. */
+/**
+ * Replicated counters, sets, registers and presence in the processes of an application, without a leader or a server.
+ * @module quorate/mesh
+ */
 
 export {
   type Json,

@@ -1,4 +1,7 @@
-/** The pool for `pg` with which ORMs and other existing code run within `transactions.run`. */
+/**
+ * The pool for `pg` with which ORMs and other existing code run within `transactions.run`.
+ * @module quorate/pg
+ */
 
 export {
   type PgDriver,

@@ -1,4 +1,7 @@
-/** Atomic transactions across databases, with or without the service `transactions`. */
+/**
+ * Atomic transactions across databases, with or without the service `transactions`.
+ * @module quorate/transactions
+ */
 
 export {
   type ClientTls,

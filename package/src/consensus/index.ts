@@ -1,4 +1,7 @@
-/** Raft, Multi-Paxos and Zab, the replica that runs a state machine on each of them, and single-decree Paxos. */
+/**
+ * Raft, Multi-Paxos and Zab, the replica that runs a state machine on each of them, and single-decree Paxos.
+ * @module quorate/consensus
+ */
 
 export {
   type Applied,

@@ -19,6 +19,7 @@ export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "ser
 const OPTIONS = ["name", "dataDir", "cluster", "flags", "onFatal"];
 const HOOKS = ["authenticate", "load", "change", "stateless"];
 
+/** Serves shared documents within the HTTP server of the application. */
 export class Documents {
   private readonly node: Embedded;
   /** Set by the start, and again when the service restarts after a failure. */

@@ -1,3 +1,8 @@
+/**
+ * A node within your program, which replicates a state machine of your own, and the service `documents` within your HTTP server.
+ * @module quorate/node
+ */
+
 export { type Machine } from "./machine.ts";
 export { type NodeOptions } from "./embedded.ts";
 export { Node, type Replicated } from "./node.ts";

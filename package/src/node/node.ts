@@ -33,6 +33,7 @@ export interface Replicated<State, Command, Result> {
 const FIRST_ID = 100;
 const IDS = 900;
 
+/** A node within this program. The copies of the program are the cluster. */
 export class Node {
   private readonly node: Embedded;
   /** Functions that add a machine to the node, by the id of its group. */

@@ -17,7 +17,7 @@ import { TestNode } from "./test-node.ts";
 export interface ClusterOptions {
   /** Number of nodes, called `n1`, `n2` and so on. Default 3. */
   readonly nodes?: number;
-  /** Services that `quorate up --services` knows. Default `etcd`, which {@link connect} uses. */
+  /** Services that `quorate up --services` knows. Default `etcd`, which {@link Cluster.connect} uses. */
   readonly services?: readonly string[];
   /** Further flags of `quorate serve` in camel case: `{ quotaBytes: 1_048_576 }`. */
   readonly flags?: Readonly<Record<string, unknown>>;
@@ -35,6 +35,7 @@ process.on("exit", () => {
   for (const directory of directories) rmSync(directory, { recursive: true, force: true });
 });
 
+/** Real nodes for a test, each in a thread of its process. */
 export class Cluster {
   private readonly directory: string;
   private readonly byName: ReadonlyMap<string, TestNode>;

@@ -21,6 +21,7 @@ export function parseCellName(
   return cell === undefined ? undefined : { cell, path };
 }
 
+/** Several cells in one name space: `/ls/CELL/PATH` is a file of that cell. */
 export class Cells {
   private readonly cells: ReadonlyMap<string, Chubby>;
 

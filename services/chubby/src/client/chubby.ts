@@ -56,6 +56,7 @@ interface LockFile {
 
 export type LockStatus = Extract<JsonAnswer, { readonly type: "lock" }>;
 
+/** A session with a cell, for its locks and its cached files. */
 export class Chubby {
   private readonly master: MasterClient;
   private readonly settings: SessionSettings;

@@ -20,6 +20,7 @@ type StatesEvent = "change" | "update";
 
 const TICK_MS = 3000;
 
+/** The users of a document and their cursors, as `Awareness` of y-protocols has them. */
 export class EditorStates {
   readonly clientID: number;
   /** Bindings look for the client id here. */

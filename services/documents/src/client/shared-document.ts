@@ -51,6 +51,7 @@ export interface SharedDocumentOptions {
  */
 export type DocumentStatus = "offline" | "loading" | "open" | "refused" | "closed";
 
+/** An open document. It can be edited at any time, also without a connection. */
 export class SharedDocument {
   /** The users that have the document open, for editors: a binding takes it as `awareness`. */
   readonly awareness: EditorStates;

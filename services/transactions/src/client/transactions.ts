@@ -35,6 +35,7 @@ export interface TransactionsOptions {
   readonly onRecovery?: (event: RecoveryEvent) => void;
 }
 
+/** Runs transactions that commit in all of their participants or in none. */
 export class Transactions {
   private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
   private readonly withCluster: WithCluster | undefined;
