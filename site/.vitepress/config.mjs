@@ -1,0 +1,68 @@
+import { slug } from "github-slugger";
+
+import { sidebar } from "../pages.mjs";
+
+const ICON = "lab/icon.svg";
+
+/** Mends the roles and labels of the theme's search for screen readers: its dialog is a button, and its options contain links. */
+const searchRoles = {
+  name: "search-roles",
+  enforce: "pre",
+  transform(code, id) {
+    if (!id.endsWith("VPLocalSearchBox.vue")) return undefined;
+    return code
+      .replace(/role="button"[^]*?aria-haspopup="listbox"/, 'role="dialog" aria-modal="true"')
+      .replace(/(:id="'localsearch-item-[^]*?role="option")\s*>\s*<a/, 'role="none"><a $1')
+      .replace(/:aria-label="\[.*/, "")
+      .replaceAll("<kbd :aria-label", '<kbd role="img" :aria-label');
+  },
+};
+
+export default {
+  title: "Quorate",
+  description: "Raft, Paxos, Zab, gossip, atomic commit, CRDTs and blockchains in TypeScript.",
+  srcDir: "dist/pages",
+  cacheDir: "dist/cache",
+  // One shared script, instead of the sidebar's data in each page.
+  metaChunk: true,
+  transformHead: ({ siteData }) => [["link", { rel: "icon", href: siteData.base + ICON }]],
+  markdown: {
+    // Headings get the anchors that they have in the repository.
+    anchor: { slugify: slug },
+    // The default colours have too little contrast.
+    theme: { light: "github-light-high-contrast", dark: "github-dark-default" },
+    config({ renderer: { rules } }) {
+      // Vue would evaluate `{{ … }}` in inline code.
+      const render = rules.code_inline;
+      rules.code_inline = (...all) => render(...all).replace("<code", "<code v-pre");
+    },
+  },
+  vite: {
+    plugins: [searchRoles],
+    // The search index is one large file, which is loaded at the first search.
+    build: { chunkSizeWarningLimit: 4000 },
+  },
+  themeConfig: {
+    logo: { src: `/${ICON}`, alt: "" },
+    nav: [
+      { text: "Which protocol?", link: "/start/which-protocol" },
+      {
+        text: "Protocols",
+        link: "/internals/protocols/raft",
+        activeMatch: "^/internals/protocols/",
+      },
+      { text: "Guides", link: "/source/client/", activeMatch: "^/(guides|source/client)/" },
+      { text: "API", link: "/api/", activeMatch: "^/api/" },
+      { text: "Lab", link: "/lab/index.html", target: "_self", noIcon: true },
+    ],
+    sidebar: sidebar(),
+    search: {
+      provider: "local",
+      options: {
+        detailedView: false,
+        // Without it, the many short entries of the API come before the guides.
+        miniSearch: { searchOptions: { boostDocument: (id) => (id.includes("/api/") ? 0.6 : 1) } },
+      },
+    },
+  },
+};

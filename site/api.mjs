@@ -1,0 +1,114 @@
+/**
+ * The API reference: a page for each entry point of the package, from its docstrings. TypeDoc reads the built
+ * declarations, since it needs TypeScript 6 and the sources are written for 7.
+ */
+import { Application } from "typedoc";
+import { MarkdownPageEvent } from "typedoc-plugin-markdown";
+
+import { entryPoints } from "./entry-points.mjs";
+
+/** The page beside that of an entry point, with the types that its signatures use and that it does not export. */
+const APPENDIX = "types";
+
+const OPTIONS = {
+  plugin: [
+    import.meta.resolve("typedoc-plugin-markdown"),
+    import.meta.resolve("typedoc-plugin-missing-exports"),
+  ],
+  tsconfig: "site/tsconfig.api.json",
+  name: "API",
+  readme: "none",
+  router: "module",
+  entryFileName: "index",
+  internalModule: APPENDIX,
+  sort: ["source-order"],
+  groupOrder: [
+    "Functions",
+    "Classes",
+    "Variables",
+    "Constructors",
+    "Properties",
+    "Accessors",
+    "Methods",
+    "*",
+  ],
+  skipErrorChecking: true,
+  disableSources: true,
+  excludeExternals: true,
+  excludeProtected: true,
+  hidePageHeader: true,
+  hideBreadcrumbs: true,
+  hideGroupHeadings: true,
+  expandObjects: true,
+  expandParameters: true,
+  indexFormat: "table",
+  parametersFormat: "table",
+  useCustomAnchors: true,
+  // Otherwise only an entry point with an appendix would get a folder.
+  flattenOutputFiles: true,
+  logLevel: "Error",
+};
+
+/** Writes `index.md` and the pages of the entry points. */
+export async function writeApi(directory) {
+  const typedoc = await Application.bootstrapWithPlugins({
+    ...OPTIONS,
+    entryPoints: entryPoints().map(({ types }) => types),
+    out: directory,
+  });
+  typedoc.renderer.on(MarkdownPageEvent.END, (page) => {
+    const text = compact(page.contents);
+    page.contents = page.model.name === APPENDIX ? asAppendix(text, page.model.parent.name) : text;
+  });
+  const project = await typedoc.convert();
+  // Exports are sorted by name; their members keep the order of the source.
+  for (const { children } of project.children.flatMap(({ groups }) => groups)) {
+    children.sort((a, b) => a.name.localeCompare(b.name, "en"));
+  }
+  await typedoc.generateOutputs(project);
+  if (typedoc.logger.hasErrors()) throw new Error("TypeDoc has failed");
+}
+
+function asAppendix(text, entryPoint) {
+  const head = `# Types within ${entryPoint}\n\nThe signatures of \`${entryPoint}\` use these types. They cannot be imported.`;
+  return `---\nsearch: false\n---\n\n${text.replace(/^# .*/, head)}`;
+}
+
+/** Removes what only repeats a signature. Only declarations keep their headings, so search finds nothing else. */
+function compact(text) {
+  let signature = "";
+  const sections = text.replaceAll("\n***\n", "").split(/^(?=#{2,} )/m);
+  const kept = sections.map((section, i) => {
+    // The title gets an anchor that no declaration has.
+    if (i === 0) return section.replace(/^# .*/, "$& {#the-page}");
+    const [, level, title, rest] = /^(#+) (.*)\n*([^]*)/.exec(section);
+    signature = /^> .*/.exec(rest)?.[0] ?? signature;
+    if (/\{#.*\}$|^Constructor$/.test(title)) return `${level.slice(0, 3)} ${title}\n\n${rest}`;
+    if (
+      /^(Modules|Constructors|Properties|Accessors|Methods|Type Literal|\w+ Signature)$/.test(title)
+    )
+      return rest;
+    if (/^(Inherited from|Implementation of|Overrides)$/.test(title)) return "";
+    const body = title.endsWith("Parameters")
+      ? describedRows(rest)
+      : title === "Returns"
+        ? withoutType(rest, signature)
+        : rest;
+    return body.trim() === "" ? "" : `**${title}**\n\n${body}`;
+  });
+  return kept.join("");
+}
+
+/** The rows of a table of parameters that have a description, as a list. */
+function describedRows(table) {
+  const rows = table.includes("| Description |")
+    ? table.matchAll(/^\| ([`<.].*?) \| (?:.* \| )?(.*) \|$/gm)
+    : [];
+  const items = Array.from(rows, ([, name, text]) => (text === "-" ? "" : `- ${name}: ${text}\n`));
+  return `${items.join("")}\n`;
+}
+
+function withoutType(returns, signature) {
+  const [first] = returns.split("\n");
+  return signature.endsWith(first) ? returns.slice(first.length) : returns;
+}

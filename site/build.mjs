@@ -1,0 +1,36 @@
+/** Builds and serves the site. The working directory must be the root, and the workspaces must be built. */
+import { cpSync, rmSync } from "node:fs";
+import path from "node:path";
+
+import { preview } from "vite";
+import { build } from "vitepress";
+
+import { writeApi } from "./api.mjs";
+import { writePages } from "./pages.mjs";
+
+/** The Markdown that VitePress reads. */
+export const PAGES = "site/dist/pages";
+/** The root of the web server. The site is in the folder below it that its base path names. */
+export const SERVED = path.resolve("site/dist/served");
+
+/** @param base - The path of the site on its server, with both slashes: `/` or `/quorate/`. */
+export async function buildSite(base) {
+  rmSync("site/dist", { recursive: true, force: true });
+  writePages(PAGES);
+  await writeApi(`${PAGES}/api`);
+  // The status page works only on a node.
+  const filter = (file) => !file.endsWith("status.html");
+  cpSync("apps/web/dist/site", `${PAGES}/public/lab`, { recursive: true, filter });
+  await build("site", { base, outDir: path.join(SERVED, base) });
+}
+
+/** Serves the files on the loopback address, at `port` or the next free one. */
+export async function serveSite(port) {
+  const server = await preview({
+    configFile: false,
+    appType: "mpa",
+    build: { outDir: SERVED },
+    preview: { host: "127.0.0.1", port },
+  });
+  return { origin: new URL(server.resolvedUrls.local[0]).origin, close: () => server.close() };
+}

@@ -1,0 +1,137 @@
+/**
+ * Copies the Markdown of the repository into the folder from which VitePress builds the site. The pages are those in `docs/`
+ * and all that they link to, directly or not: a source file becomes a page with its code, and a folder one with a list.
+ * The working directory must be the root.
+ */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { posix as path } from "node:path";
+
+import { entryPoints } from "./entry-points.mjs";
+
+/** Code, which is skipped, or the target of a link or an image. */
+const LINK = /```.*?```|`[^`]*`|(?<=\]\(|<img src=")([^)"\s]+)/gs;
+/** A comment that stands for the lab, with a name of apps/web/src/protocols/catalogue.ts. */
+const LAB = /^<!-- lab: ([\w-]+) -->$/gm;
+const IMAGE = /\.(png|svg)$/;
+const LANGUAGES = {
+  ".json": "json",
+  ".mjs": "js",
+  ".sh": "sh",
+  ".ts": "ts",
+  ".tsx": "tsx",
+  ".yaml": "yaml",
+};
+/** A link to an entry point leads to its API reference. */
+const API = new Map([
+  ["package/src", "api/index.md"],
+  ...entryPoints().map(({ source, page }) => [source, page]),
+]);
+
+/** @throws Error if a link leads to no file. */
+export function writePages(directory) {
+  const documents = readdirSync("docs", { recursive: true, encoding: "utf8" }).filter((name) =>
+    name.endsWith(".md"),
+  );
+  const files = new Set([
+    "README.md",
+    ...documents.map((name) => `docs/${name.replaceAll("\\", "/")}`),
+  ]);
+  for (const file of files) {
+    if (API.has(file)) continue;
+    const page = pageOf(file);
+    const copy = path.join(directory, page);
+    mkdirSync(path.dirname(copy), { recursive: true });
+    if (IMAGE.test(file)) cpSync(file, copy);
+    else writeFileSync(copy, withLabs(withLinks(file, files), page));
+  }
+}
+
+/** The sidebar: the headings of docs/README.md with their links, and the entry points. */
+export function sidebar() {
+  const contents = withLinks("docs/README.md", new Set());
+  return contents
+    .split("\n## ")
+    .slice(1)
+    .map((section) => {
+      const [text] = section.split("\n");
+      const items = Array.from(section.matchAll(/^- \[(.*?)\]\(\.(.*?)\)/gm), ([, text, link]) => ({
+        text,
+        link,
+      }));
+      if (text === "API")
+        items.push(...entryPoints().map(({ name, page }) => ({ text: name, link: `/${page}` })));
+      return { text, items, collapsed: true };
+    });
+}
+
+/** The place of a file or folder of the repository in the site. */
+function pageOf(file) {
+  if (API.has(file)) return API.get(file);
+  if (file === "README.md") return "index.md";
+  if (file === "docs/README.md") return "contents.md";
+  const place = file.startsWith("docs/") ? file.slice("docs/".length) : `source/${file}`;
+  if (statSync(file).isDirectory()) return `${place}/index.md`;
+  if (file.endsWith(".md") || IMAGE.test(file)) return place.replace(/README\.md$/, "index.md");
+  return `${place}.md`;
+}
+
+/** The Markdown for a file, with links to pages. Adds their files to `linked`. */
+function withLinks(file, linked) {
+  if (statSync(file).isDirectory()) return linksReplaced(listing(file), file);
+  if (!file.endsWith(".md")) return code(file);
+  return linksReplaced(
+    file === "README.md" ? home() : readFileSync(file, "utf8"),
+    path.dirname(file),
+  );
+
+  function linksReplaced(text, folder) {
+    return text.replaceAll(LINK, (all, link) => {
+      if (link === undefined || /^([a-z]+:|#)/.test(link)) return all;
+      const [name, anchor = ""] = link.split(/(?=#)/);
+      const named = path.join(folder, name).replace(/\/$/, "");
+      if (!existsSync(named)) throw new Error(`${file} links to ${link}, which does not exist`);
+      const readme = path.join(named, "README.md");
+      const target = existsSync(readme) ? readme : named;
+      linked.add(target);
+      return `./${path.relative(path.dirname(pageOf(file)), pageOf(target))}${anchor}`;
+    });
+  }
+}
+
+function withLabs(text, page) {
+  const lab = path.relative(path.dirname(page), "lab/index.html");
+  return text.replaceAll(LAB, (_, name) => {
+    return `<iframe class="lab" src="${lab}?embed#${name}" title="The lab: ${name}" loading="lazy"></iframe>`;
+  });
+}
+
+/** The README, with the head of home.yaml in place of its title, and the lab in place of its picture. */
+function home() {
+  const readme = readFileSync("README.md", "utf8")
+    .replace(/^# .*/, "")
+    .replace(/^<img .*lab\.png.*/m, "<!-- lab: raft -->");
+  return `---\n${readFileSync("site/home.yaml", "utf8")}---\n${readme}`;
+}
+
+function listing(folder) {
+  const items = readdirSync(folder).map((name) => {
+    const title =
+      name.endsWith(".md") && /^# (.*)/.exec(readFileSync(path.join(folder, name), "utf8"))?.[1];
+    return `- [${title || `\`${name}\``}](${name})\n`;
+  });
+  return `---\nsearch: false\n---\n\n# ${folder}\n\n${items.join("")}`;
+}
+
+function code(file) {
+  const fence = "~".repeat(8);
+  const block = `${fence}${LANGUAGES[path.extname(file)] ?? "text"}\n${readFileSync(file, "utf8").trimEnd()}\n${fence}`;
+  return `---\nsearch: false\naside: false\n---\n\n# ${path.basename(file)}\n\n\`${file}\`\n\n${block}\n`;
+}

@@ -1,0 +1,181 @@
+/** The built site, below a base path: its links, and its pages in a headless Chromium. `npm run test:docs` runs this file. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+
+import axe from "axe-core";
+import { chromium } from "playwright-core";
+
+import { PROTOCOLS } from "../apps/web/dist/protocols/catalogue.js";
+import { CHROMIUM, peerFile } from "../testkit/dist/peers/installed.js";
+import { buildSite, PAGES, SERVED, serveSite } from "./build.mjs";
+import { entryPoints } from "./entry-points.mjs";
+import { sidebar } from "./pages.mjs";
+
+const BASE = "/some/where/";
+let server, browser;
+
+before(async () => {
+  await buildSite(BASE);
+  server = await serveSite(0);
+  browser = await chromium.launch({ executablePath: CHROMIUM });
+});
+
+after(async () => {
+  await browser?.close();
+  await server?.close();
+});
+
+test("each link within the site leads to a file and to its anchor", () => {
+  const { broken, successful } = checkLinks(`${SERVED}/**/*.html`);
+  assert.deepEqual(broken, []);
+  assert.ok(successful > 1000);
+});
+
+test("the check finds a missing page, a missing anchor, and a link without the base path", () => {
+  const wrong = [`${BASE}no-page.html`, `${BASE}api/#no-anchor`, "/guarantees.html"];
+  const links = [...wrong, `${BASE}contents.html#guides`].map(
+    (href) => `<a href="${href}">link</a>`,
+  );
+  writeFileSync("site/dist/broken.html", links.join("\n"));
+  const { broken, successful } = checkLinks("site/dist/broken.html");
+  assert.equal(broken.length, wrong.length);
+  assert.equal(successful, 1);
+});
+
+test("docs/README.md lists each page of docs/, so that the sidebar has it", () => {
+  const listed = new Set(sidebar().flatMap(({ items }) => items.map(({ link }) => link)));
+  const missing = readdirSync("docs", { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md") && !/^README|\/decisions\//.test(name))
+    .filter((name) => !listed.has(`/${name}`));
+  assert.deepEqual(missing, []);
+});
+
+test("the API reference has each export of each entry point", async () => {
+  for (const { name, page } of entryPoints()) {
+    const text = readFileSync(`${PAGES}/${page}`, "utf8").replaceAll("\\_", "_");
+    const missing = Object.keys(await import(name)).filter(
+      (each) => !new RegExp(`^## .*\\b${each}\\b`, "m").test(text),
+    );
+    assert.deepEqual(missing, [], name);
+  }
+});
+
+test("search finds a guide, and leads by keyboard to a call with its docstring", async (t) => {
+  const page = await open(t, "");
+  await page.getByRole("button", { name: "Search" }).click();
+  await page.getByRole("searchbox").fill("zoo.cfg");
+  await page.getByRole("option", { name: /Replace ZooKeeper/ }).waitFor();
+  assert.deepEqual(await violations(page), []);
+  await page.getByRole("searchbox").fill("parseSequencer");
+  await page.getByRole("option", { name: /parseSequencer/, selected: true }).waitFor();
+  await page.keyboard.press("Enter");
+  await page.waitForURL(`**${BASE}api/quorate.chubby.html#parsesequencer`);
+  await page.getByText("parseSequencer(text: string): Sequencer | undefined").waitFor();
+  await page.getByText('parseSequencer("exclusive@17/locks/backup")').waitFor();
+});
+
+test("each protocol of the lab runs within a page under Protocols", async (t) => {
+  const page = await open(t, "internals/protocols/raft.html", { reducedMotion: "reduce" });
+  const shown = new Set();
+  for (const { text, link } of sidebar().find((group) => group.text === "Protocols").items) {
+    await page.locator(".VPSidebar").getByRole("link", { name: text, exact: true }).click();
+    // The theme makes a class of the page's path.
+    const labs = page.locator(
+      `.${path.join(BASE, link.replace(".md", "")).replaceAll("/", "_")} iframe`,
+    );
+    await labs.first().waitFor();
+    for (const lab of await labs.all()) {
+      await lab.scrollIntoViewIfNeeded();
+      await lab.contentFrame().locator(".picture > *").first().waitFor();
+      shown.add((await lab.getAttribute("src")).split("#")[1]);
+    }
+  }
+  assert.deepEqual(shown, new Set(PROTOCOLS.map(({ name }) => name)));
+});
+
+for (const [colorScheme, width] of [
+  ["light", 1366],
+  ["dark", 390],
+]) {
+  test(`each kind of page fits ${width} px, and has no serious violation of axe when ${colorScheme}`, async (t) => {
+    const page = await open(t, "", {
+      colorScheme,
+      viewport: { width, height: 800 },
+      reducedMotion: "reduce",
+    });
+    for (const name of [
+      "",
+      "start/which-protocol.html",
+      "internals/protocols/raft.html",
+      "guides/chubby.html",
+      "api/quorate.testing.html",
+      "source/examples/order.mjs.html",
+    ]) {
+      await go(page, name);
+      assert.deepEqual(await violations(page), [], name);
+      assert.ok((await page.evaluate("document.documentElement.scrollWidth")) <= width, name);
+    }
+  });
+}
+
+/** Links to other hosts are not followed. */
+function checkLinks(files) {
+  const flags = [
+    "--offline",
+    "--include-fragments",
+    "--index-files=index.html",
+    "--no-progress",
+    "--format=json",
+  ];
+  // In the lab, the part after `#` is a protocol. The test in the browser opens each.
+  flags.push("--remap", "(.*/lab/index.html).* $1");
+  const lychee = peerFile("lychee", "env/bin/lychee");
+  const { stdout } = spawnSync(lychee, [...flags, `--root-dir=${SERVED}`, files], {
+    encoding: "utf8",
+    maxBuffer: 2 ** 28,
+  });
+  const { error_map: errors, successful } = JSON.parse(stdout);
+  const broken = Object.entries(errors).flatMap(([file, links]) =>
+    links.map(({ url }) => `${file}: ${url}`),
+  );
+  return { broken, successful };
+}
+
+/** The test fails if the page has an error, misses a file, or sends a request outside the site. */
+async function open(t, name, options) {
+  const page = await browser.newPage({ viewport: { width: 1366, height: 800 }, ...options });
+  // The machine may be busy, and nothing here depends on the time.
+  page.setDefaultTimeout(120_000);
+  const problems = [];
+  page.on("pageerror", ({ message }) => problems.push(message));
+  page.on("console", (line) => line.type() === "error" && problems.push(line.text()));
+  page.on(
+    "request",
+    (request) => request.url().startsWith(server.origin + BASE) || problems.push(request.url()),
+  );
+  t.after(async () => {
+    await page.close();
+    assert.deepEqual(problems, []);
+  });
+  await go(page, name);
+  return page;
+}
+
+async function go(page, name) {
+  await page.goto(server.origin + BASE + name);
+  await page.waitForFunction("document.querySelector('#app').__vue_app__");
+}
+
+/** The lab's own tests cover what is inside its frames. */
+async function violations(page) {
+  await page.evaluate(axe.source);
+  const { violations } = await page.evaluate(
+    "axe.run({ iframes: false, resultTypes: ['violations'] })",
+  );
+  return violations
+    .filter(({ impact }) => impact === "serious" || impact === "critical")
+    .flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`));
+}
