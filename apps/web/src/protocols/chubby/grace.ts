@@ -8,19 +8,19 @@ export interface Grace {
   /** For an open period, when it will run out. */
   readonly endMs: number;
   readonly result: "open" | "safe" | "expired";
-  /** See `Term`. */
+  /** See `Deadlines`. */
   readonly hasJeopardy: boolean;
 }
 
 /** The grace periods that have begun by `atMs`, as they are at that time. */
-export function gracePeriods({ terms }: Sessions, atMs: number): readonly Grace[] {
+export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Grace[] {
   const periods: Grace[] = [];
-  const spans = terms.between(0, atMs);
-  for (const [i, { atMs: sinceMs, value: term }] of spans.entries()) {
+  const spans = deadlines.between(0, atMs);
+  for (const [i, { atMs: sinceMs, value: times }] of spans.entries()) {
     const next = spans[i + 1];
     const untilMs = next?.atMs ?? atMs;
-    if (term === undefined || term.leaseEndMs > untilMs) continue;
-    const { session, leaseEndMs, graceEndMs, hasJeopardy } = term;
+    if (times === undefined || times.leaseEndMs > untilMs) continue;
+    const { session, leaseEndMs, graceEndMs, hasJeopardy } = times;
     // A late answer continues the period.
     const isContinued = leaseEndMs <= sinceMs && spans[i - 1]?.value?.session === session;
     const fromMs =
@@ -47,8 +47,8 @@ export function gracePeriods({ terms }: Sessions, atMs: number): readonly Grace[
 }
 
 /** The state of a client's session by the time alone. A paused client notices it later. */
-export function stateAt({ terms }: Sessions, atMs: number): "safe" | "jeopardy" | "no session" {
-  const term = terms.at(atMs);
-  if (term === undefined || atMs >= term.graceEndMs) return "no session";
-  return atMs < term.leaseEndMs ? "safe" : "jeopardy";
+export function stateAt({ deadlines }: Sessions, atMs: number): "safe" | "jeopardy" | "no session" {
+  const times = deadlines.at(atMs);
+  if (times === undefined || atMs >= times.graceEndMs) return "no session";
+  return atMs < times.leaseEndMs ? "safe" : "jeopardy";
 }

@@ -26,7 +26,7 @@ export interface Lease {
 }
 
 /** The session of a client after a step. */
-export interface Term {
+interface Deadlines {
   readonly session: string;
   readonly leaseEndMs: number;
   readonly graceEndMs: number;
@@ -38,7 +38,7 @@ export interface Term {
 export interface Sessions {
   readonly atMaster: Lease[];
   readonly atClient: Lease[];
-  readonly terms: Track<Term | undefined>;
+  readonly deadlines: Track<Deadlines | undefined>;
   /** When the cell has ended a session. */
   readonly endTimes: number[];
 }
@@ -75,11 +75,14 @@ export class Leases implements Spectator {
     if (process instanceof ServerNode && !this.masters.has(node))
       this.masters.set(node, new Track());
     if (!(process instanceof ClientNode) || this.clients.has(node)) return;
-    this.clients.set(node, { atMaster: [], atClient: [], terms: new Track(), endTimes: [] });
+    this.clients.set(node, { atMaster: [], atClient: [], deadlines: new Track(), endTimes: [] });
   }
 
   stopped(node: NodeId): void {
-    (this.masters.get(node) ?? this.clients.get(node)?.terms)?.set(this.simulation.now, undefined);
+    (this.masters.get(node) ?? this.clients.get(node)?.deadlines)?.set(
+      this.simulation.now,
+      undefined,
+    );
   }
 
   sent(from: NodeId, _to: NodeId, message: CellVocabulary["Message"]): void {
@@ -100,10 +103,10 @@ export class Leases implements Spectator {
   }
 
   private observeClient(node: NodeId, { session, now }: ClientNode): void {
-    const { terms, atClient } = this.clients.get(node)!;
+    const { deadlines, atClient } = this.clients.get(node)!;
     const atMs = this.simulation.now;
     if (session === undefined) {
-      if (terms.last !== undefined) terms.set(atMs, undefined);
+      if (deadlines.last !== undefined) deadlines.set(atMs, undefined);
       return;
     }
     const leaseEnd = session.remainingMs(0);
@@ -111,7 +114,7 @@ export class Leases implements Spectator {
     const leaseEndMs = this.timeOf(node, now, leaseEnd);
     const graceEndMs = this.timeOf(node, now, leaseEnd + session.remainingMs(leaseEnd));
     const hasJeopardy = session.state(leaseEnd) !== "valid";
-    terms.set(atMs, { session: session.name, leaseEndMs, graceEndMs, hasJeopardy });
+    deadlines.set(atMs, { session: session.name, leaseEndMs, graceEndMs, hasJeopardy });
     // An answer that has waited for a paused client grants a lease that is over.
     if (leaseEndMs > atMs) this.add(atClient, leaseEndMs);
   }
