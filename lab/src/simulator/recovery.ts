@@ -31,6 +31,11 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
     return process;
   }
 
+  /** Another release reads the disk from now on. */
+  forget(): void {
+    this.recovered = undefined;
+  }
+
   private begin(): void {
     const { disk } = this;
     const process = this.create();

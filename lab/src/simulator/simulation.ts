@@ -193,6 +193,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   /** The node runs the next software release after its next start. */
   upgrade(id: NodeId): void {
     this.host(id).release++;
+    this.host(id).recovery.forget();
   }
 
   /** Lets a node's clock jump forward, so that its timers are due earlier. */
