@@ -318,6 +318,8 @@ function faultText(action: Action): string {
       return `The disk of ${action.node} works again`;
     case "partition":
       return `${action.side.join(" and ")} can no longer ${PARTED[action.way]} the other nodes`;
+    case "upgrade":
+      return `${action.node} gets other software for its next start`;
     case "heal":
       return "All links are repaired";
     default:

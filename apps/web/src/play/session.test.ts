@@ -105,42 +105,6 @@ function playUntil(game: Session, holds: (text: string) => boolean): void {
   }
 }
 
-for (const name of ["proof-of-authority", "proof-of-work"]) {
-  test(`${name}: an isolated node continues its own branch, which is lost when it returns`, async () => {
-    const game = await session(name);
-    playUntil(game, (text) => text.startsWith("One chain"));
-    game.act({ type: "partition", way: "both", side: ["n1"] });
-    playUntil(game, (text) => text === "The chain has 2 branches");
-    game.act({ type: "heal" });
-    playUntil(game, (text) => text.startsWith("One chain"));
-    assert.equal(game.goalsReached, 3);
-  });
-}
-
-test("proof of stake halts without two thirds of the validators, and then continues", async () => {
-  const game = await session("proof-of-stake");
-  playUntil(game, (text) => text.startsWith("One chain"));
-  game.act({ type: "crash", node: "n1" }, { type: "crash", node: "n2" });
-  game.seek(game.nowMs + 8_000);
-  assert.equal(game.goalsReached, 2);
-  game.act({ type: "start", node: "n1" }, { type: "start", node: "n2" });
-  game.seek(game.nowMs + 8_000);
-  assert.equal(game.goalsReached, 3);
-});
-
-test("gossip informs a hundred nodes of an event and of a crash", async () => {
-  const game = await session("gossip");
-  assert.equal(game.display.headline(game.frame).text, "All 100 nodes agree");
-  game.operate(game.display.operations[0]!, "n1");
-  game.seek(game.nowMs + 300);
-  assert.match(game.display.headline(game.frame).text, /nodes lack the latest event$/);
-  playUntil(game, (text) => text === "All 100 nodes agree");
-  game.act({ type: "crash", node: "n7" });
-  assert.match(game.display.headline(game.frame).text, /^99 of 99 nodes have an outdated list/);
-  playUntil(game, (text) => text === "All 99 nodes agree");
-  assert.equal(game.goalsReached, 2);
-});
-
 test("replicas accept edits while they are apart, and converge", async () => {
   const game = await session("crdt");
   const [add, , visit] = game.display.operations;

@@ -17,16 +17,25 @@ function momentText(session: Session, sinceMs: number): string {
   const { finding } = frame;
   const events = frame.happenings.filter(({ atMs }) => atMs > sinceMs);
   const states = frame.nodes.map(({ id, view }) => {
-    if (view === undefined) return `${id} down`;
+    if (view === undefined) return [id, "down"] as const;
     const { role, detail } = display.face(view);
-    return `${id} ${display.stateText?.(view) ?? `${role}, ${detail}`}`;
+    return [id, display.stateText?.(view) ?? `${role}, ${detail}`] as const;
   });
   return [
     ...events.map(({ atMs, text }) => `    ${atMs} ms: ${text}`),
     `  ${frame.atMs} ms: ${display.headline(frame).text}`,
-    ...states.map((line) => `    ${line}`),
+    ...linesOf(states).map((line) => `    ${line}`),
     ...(finding === undefined ? [] : [`    ${finding.invariant}: ${finding.text}`]),
   ].join("\n");
+}
+
+/** A line for each node. In a large cluster, nodes with the same state are counted. */
+function linesOf(states: readonly (readonly [id: string, state: string])[]): readonly string[] {
+  if (states.length < 20) return states.map((each) => each.join(" "));
+  return [...new Set(states.map(([, state]) => state))].map((state) => {
+    const same = states.filter((each) => each[1] === state);
+    return `${same.length === 1 ? same[0]![0] : `${same.length} nodes:`} ${state}`;
+  });
 }
 
 async function textOf(lesson: Lesson): Promise<string> {

@@ -1,16 +1,40 @@
-/** Proof of authority. */
+/** Proof of authority (Clique, EIP-225). */
 
 import { proofOfAuthority } from "@quorate/specs/proof-of-authority";
 
-import { chainDisplay } from "./display.tsx";
-import { BRANCH_GOALS } from "./goals.ts";
-import type { ChainView } from "./view.ts";
 import type { Display } from "../display.ts";
+import { chainDisplay, chainHeadline } from "./display.ts";
+import {
+  attackDeeds,
+  attackGoals,
+  attackHeadline,
+  attackRole,
+  paymentTag,
+} from "./double-spend.ts";
+import type { ChainView } from "./view.ts";
 
-export const display: Display<ChainView> = chainDisplay({
+const RULE = "A block weighs 2 if its signer was in turn, and 1 if not. The heaviest chain wins.";
+
+export const display: Display<ChainView> = {
+  ...chainDisplay({
+    proposes: "signs",
+    legend: { final: "final by depth", open: "on a chain", stale: "stale" },
+    weightOf: ({ state }) => (state?.type === "authority" ? `weight ${state.weight}` : ""),
+    tagOf: paymentTag,
+    roleOf: (node, frame) => {
+      const isSigner = node.view!.validators.includes(node.id);
+      return attackRole(node, frame) ?? (isSigner ? "signer" : "follower");
+    },
+  }),
   subject: proofOfAuthority,
-  title: "Blockchain: proof of authority",
-  proposes: "signs",
-  final: "The signers take turns. A block counts as final when ten blocks follow it.",
-  goals: BRANCH_GOALS,
-});
+  title: "Proof of authority (blockchain)",
+  purpose:
+    "Known signers take turns to add a block to a list of payments. None may sign again before half of the others have, so a minority cannot continue alone.",
+  settings: { nodes: 5, finalityDepth: 6 },
+  goals: attackGoals(
+    "weight",
+    "The signer in turn signed each block. If it is late, another one signs a block that weighs less.",
+  ),
+  deeds: attackDeeds,
+  headline: (frame) => attackHeadline(frame, "weight") ?? chainHeadline(frame, RULE),
+};

@@ -1,45 +1,96 @@
-/** Proof of stake. */
+/** Proof of stake (Tendermint). */
 
 import { proofOfStake } from "@quorate/specs/proof-of-stake";
 
 import type { Frame } from "../../play/frame.ts";
-import { chainDisplay } from "./display.tsx";
-import { FIRST_BLOCK } from "./goals.ts";
+import type { Display, Goal, Headline } from "../display.ts";
+import { chainDisplay, chainHeadline, heightOf } from "./display.ts";
+import { type KnownBlock, votesOf } from "./history.ts";
+import { isSlashed, slashingDeeds, slashingHeadline, slashingTag } from "./slashing.ts";
 import type { ChainView } from "./view.ts";
-import type { Display } from "../display.ts";
 
-/** Longer than two blocks take, also if a proposer is down. */
-const HALT_MS = 5_000;
+/** Longer than a block takes, also if a proposer is down. */
+const HALT_MS = 4_000;
+const RULE = "A block is final at once when more than two thirds of the validators precommit it.";
 
-export const display: Display<ChainView> = chainDisplay({
+const GOALS: readonly Goal<ChainView>[] = [
+  {
+    title: "Blocks",
+    task: "Watch the chain grow to two blocks. At a low speed, each shows its prevotes, then its precommits.",
+    lesson:
+      "The validators propose in turn. More than two thirds prevoted for each block, and then precommitted it.",
+    isReached: (frame) => heightOf(frame) >= 2,
+  },
+  {
+    title: "Slash",
+    task: "Make a validator sign twice, and wait for its turn to propose.",
+    lesson: "Its two signed votes were evidence. The block that has them took its voting power.",
+    isReached: ({ running }) => running.some(({ id, view }) => isSlashed(view!, id)),
+  },
+  {
+    title: "Halt",
+    task: "Crash a third of the validators or more, and wait for a few seconds.",
+    lesson:
+      "The others are not more than two thirds, so they decide nothing. This chain halts where others would fork.",
+    isReached: (frame) => !hasQuorum(frame) && hasHalted(frame),
+  },
+  {
+    title: "Continue",
+    task: "Press Repair all, and wait for the next block.",
+    lesson: "The validators continued at the height where they had halted.",
+    isReached: (frame) => hasQuorum(frame) && !hasHalted(frame),
+  },
+];
+
+export const display: Display<ChainView> = {
+  ...chainDisplay({
+    proposes: "proposes",
+    legend: { final: "final", open: "proposed", stale: "not decided" },
+    weightOf: votesText,
+    tagOf: slashingTag,
+    roleOf: ({ id, view }) => {
+      if (isSlashed(view!, id)) return "slashed";
+      if (view!.isFaulty) return "faulty";
+      return view!.validators.includes(id) ? "validator" : "follower";
+    },
+  }),
   subject: proofOfStake,
-  title: "Blockchain: proof of stake",
-  proposes: "proposes",
-  final: "A block is final at once: more than two thirds of the validators have voted for it.",
-  goals: [
-    FIRST_BLOCK,
-    {
-      title: "Halt",
-      task: "Crash a third of the validators: two of five. Then wait for five seconds of virtual time.",
-      lesson:
-        "The others are not more than two thirds, so they decide nothing. This chain stops where others would split.",
-      isReached: (frame) => !hasQuorum(frame) && hasHalted(frame),
-    },
-    {
-      title: "Continue",
-      task: "Press Repair everything, and wait for the next block.",
-      lesson: "The validators continued at the height where they had stopped.",
-      isReached: (frame) => hasQuorum(frame) && !hasHalted(frame),
-    },
-  ],
-});
+  title: "Proof of stake (blockchain)",
+  purpose:
+    "Validators vote on each block of a list of payments. Fewer than a third of them cannot fork the chain, and one that votes twice loses its place.",
+  sizes: [4, 5, 7],
+  settings: { nodes: 4 },
+  goals: GOALS,
+  deeds: slashingDeeds,
+  headline: headlineOf,
+};
 
-function hasQuorum({ running, nodes }: Frame<ChainView>): boolean {
-  return running.length * 3 > nodes.length * 2;
+/** The precommits for a block in its last round, or its prevotes as long as it has none. */
+function votesText({ height, hash }: KnownBlock, frame: Frame<ChainView>): string {
+  if (height === 0) return "";
+  const votes = votesOf(frame, height).filter((vote) => vote.hash === hash);
+  const kind = votes.some((vote) => vote.kind === "precommit") ? "precommit" : "prevote";
+  const rounds = votes.filter((vote) => vote.kind === kind).map(({ round }) => round);
+  const count = rounds.filter((round) => round === Math.max(...rounds)).length;
+  return `${count} ${kind}${count === 1 ? "" : "s"}`;
 }
 
-function heightOf({ running }: Frame<ChainView>): number {
-  return Math.max(...running.map(({ view }) => view!.lastIndex));
+function headlineOf(frame: Frame<ChainView>): Headline {
+  if (hasQuorum(frame)) return slashingHeadline(frame) ?? chainHeadline(frame, RULE);
+  return {
+    text: "The chain halts",
+    explanation: "No validator reaches more than two thirds of the voting power, so none decides.",
+    tone: "bad",
+  };
+}
+
+/** Whether a running node reaches more than two thirds of the validators. */
+function hasQuorum(frame: Frame<ChainView>): boolean {
+  return frame.running.some(({ id, view }) => {
+    const { validators } = view!;
+    const reached = frame.reachedBy(id).filter((node) => validators.includes(node.id));
+    return 3 * reached.length > 2 * validators.length;
+  });
 }
 
 function hasHalted(frame: Frame<ChainView>): boolean {

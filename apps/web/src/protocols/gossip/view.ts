@@ -1,42 +1,38 @@
 /** What the page shows of a node that gossips. */
 
-import type { Serf } from "@quorate/gossip";
+import type { InitialMembers, MemberRecord, Serf } from "@quorate/gossip";
+import type { NodeId } from "@quorate/kernel";
 
-import type { Frame, FrameNode } from "../../play/frame.ts";
+type Differences = ReturnType<Serf["swim"]["members"]["differences"]>;
 
 export interface GossipView {
-  /** The logical time of the latest event that the node has received; 0 before the first. */
+  /** The Lamport time of the latest event that the node has received; 0 before the first. */
   readonly event: number;
-  /** Number of members that are alive, according to this node. */
-  readonly present: number;
-  /** Number of members that it suspects. */
-  readonly suspects: number;
+  /** Its member list: the list that all nodes start with, and what it has changed. */
+  readonly initial: InitialMembers;
+  readonly differences: Differences;
 }
 
 /** Returns `before` if nothing has changed. */
 export function viewOf({ clockTimes, swim }: Serf, before: GossipView | undefined): GossipView {
-  const [, event] = clockTimes;
-  const { present } = swim.members;
-  const suspects = swim.states.suspicions.size;
+  const event = clockTimes[1] - 1;
+  const differences = swim.members.differences();
   const isSame =
-    before?.event === event && before.present === present && before.suspects === suspects;
-  return isSame ? before : { event, present, suspects };
+    before?.event === event &&
+    before.differences.length === differences.length &&
+    before.differences.every(({ record }, i) => record === differences[i]!.record);
+  return isSame ? before : { event, initial: swim.members.base, differences };
 }
 
-/** Whether a client has sent an event. */
-export function hasEvent({ running }: Frame<GossipView>): boolean {
-  return running.some(({ view }) => view!.event > 1);
+/** What a node lists for a member; `undefined` if it does not list it. */
+export function recordOf(view: GossipView, member: NodeId): MemberRecord | undefined {
+  const difference = view.differences.find(({ name }) => name === member);
+  if (difference !== undefined) return difference.record;
+  return view.initial.records[view.initial.slots[member] ?? -1];
 }
 
-/** The running nodes that have received the latest event; all of them if there is none. */
-export function informed(frame: Frame<GossipView>): readonly FrameNode<GossipView>[] {
-  const { running } = frame;
-  const latest = Math.max(1, ...running.map(({ view }) => view!.event));
-  return running.filter(({ view }) => view!.event === latest);
-}
-
-/** The running nodes that list exactly the running ones as alive. */
-export function accurate({ nodes, running }: Frame<GossipView>): readonly FrameNode<GossipView>[] {
-  const up = nodes.filter(({ view }) => view !== undefined).length;
-  return running.filter(({ view }) => view!.present === up);
+/** `n7 as suspect, incarnation 1`. */
+export function recordText(member: NodeId, record: MemberRecord | undefined): string {
+  if (record === undefined) return `${member} as unknown`;
+  return `${member} as ${record.state}, incarnation ${record.incarnation}`;
 }

@@ -1,0 +1,143 @@
+/** All blocks that any node has had in a run. The nodes themselves forget final blocks and lost branches. */
+
+import {
+  type Block,
+  type ConsensusState,
+  type Hash,
+  ProofOfStake,
+  type Vote,
+} from "@quorate/blockchain";
+import type { NodeId } from "@quorate/kernel";
+import type { Spectator } from "@quorate/lab";
+import {
+  type LedgerMessage,
+  type LedgerRequest,
+  type Payment,
+  paymentOf,
+  transactionsOf,
+} from "@quorate/specs/blockchain";
+
+import type { Frame } from "../../play/frame.ts";
+import type { ChainProcess } from "./view.ts";
+
+export interface KnownBlock {
+  readonly hash: Hash;
+  readonly parent: KnownBlock | undefined;
+  readonly height: number;
+  readonly block: Block;
+  readonly transactions: readonly string[];
+  /** Its line in the tree. The first child of a block continues its line. */
+  readonly row: number;
+  /** When the first node had it. */
+  readonly seenMs: number;
+  /** When it was final at a node for the first time. */
+  finalMs: number;
+  /** The state of the engine after it; `undefined` as long as it is only proposed. */
+  state: ConsensusState | undefined;
+}
+
+export interface SentVote extends Vote {
+  readonly atMs: number;
+}
+
+/** A payment that a client has sent to a node. */
+export interface SentPayment extends Payment {
+  readonly atMs: number;
+  readonly node: NodeId;
+}
+
+export class History implements Spectator {
+  /** In the order of their appearance, so a block follows its parent. */
+  readonly blocks: Map<Hash, KnownBlock> = new Map();
+  /** The different votes that have left a node, by height. */
+  readonly votes: Map<number, SentVote[]> = new Map();
+  readonly payments: SentPayment[] = [];
+  /** The last block of each row. */
+  private readonly ends: KnownBlock[] = [];
+  private simulation: { readonly now: number } = { now: 0 };
+
+  opened(simulation: { readonly now: number }): void {
+    this.simulation = simulation;
+  }
+
+  started(node: NodeId, process: unknown): void {
+    this.stepped(node, process);
+  }
+
+  stepped(_node: NodeId, process: unknown): void {
+    const { engine } = process as ChainProcess; // The subject's process.
+    const { tree } = engine;
+    for (const { hash, block, state } of [tree.root, ...tree.afterRoot()]) {
+      this.add(hash, block).state ??= state as ConsensusState; // Each engine has such a state.
+    }
+    const proposed = engine instanceof ProofOfStake && engine.proposals.of(engine.round);
+    if (proposed) this.add(proposed.hash, proposed.proposal.block);
+    let final = this.blocks.get(tree.final.hash);
+    for (; final?.finalMs === Infinity; final = final.parent) final.finalMs = this.simulation.now;
+  }
+
+  sent(_from: NodeId, _to: NodeId, sent: unknown): void {
+    const message = sent as LedgerMessage; // The subject's message.
+    if (message.type !== "votes") return;
+    const votes = this.votes.get(message.height) ?? [];
+    this.votes.set(message.height, votes);
+    for (const vote of message.votes) {
+      if (votes.some(({ signature }) => signature === vote.signature)) continue;
+      votes.push({ ...vote, atMs: this.simulation.now });
+    }
+  }
+
+  asked(node: NodeId, _id: unknown, asked: unknown): void {
+    const request = asked as LedgerRequest; // The subject's request.
+    const payment = request.type === "submit" ? paymentOf(request.transaction) : undefined;
+    if (payment !== undefined) this.payments.push({ ...payment, atMs: this.simulation.now, node });
+  }
+
+  private add(hash: Hash, block: Block): KnownBlock {
+    const known = this.blocks.get(hash);
+    if (known !== undefined) return known;
+    const { height } = block;
+    const parent = this.blocks.get(block.parent);
+    const added: KnownBlock = {
+      hash,
+      parent,
+      height,
+      block,
+      transactions: transactionsOf(block),
+      row: this.rowAfter(parent, height),
+      seenMs: this.simulation.now,
+      finalMs: Infinity,
+      state: undefined,
+    };
+    this.blocks.set(hash, added);
+    this.ends[added.row] = added;
+    return added;
+  }
+
+  private rowAfter(parent: KnownBlock | undefined, height: number): number {
+    if (parent !== undefined && this.ends[parent.row] === parent) return parent.row;
+    const free = this.ends.findIndex((end) => end.height < height - 1);
+    return free < 0 ? this.ends.length : free;
+  }
+}
+
+export function historyOf({ chronicle }: Frame): History {
+  return chronicle as History; // The display's chronicle.
+}
+
+/** The blocks that exist at a moment. */
+export function blocksOf(frame: Frame): readonly KnownBlock[] {
+  return [...historyOf(frame).blocks.values()].filter(({ seenMs }) => seenMs <= frame.atMs);
+}
+
+/** The votes for a height up to a moment. */
+export function votesOf(frame: Frame, height: number): readonly SentVote[] {
+  return (historyOf(frame).votes.get(height) ?? []).filter(({ atMs }) => atMs <= frame.atMs);
+}
+
+/** A block and its ancestors, the newest first. */
+export function chainOf(frame: Frame, head: Hash): readonly KnownBlock[] {
+  const chain: KnownBlock[] = [];
+  for (let at = historyOf(frame).blocks.get(head); at !== undefined; at = at.parent) chain.push(at);
+  return chain;
+}

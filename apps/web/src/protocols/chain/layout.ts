@@ -1,0 +1,88 @@
+/** The part of the tree that fits into the picture. */
+
+import type { Frame } from "../../play/frame.ts";
+import { blocksOf, chainOf, type KnownBlock } from "./history.ts";
+import type { ChainView } from "./view.ts";
+import type { ChainWords, Standing } from "./words.ts";
+
+export interface Placed {
+  readonly known: KnownBlock;
+  readonly column: number;
+  readonly row: number;
+  readonly standing: Standing;
+  /** The running nodes that have it as their head. */
+  readonly heads: readonly string[];
+}
+
+export interface Layout {
+  /** The height of each column. Heights without a fork, a head or a notable block are omitted first. */
+  readonly heights: readonly number[];
+  readonly rows: number;
+  readonly blocks: ReadonlyMap<KnownBlock, Placed>;
+  /** Number of blocks at these heights for which there is no row. */
+  readonly omitted: number;
+}
+
+/** A notable block is shown until so many heights follow it. */
+const NOTABLE = 16;
+
+export function layoutOf(
+  frame: Frame<ChainView>,
+  tagOf: ChainWords["tagOf"],
+  room: { readonly columns: number; readonly rows: number },
+): Layout {
+  const all = blocksOf(frame);
+  const top = all.reduce((most, { height }) => Math.max(most, height), 0);
+  const up = frame.nodes.filter(({ view }) => view !== undefined);
+  const chains = [...new Set(up.map(({ view }) => view!.head))].map((head) => chainOf(frame, head));
+  const heads = chains.map(([head]) => head!);
+  const live = new Set(chains.flat());
+  const notable = all.filter((known) => {
+    return known.height > top - NOTABLE && (tagOf(known, frame)?.tone ?? "plain") !== "plain";
+  });
+  const finals = all.filter(({ height, finalMs }) => height > 0 && finalMs <= frame.atMs);
+  const wanted = [
+    top,
+    ...[...heads, ...notable.toReversed()].map(({ height }) => height),
+    // The last block that all chains have, the first in which they differ, and the last final one.
+    ...forkOf(chains),
+    ...notable.map(({ height }) => height - 1),
+    ...finals.slice(-1).map(({ height }) => height),
+    ...Array.from({ length: Math.min(top, room.columns) }, (_, i) => top - 1 - i),
+  ];
+  const heights = firstOf(wanted, room.columns);
+  const shown = all.filter(({ height }) => heights.includes(height));
+  const ranked = [...heads, ...notable, ...live, ...shown.toReversed()];
+  const rows = firstOf(
+    ranked.filter(({ height }) => heights.includes(height)).map(({ row }) => row),
+    room.rows,
+  );
+  const highest = Math.max(0, ...heads.map(({ height }) => height));
+  const blocks = new Map<KnownBlock, Placed>();
+  for (const known of shown.filter(({ row }) => rows.includes(row))) {
+    const isOpen = live.has(known) || known.height > highest;
+    blocks.set(known, {
+      known,
+      column: heights.indexOf(known.height),
+      row: rows.indexOf(known.row),
+      standing: known.finalMs <= frame.atMs ? "final" : isOpen ? "open" : "stale",
+      heads: up.filter(({ view }) => view!.head === known.hash).map(({ id }) => id),
+    });
+  }
+  return { heights, rows: rows.length, blocks, omitted: shown.length - blocks.size };
+}
+
+/** The first different numbers, in ascending order. */
+function firstOf(numbers: readonly number[], count: number): readonly number[] {
+  return [...new Set(numbers)].slice(0, count).toSorted((a, b) => a - b);
+}
+
+/** The heights before and after the first fork of these chains; none if each is a part of the longest. */
+export function forkOf(chains: readonly (readonly KnownBlock[])[]): readonly number[] {
+  const longest = Math.max(0, ...chains.map(({ length }) => length));
+  for (let height = 1; height < longest; height++) {
+    const blocks = new Set(chains.flatMap((chain) => chain.at(-1 - height) ?? []));
+    if (blocks.size > 1) return [height - 1, height];
+  }
+  return [];
+}

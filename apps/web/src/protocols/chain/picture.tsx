@@ -1,0 +1,81 @@
+/** The tree of blocks, its legend, and the nodes in the groups that can reach each other. */
+
+import { type ComponentChildren, Fragment } from "preact";
+
+import type { Frame, FrameNode } from "../../play/frame.ts";
+import type { StageProps } from "../display.ts";
+import { Tree } from "./tree.tsx";
+import type { ChainView } from "./view.ts";
+import type { ChainWords } from "./words.ts";
+
+interface PictureProps extends StageProps {
+  readonly frame: Frame<ChainView>;
+  readonly words: ChainWords;
+}
+
+/** The height of the legend and the nodes in pixels, as in the style sheet. */
+const BELOW = 72;
+
+export function chainPicture(words: ChainWords): (props: StageProps) => ComponentChildren {
+  // The frame is one of this display.
+  return (props) => <Picture {...props} frame={props.frame as Frame<ChainView>} words={words} />;
+}
+
+function Picture(props: PictureProps): ComponentChildren {
+  const { frame, words, height } = props;
+  return (
+    <div class="chain">
+      <Tree {...props} height={height - BELOW} />
+      <p class="key">
+        {Object.entries(words.legend).map(([standing, text]) => (
+          <span key={standing}>
+            <i class={standing} />
+            {text}
+          </span>
+        ))}
+        <span>▲ head</span>
+      </p>
+      <div class="sides" role="group" aria-label="Nodes" tabIndex={props.onSelect ? undefined : 0}>
+        {sidesOf(frame).map((side, i) => (
+          <Fragment key={i}>
+            {i > 0 && <span class="gap" role="img" aria-label="No link" title="No link" />}
+            {side.map((node) => (
+              <Node key={node.id} {...props} node={node} />
+            ))}
+          </Fragment>
+        ))}
+      </div>
+    </div>
+  );
+}
+
+function Node(props: PictureProps & { readonly node: FrameNode<ChainView> }): ComponentChildren {
+  const { frame, words, node, selected, onSelect } = props;
+  const { id, view, isPaused } = node;
+  const role = view === undefined ? "down" : isPaused ? "paused" : words.roleOf(node, frame);
+  const Element = onSelect === undefined ? "span" : "button";
+  const button = { type: "button", "aria-pressed": id === selected } as const;
+  return (
+    <Element
+      class="peer"
+      data-node={id}
+      data-role={role}
+      {...(onSelect && { ...button, onClick: () => onSelect(id) })}
+    >
+      <b>{id}</b> {role}
+    </Element>
+  );
+}
+
+/** The nodes in groups, each with working links to its first node. */
+function sidesOf(frame: Frame<ChainView>): readonly (readonly FrameNode<ChainView>[])[] {
+  const sides: FrameNode<ChainView>[][] = [];
+  for (const node of frame.nodes) {
+    const same = sides.find(([first]) => {
+      return !frame.isCut(first!.id, node.id) && !frame.isCut(node.id, first!.id);
+    });
+    if (same === undefined) sides.push([node]);
+    else same.push(node);
+  }
+  return sides;
+}

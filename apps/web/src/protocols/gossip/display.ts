@@ -1,0 +1,87 @@
+/** Gossip: SWIM with Lifeguard, and Serf's events on it. */
+
+import type { Serf, SerfVocabulary } from "@quorate/gossip";
+import type { NodeId } from "@quorate/kernel";
+import { gossip as subject } from "@quorate/specs/gossip";
+
+import type { Sentence } from "../../play/recordable.ts";
+import type { Display, Operation } from "../display.ts";
+import { GOALS } from "./goals.ts";
+import { headlineOf } from "./headline.ts";
+import { GossipPicture } from "./picture.tsx";
+import { Topics } from "./topic.ts";
+import { type GossipView, recordText, viewOf } from "./view.ts";
+
+type Request = SerfVocabulary["Request"];
+type Response = SerfVocabulary["Response"];
+
+const EVENT: Operation = {
+  label: "Event",
+  key: "e",
+  hint: "A client sends an event to one node",
+  accepts: (request) => (request as Request).type === "userEvent",
+};
+
+export const display: Display<GossipView> = {
+  subject,
+  title: "Gossip",
+  purpose:
+    "A thousand servers each keep a list of those that run, without a leader. Each sends its news to a few others at a time.",
+  sizes: [5, 100, 1_000],
+  stage: GossipPicture,
+  lanes: false,
+  speed: 0.3,
+  settings: { nodes: 1_000, joined: 1 },
+  timer: undefined,
+  kinds: [],
+  operations: [EVENT],
+  goals: GOALS,
+  opening: (session) => {
+    const { nodes } = session.recording;
+    session.operate(EVENT, nodes[nodes.length >> 1]!);
+  },
+  chronicle: () => new Topics(),
+  view: (process, before) => viewOf(process as unknown as Serf, before),
+  // The picture shows only where a message goes. A push/pull has an entry for each member.
+  keep: () => "message",
+  writes: () => undefined,
+  face: (view) => ({ tone: "following", role: "member", detail: stateText(view) }),
+  stateText,
+  kindOf: () => "other",
+  isReply: () => false,
+  request: (request) => ({
+    text: (request as Request).type === "setTags" ? "new tags" : "an event",
+  }),
+  response: (response) => {
+    const isServed = (response as Response).type !== "refused";
+    return { text: isServed ? "it is queued for gossip" : "refused", isServed };
+  },
+  sentence: (node, note) => sentence(node, note as SerfVocabulary["Note"]),
+  target: ({ running }, selected) => selected ?? running[0]?.id,
+  headline: headlineOf,
+};
+
+function stateText({ event, differences }: GossipView): string {
+  const records = differences.map(({ name, record }) => `lists ${recordText(name, record)}`);
+  return [event === 0 ? "no event" : `event ${event}`, ...records].join("; ");
+}
+
+/** Only the node at which a piece of news begins has a line: a thousand others repeat it. */
+function sentence(node: NodeId, note: SerfVocabulary["Note"]): Sentence | undefined {
+  switch (note.type) {
+    case "probeFailed":
+      return { text: `${node} gets no ack from ${note.node}, and suspects it`, isMajor: false };
+    case "failed":
+      return {
+        text: `The suspicion of ${note.node} times out: it is declared dead`,
+        isMajor: false,
+      };
+    case "refuted":
+      return {
+        text: `${node} refutes: it is alive, with incarnation ${note.incarnation}`,
+        isMajor: true,
+      };
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,177 @@
+/** All nodes in rows, each marked by what it has of the topic. A path for each mark keeps a thousand nodes cheap. */
+
+import type { NodeId } from "@quorate/kernel";
+import type { ComponentChildren } from "preact";
+
+import type { Frame, FrameNode } from "../../play/frame.ts";
+import type { StageProps } from "../display.ts";
+import { type Mark, outlineOf } from "./marks.tsx";
+import { stanceOf, type Topic, topicOf } from "./topic.ts";
+import { type GossipView, recordOf, recordText } from "./view.ts";
+
+interface FieldProps extends Pick<StageProps, "width" | "height" | "selected" | "onSelect"> {
+  readonly frame: Frame<GossipView>;
+}
+
+interface Grid {
+  readonly columns: number;
+  readonly rows: number;
+  /** The side of a cell in pixels. */
+  readonly cell: number;
+}
+
+/** Pixels around the cells, for the ring of a node at the edge. */
+const MARGIN = 5;
+/** The line below the field, in pixels. */
+const CAPTION = 20;
+/** The messages of the ringed node are shown so long. */
+const TRAIL_MS = 400;
+
+export function Field(props: FieldProps): ComponentChildren {
+  const { frame, selected, onSelect } = props;
+  const { nodes } = frame;
+  const grid = gridOf(nodes.length, props.width - 2 * MARGIN, props.height - 2 * MARGIN - CAPTION);
+  const topic = topicOf(frame);
+  const index = nodes.findIndex(({ id }) => id === (selected ?? topic.node));
+  const ringed = nodes[index]!;
+  const drawing = <Drawing {...props} grid={grid} ringed={index} />;
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = stepOf(event.key, grid, nodes.length);
+    if (step === undefined) return;
+    event.preventDefault();
+    const next = selected === undefined ? index : index + step;
+    const { id } = nodes[Math.min(Math.max(0, next), nodes.length - 1)]!;
+    if (id !== selected) onSelect?.(id);
+  };
+  const caption = `${ringed.id} ${stateOf(ringed, topic)}`;
+  if (onSelect === undefined) {
+    return (
+      <div class="field" style={{ width: props.width }}>
+        {drawing}
+        <p>{caption}</p>
+      </div>
+    );
+  }
+  // Only the ringed node is an element: the arrow keys replace it.
+  const option = `field-${ringed.id}`;
+  return (
+    <div
+      class="field"
+      style={{ width: props.width }}
+      role="listbox"
+      tabIndex={0}
+      aria-label="Nodes: the arrow keys select one"
+      aria-activedescendant={option}
+      onKeyDown={onKeyDown}
+    >
+      {drawing}
+      <p id={option} role="option" aria-selected={selected !== undefined}>
+        {caption}
+      </p>
+    </div>
+  );
+}
+
+/** Its unit is a cell. @param ringed - The index of a node. */
+function Drawing(props: FieldProps & { readonly grid: Grid; readonly ringed: number }) {
+  const { frame, grid, ringed, onSelect } = props;
+  const { columns, rows, cell } = grid;
+  const origin = MARGIN + cell / 2;
+  const radius = Math.min(0.34, Math.round(900 / cell) / 100);
+  return (
+    <svg
+      width={columns * cell + 2 * MARGIN}
+      height={rows * cell + 2 * MARGIN}
+      aria-hidden="true"
+      onClick={(event) => {
+        const node = frame.nodes[indexAt(event, grid)];
+        if (node !== undefined) onSelect?.(node.id);
+      }}
+    >
+      <g transform={`translate(${origin} ${origin}) scale(${cell})`}>
+        <path class="trails" d={trailsOf(frame, frame.nodes[ringed]!.id, grid)} />
+        {[...movesOf(frame, grid)].map(([mark, moves]) => {
+          const outline = outlineOf(mark, radius);
+          return <path key={mark} class={`mark ${mark}`} d={moves.join(outline) + outline} />;
+        })}
+        <circle
+          class="ringed"
+          transform={`translate(${placeOf(ringed, grid)})`}
+          r={radius + 5 / cell}
+        />
+      </g>
+    </svg>
+  );
+}
+
+/** The grid with the largest cells that fits. One without a short last row may have smaller ones. */
+function gridOf(count: number, width: number, height: number): Grid {
+  let best = { columns: 1, rows: count, cell: 0, score: 0 };
+  for (let columns = 1; columns <= count; columns++) {
+    const rows = Math.ceil(count / columns);
+    const cell = Math.min(width / columns, height / rows);
+    const score = count % columns === 0 ? cell * 1.15 : cell;
+    if (score > best.score) best = { columns, rows, cell, score };
+  }
+  return best;
+}
+
+/** The column and the row of a node. */
+function placeOf(index: number, { columns }: Grid): string {
+  return `${index % columns} ${Math.floor(index / columns)}`;
+}
+
+/** The node in the cell of a click. */
+function indexAt({ offsetX, offsetY }: MouseEvent, { columns, rows, cell }: Grid): number {
+  const within = (pixels: number, count: number): number => {
+    return Math.min(Math.max(0, Math.floor((pixels - MARGIN) / cell)), count - 1);
+  };
+  return within(offsetY, rows) * columns + within(offsetX, columns);
+}
+
+function stepOf(key: string, { columns }: Grid, count: number): number | undefined {
+  const steps: Readonly<Record<string, number>> = {
+    ArrowLeft: -1,
+    ArrowRight: 1,
+    ArrowUp: -columns,
+    ArrowDown: columns,
+    Home: -count,
+    End: count,
+  };
+  return steps[key];
+}
+
+/** For each mark, a move to each node that has it. */
+function movesOf(frame: Frame<GossipView>, grid: Grid): ReadonlyMap<Mark, readonly string[]> {
+  const topic = topicOf(frame);
+  const moves = new Map<Mark, string[]>();
+  for (const [i, { view, isPaused }] of frame.nodes.entries()) {
+    const mark = view === undefined ? "down" : isPaused ? "paused" : stanceOf(view, topic);
+    if (!moves.has(mark)) moves.set(mark, []);
+    moves.get(mark)!.push(`M${placeOf(i, grid)}`);
+  }
+  return moves;
+}
+
+/** Lines for the latest messages from and to one node. Those of all nodes would cover the field. */
+function trailsOf(frame: Frame<GossipView>, node: NodeId, grid: Grid): string {
+  const own = frame.flights(frame.atMs - TRAIL_MS).filter(({ from, to }) => {
+    return from === node || to === node;
+  });
+  const at = (id: NodeId): string => {
+    const index = frame.nodes.findIndex((each) => each.id === id);
+    return placeOf(index, grid);
+  };
+  return own.map(({ from, to }) => `M${at(from)}L${at(to)}`).join("");
+}
+
+function stateOf({ id, view, isPaused }: FrameNode<GossipView>, topic: Topic): string {
+  if (view === undefined) return "is down";
+  if (isPaused) return "is paused";
+  if (topic.type === "event") {
+    return stanceOf(view, topic) === "informed" ? "has the event" : "does not have the event";
+  }
+  const record = recordOf(view, topic.node);
+  if (id === topic.node) return `runs, with incarnation ${record?.incarnation}`;
+  return `lists ${recordText(topic.node, record)}`;
+}

@@ -1,0 +1,66 @@
+/** How many nodes had each stance since the topic began. */
+
+import type { Frame } from "../../play/frame.ts";
+import { type Stance, stanceOf, topicOf } from "./topic.ts";
+import type { GossipView } from "./view.ts";
+
+export interface Spread {
+  /** The length of the time axis, and the distance of its ticks. */
+  readonly spanMs: number;
+  readonly tickMs: number;
+  /** The counts at `SAMPLES + 1` even times of the axis, as far as they have passed. */
+  readonly counts: ReadonlyMap<Stance, readonly number[]>;
+}
+
+interface Change {
+  readonly afterMs: number;
+  readonly stance: Stance;
+  readonly by: 1 | -1;
+}
+
+export const SAMPLES = 100;
+const TICKS = 4;
+const TICKS_MS = [500, 1_000, 2_000, 3_000, 5_000, 10_000, 15_000, 30_000, 60_000, 150_000];
+
+export function spreadOf(frame: Frame<GossipView>): Spread {
+  const changes = changesOf(frame);
+  const passedMs = frame.atMs - topicOf(frame).atMs;
+  // The axis stops growing when nothing changes any more, unless a suspicion has yet to end.
+  const suspects = changes.reduce(
+    (sum, { stance, by }) => sum + (stance === "suspect" ? by : 0),
+    0,
+  );
+  const lastMs = changes.reduce((last, { afterMs }) => Math.max(last, afterMs), 0);
+  const neededMs = suspects > 0 ? passedMs : lastMs;
+  const tickMs = TICKS_MS.find((ms) => ms * TICKS >= neededMs) ?? TICKS_MS.at(-1)!;
+  const spanMs = tickMs * TICKS;
+  const sampleOf = (ms: number): number => Math.min(SAMPLES, Math.ceil((ms / spanMs) * SAMPLES));
+  const counts = new Map<Stance, number[]>();
+  for (const { afterMs, stance, by } of changes) {
+    if (!counts.has(stance)) counts.set(stance, Array<number>(sampleOf(passedMs) + 1).fill(0));
+    counts.get(stance)![sampleOf(afterMs)]! += by;
+  }
+  for (const sums of counts.values()) {
+    for (let i = 1; i < sums.length; i++) sums[i]! += sums[i - 1]!;
+  }
+  return { spanMs, tickMs, counts };
+}
+
+/** A node counts while it runs. */
+function changesOf(frame: Frame<GossipView>): readonly Change[] {
+  const topic = topicOf(frame);
+  const changes: Change[] = [];
+  for (const { id } of frame.nodes) {
+    let before: Stance = "old";
+    for (const { atMs, value } of frame.statesOf(id, topic.atMs)) {
+      const { view, isPaused } = value;
+      const stance = view === undefined || isPaused ? "old" : stanceOf(view, topic);
+      if (stance === before) continue;
+      const afterMs = Math.max(0, atMs - topic.atMs);
+      if (before !== "old") changes.push({ afterMs, stance: before, by: -1 });
+      if (stance !== "old") changes.push({ afterMs, stance, by: 1 });
+      before = stance;
+    }
+  }
+  return changes;
+}

@@ -1,0 +1,106 @@
+/** What the picture follows through the cluster: the latest event, or the member with the latest fault. */
+
+import type { Serf, SerfOutput } from "@quorate/gossip";
+import type { NodeId } from "@quorate/kernel";
+import type { Action, Spectator } from "@quorate/lab";
+
+import type { Frame } from "../../play/frame.ts";
+import { Track } from "../../play/track.ts";
+import { type GossipView, recordOf } from "./view.ts";
+
+export type Topic = { readonly atMs: number; readonly node: NodeId } & (
+  | { readonly type: "event"; readonly ltime: number }
+  /** `incarnation`: that of the member before the fault. */
+  | { readonly type: "member"; readonly incarnation: number }
+);
+
+/** What a node has of the topic. `old`: no news yet. */
+export type Stance = "old" | "informed" | "suspect" | "dead" | "refuted";
+
+const NO_TOPIC: Topic = { type: "event", atMs: 0, node: "n1", ltime: 1 };
+
+export class Topics implements Spectator {
+  readonly track: Track<Topic> = new Track();
+  private simulation: { readonly now: number } = { now: 0 };
+  private readonly processes: Map<NodeId, Serf> = new Map();
+  private ltime = 0;
+
+  opened(simulation: { readonly now: number }): void {
+    this.simulation = simulation;
+  }
+
+  started(node: NodeId, process: unknown): void {
+    this.processes.set(node, process as Serf); // The subject's process.
+  }
+
+  output(node: NodeId, given: unknown): void {
+    const output = given as SerfOutput; // The subject's output.
+    if (output.type !== "userEvent" || output.event.ltime <= this.ltime) return;
+    const atMs = this.simulation.now;
+    this.ltime = output.event.ltime;
+    this.track.set(atMs, { type: "event", atMs, node, ltime: this.ltime });
+  }
+
+  acted(action: Action): void {
+    const node = nodeOf(action);
+    if (node === undefined) return;
+    const { last } = this.track;
+    const isEnd = action.type === "start" || action.type === "resume";
+    if (isEnd && last?.type === "member" && last.node === node) return;
+    const atMs = this.simulation.now;
+    const { incarnation } = this.processes.get(node)!.swim.states.self;
+    this.track.set(atMs, { type: "member", atMs, node, incarnation });
+  }
+}
+
+/** The node that stops or begins to answer. */
+function nodeOf(action: Action): NodeId | undefined {
+  switch (action.type) {
+    case "crash":
+    case "start":
+    case "pause":
+    case "resume":
+      return action.node;
+    case "partition":
+      return action.side[0];
+    default:
+      return undefined;
+  }
+}
+
+/** Before any other topic, it is the first event, which no node has. */
+export function topicOf({ chronicle, atMs }: Frame): Topic {
+  return (chronicle as Topics).track.at(atMs) ?? NO_TOPIC; // The display's chronicle.
+}
+
+export function stanceOf(view: GossipView, topic: Topic): Stance {
+  if (topic.type === "event") return view.event >= topic.ltime ? "informed" : "old";
+  const record = recordOf(view, topic.node);
+  if (record === undefined) return "old";
+  if (record.state === "alive") return record.incarnation > topic.incarnation ? "refuted" : "old";
+  return record.state === "suspect" ? "suspect" : "dead";
+}
+
+/** The number of running nodes with each stance. */
+export function countsOf(frame: Frame<GossipView>): Readonly<Record<Stance, number>> {
+  const topic = topicOf(frame);
+  const counts = { old: 0, informed: 0, suspect: 0, dead: 0, refuted: 0 };
+  for (const { view } of frame.running) counts[stanceOf(view!, topic)]++;
+  return counts;
+}
+
+/** The stances that nodes can have on a topic, in words. */
+export function stancesOf(topic: Topic): readonly (readonly [Stance, string])[] {
+  if (topic.type === "event") {
+    return [
+      ["informed", "with the event"],
+      ["old", "without it"],
+    ];
+  }
+  return [
+    ["old", `alive, incarnation ${topic.incarnation}`],
+    ["suspect", "suspect"],
+    ["refuted", `alive, incarnation > ${topic.incarnation}`],
+    ["dead", "dead"],
+  ];
+}
