@@ -106,7 +106,7 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
 
 /**
  * Runs a healed cluster for a minute in which links still lose messages, and then without any fault. While messages are
- * lost, a leader may lose its quorum at any time, so the logs must agree at some time in the second half of that minute.
+ * lost, a leader may lose its quorum at any time, so the logs must agree for four fifths of the second half of that minute.
  */
 function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
   simulation: Simulation<L, P>,
@@ -121,10 +121,17 @@ function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
       "a healed run ends within its steps: there is no livelock",
     );
   };
-  let hasAgreed = false;
   runFor(30_000);
-  runFor(30_000, () => (hasAgreed ||= agree(simulation.processes)));
-  assert.ok(hasAgreed, "one leader is elected and all logs are equal, although messages are lost");
+  let agreedMs = 0;
+  let last = { atMs: simulation.now, agrees: agree(simulation.processes) };
+  runFor(30_000, () => {
+    if (last.agrees) agreedMs += simulation.now - last.atMs;
+    last = { atMs: simulation.now, agrees: agree(simulation.processes) };
+  });
+  assert.ok(
+    agreedMs > 24_000,
+    `one leader and equal logs for only ${agreedMs} ms of 30 s with losses`,
+  );
   simulation.choices.calm();
   runFor(10_000);
 }
