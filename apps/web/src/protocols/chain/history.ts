@@ -34,6 +34,8 @@ export interface KnownBlock {
   finalMs: number;
   /** The state of the engine after it; `undefined` as long as it is only proposed. */
   state: ConsensusState | undefined;
+  /** The signatures with which it first entered a chain. */
+  signatures: number;
 }
 
 export interface SentVote extends Vote {
@@ -68,7 +70,9 @@ export class History implements Spectator {
     const { engine } = process as ChainProcess; // The subject's process.
     const { tree } = engine;
     for (const { hash, block, state } of [tree.root, ...tree.afterRoot()]) {
-      this.add(hash, block).state ??= state as ConsensusState; // Each engine has such a state.
+      const known = this.add(hash, block);
+      known.state ??= state as ConsensusState; // Each engine has such a state.
+      known.signatures ||= block.proof.signatures.length;
     }
     const proposed = engine instanceof ProofOfStake && engine.proposals.of(engine.round);
     if (proposed) this.add(proposed.hash, proposed.proposal.block);
@@ -108,6 +112,7 @@ export class History implements Spectator {
       seenMs: this.simulation.now,
       finalMs: Infinity,
       state: undefined,
+      signatures: 0,
     };
     this.blocks.set(hash, added);
     this.ends[added.row] = added;

@@ -66,12 +66,15 @@ export const display: Display<ChainView> = {
 };
 
 /** The precommits for a block in its last round, or its prevotes as long as it has none. */
-function votesText({ height, hash }: KnownBlock, frame: Frame<ChainView>): string {
+function votesText(known: KnownBlock, frame: Frame<ChainView>): string {
+  const { height, hash, finalMs, signatures } = known;
   if (height === 0) return "";
   const votes = votesOf(frame, height).filter((vote) => vote.hash === hash);
   const kind = votes.some((vote) => vote.kind === "precommit") ? "precommit" : "prevote";
   const rounds = votes.filter((vote) => vote.kind === kind).map(({ round }) => round);
-  const count = rounds.filter((round) => round === Math.max(...rounds)).length;
+  const sent = rounds.filter((round) => round === Math.max(...rounds)).length;
+  // A validator counts its own precommit before it has sent it.
+  const count = finalMs <= frame.atMs ? Math.max(sent, signatures) : sent;
   return `${count} ${kind}${count === 1 ? "" : "s"}`;
 }
 
