@@ -1,6 +1,7 @@
 /** Bundles the page of apps/web into static files, which `quorate lab` and every node serve. */
 import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 
+import { withoutNode } from "./without-node.mjs";
 import { walk } from "./workspaces.mjs";
 
 const OUT = "apps/web/dist/site";
@@ -9,7 +10,16 @@ const STAMP = "apps/web/dist/site-built";
 /** Files that are served as they are. */
 export const PUBLIC = "apps/web/public";
 /** The page contains code of these directories. */
-const SOURCES = ["apps/web/src", PUBLIC, "kernel/src", "lab/src", "protocols", "specs/src"];
+const SOURCES = [
+  "apps/web/src",
+  PUBLIC,
+  "kernel/src",
+  "lab/src",
+  "protocols",
+  "specs/src",
+  "runtime",
+  "services/zookeeper/src",
+];
 
 const FAMILIES = "apps/web/src/protocols";
 /** The style sheet of a family of protocols is served under the name of its folder. */
@@ -34,6 +44,7 @@ export const SITE_BUILD = {
   conditions: ["@quorate/source"],
   jsx: "automatic",
   jsxImportSource: "preact",
+  plugins: [withoutNode],
   logLevel: "warning",
 };
 

@@ -76,6 +76,8 @@ const LAYERS = {
     "protocols/gossip",
     "lab",
     "specs",
+    // The lab shows its simulation (without-node.mjs).
+    "services/zookeeper",
   ],
   "apps/cli": [
     "kernel",

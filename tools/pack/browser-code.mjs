@@ -22,7 +22,7 @@ export async function writeBrowserCode(directory, entries) {
     absWorkingDir: process.cwd(),
     entryPoints: { ...SITE_BUILD.entryPoints, ...libraries },
     outdir: directory,
-    plugins: [{ name: "quorate", setup: withoutWs }],
+    plugins: [...SITE_BUILD.plugins, { name: "quorate", setup: withoutWs }],
     metafile: true,
     write: false,
   });

@@ -36,6 +36,8 @@ export class Connections {
   /** Those that are open for the client. */
   private readonly open = new Map<number, Connection>();
   private random = new Random(0);
+  /** Faults come from random operations, so a run without any has none. */
+  private hasOperations = false;
   private count = 0;
 
   constructor(view: RunView<NodeVocabulary>) {
@@ -45,6 +47,7 @@ export class Connections {
   /** An operation begins. Its random numbers decide the delays and faults until the next one. */
   onOperation(random: Random): void {
     this.random = random;
+    this.hasOperations = true;
     if (!this.hasFaults || !random.chance(1, RESET_ODDS) || this.open.size === 0) return;
     const [id, connection] = [...this.open][random.below(this.open.size)]!;
     this.view.mark("reset");
@@ -114,7 +117,8 @@ export class Connections {
 
   private delayMs({ arrivalMs }: Connection, way: "up" | "down"): number {
     const { random, view } = this;
-    const most = this.hasFaults && random.chance(1, STALL_ODDS) ? STALL_MS : LATENCY_MS;
+    const stalls = this.hasFaults && this.hasOperations && random.chance(1, STALL_ODDS);
+    const most = stalls ? STALL_MS : LATENCY_MS;
     arrivalMs[way] = Math.max(arrivalMs[way], view.now + 1 + random.below(most));
     return arrivalMs[way] - view.now;
   }

@@ -8,5 +8,6 @@ export type {
   ServiceWorkload,
   SimulatedService,
 } from "./service.ts";
+export type { ServiceNode } from "./service-node.ts";
 export { serviceSubject } from "./subject.ts";
-export type { Bug, Mark, Subject } from "@quorate/lab";
+export { type Bug, type Mark, RunError, type Subject } from "@quorate/lab";

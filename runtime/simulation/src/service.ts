@@ -56,8 +56,9 @@ export interface ServiceWorkload<Machine extends AnyMachine, Up, Down> {
    * @param op - Unique in the run.
    * @param random - Belongs to this operation, so that it stays the same when a run is shrunk.
    * @param node - A running node for new connections. After the faults it is one that must serve.
+   * @param words - The operation as the run spells it out, if it does. Such an operation causes no faults of connections.
    */
-  operate(op: number, random: Random, node: NodeId): void;
+  operate(op: number, random: Random, node: NodeId, words?: readonly string[]): void;
   /** Called after every step of a node, so it must be fast. */
   stepped?(host: GatewayHost<Machine>): void;
   /**

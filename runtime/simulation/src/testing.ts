@@ -3,7 +3,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { bugProblem, play, RunDigest, runOfSeed, seedsProblem, type Subject } from "@quorate/lab";
+import {
+  bugProblem,
+  play,
+  RunDigest,
+  runOfSeed,
+  seedsProblem,
+  type Settings,
+  type Subject,
+} from "@quorate/lab";
 
 /**
  * Tests that random runs keep the guarantees, that a run can be repeated, and that each planted bug is found.
@@ -37,8 +45,14 @@ export function testService(
 
 /** For a service with large values: it keeps its guarantees while some are damaged on one node. */
 export function testDamagedValues(subject: Subject, usual: number): void {
+  testSettings(subject, usual, { damagePermille: 50 });
+}
+
+/** Tests that runs keep the guarantees with settings that seeds do not select. */
+export function testSettings(subject: Subject, usual: number, given: Settings): void {
   const seeds = Number(process.env["QUORATE_SEEDS"] ?? usual);
-  void test(`${subject.name} keeps its guarantees in ${seeds} runs with damaged values`, () => {
-    assert.equal(seedsProblem(subject, seeds, false, { damagePermille: 50 }), undefined);
+  const text = Object.entries(given).map(([name, value]) => `${name}=${value}`);
+  void test(`${subject.name} keeps its guarantees in ${seeds} runs with ${text.join()}`, () => {
+    assert.equal(seedsProblem(subject, seeds, false, given), undefined);
   });
 }

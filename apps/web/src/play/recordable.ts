@@ -17,8 +17,11 @@ export interface Recordable<V> {
   readonly timer:
     | { readonly name: string; readonly maxMs: number; readonly text: string }
     | undefined;
-  /** Creates an observer for a picture that needs more of a run than the views of its nodes. */
-  chronicle?(): Spectator;
+  /**
+   * Creates an observer for a picture that needs more of a run than the views of its nodes.
+   * @param tell - Adds an event that no note reports.
+   */
+  chronicle?(tell: (sentence: Sentence) => void): Spectator;
   /** Returns `before` if nothing that the page shows has changed. */
   view(process: Process<Vocabulary>, before: V | undefined): V;
   /** What the recording keeps in place of a message, if the messages would take too much memory. */

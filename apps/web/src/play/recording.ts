@@ -102,7 +102,9 @@ export class Recording<V = unknown> implements Spectator {
     this.nodes = display.subject.open(run.settings, run.bug).nodes;
     this.states = new Map(this.nodes.map((node) => [node, new Track()]));
     this.timers = new Map(this.nodes.map((node) => [node, new Track()]));
-    this.chronicle = display.chronicle?.();
+    this.chronicle = display.chronicle?.(({ text, isMajor }) =>
+      this.tell(undefined, text, isMajor),
+    );
     const spectator = this.chronicle === undefined ? this : both(this, this.chronicle);
     const budget = this.nodes.length * STEPS_EACH;
     this.play = new Play(display.subject, run, { spectator, ...(budget > BUDGET && { budget }) });

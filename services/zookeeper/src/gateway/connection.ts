@@ -1,5 +1,7 @@
 /** One client's connection: the handshake, then requests, which {@link RequestOrder} keeps in order. */
 
+import { Buffer } from "node:buffer";
+
 import { ValueLost } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 

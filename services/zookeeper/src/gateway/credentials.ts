@@ -1,5 +1,6 @@
 /** Identities of connections: addresses, certificates, users with passwords, and the administrator. */
 
+import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";

@@ -3,6 +3,7 @@
  * of a JAAS file. The password is not transmitted, but the protocol is weak: use it over TLS.
  */
 
+import { Buffer } from "node:buffer";
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 
 const REALM = "zk-sasl-md5";

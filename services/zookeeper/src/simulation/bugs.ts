@@ -1,16 +1,18 @@
-/** Bugs that the service has had. Each is planted by replacing methods of production objects. */
+/** Bugs that the service has had, and a common one of its users. Each is planted by replacing methods of production objects. */
 
 import type { Bug, GatewayHost } from "@quorate/simulation";
 
 import type { Connection } from "../gateway/connection.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
+import type { LockClient } from "./lock-client.ts";
 
 interface PlantedBug extends Bug {
   /** Called before the gateway is created. */
   readonly inHost?: (host: GatewayHost<ZooKeeperStore>) => void;
   readonly inGateway?: (gateway: Gateway) => void;
   readonly inConnection?: (connection: Connection, gateway: Gateway) => void;
+  readonly inClient?: (client: LockClient) => void;
 }
 
 export const BUGS: readonly PlantedBug[] = [
@@ -76,6 +78,19 @@ export const BUGS: readonly PlantedBug[] = [
       // The bytes from 4 to 12 are the client's last zxid.
       connection.connect = (packet, done) =>
         connect(tree.isCutOff ? packet.slice().fill(0, 4, 12) : packet, done);
+    },
+  },
+  {
+    name: "event-means-lock",
+    sentence:
+      "a client lists the children again after its watch has fired (Hunt et al. 2010, §2.4)",
+    breaks: ["lock"],
+    settings: { recipes: 1, clients: 4 },
+    scenarios: ["calm"],
+    inClient(client) {
+      client.listeners.push(({ type }) => {
+        if (type === "notified") client["acquire"]();
+      });
     },
   },
 ];

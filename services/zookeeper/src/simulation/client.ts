@@ -10,6 +10,7 @@ import {
   create,
   EPHEMERAL,
   type Operation,
+  operation,
   read,
   remove,
   setData,
@@ -17,18 +18,16 @@ import {
 } from "../client/requests.ts";
 import { NO_PASSWORD } from "../gateway/handshake.ts";
 import { CLOSE, NOTIFICATION_XID, PING_XID, Read } from "../gateway/opcodes.ts";
-import { JuteReader } from "../wire/reader.ts";
-import { JuteWriter } from "../wire/writer.ts";
 import { dataOf, type History, PATHS, type Run, type Write } from "./history.ts";
+import { handshakePacket, pingPacket, readAdmission, readReply, requestPacket } from "./packets.ts";
 import { type Request, SessionChecker } from "./session-checker.ts";
 
 const WRITES = ["create", "createEphemeral", "setData", "setData", "delete"] as const;
 const READS = ["exists", "getData", "getChildren2"] as const;
 const MAX_PENDING = 24;
 /** A timeout that is long enough for the slowest network and disks. */
-const SETTLING_MS = 6000;
+export const SETTLING_MS = 6000;
 const NO_RECORD = new Uint8Array(0);
-const out = new JuteWriter();
 
 export class Client {
   /** 0 until the first handshake is answered. */
@@ -83,7 +82,7 @@ export class Client {
   }
 
   /** Connects if necessary. Returns whether requests can be sent. */
-  private isReady(node: NodeId, acceptsReadOnly: boolean): boolean {
+  private isReady(node: NodeId, mayReadOnly: boolean): boolean {
     const { timeoutMs } = this;
     if (this.run.now - this.receivedAt > (2 * timeoutMs) / 3) this.disconnect();
     if (this.link !== undefined)
@@ -94,13 +93,9 @@ export class Client {
       onClose: () => this.disconnect(),
     });
     const lastZxid = this.checker?.lastZxid ?? 0;
-    out.int(0);
-    out.long(lastZxid);
-    out.int(timeoutMs);
-    out.long(this.session);
-    out.binary(this.password);
-    out.boolean(acceptsReadOnly && lastZxid > 0);
-    this.flush();
+    const { session, password } = this;
+    const acceptsReadOnly = mayReadOnly && lastZxid > 0;
+    this.link.send(handshakePacket({ lastZxid, timeoutMs, session, password, acceptsReadOnly }));
     return false;
   }
 
@@ -129,30 +124,21 @@ export class Client {
   }
 
   private ping(): void {
-    out.int(PING_XID);
-    out.int(Read.ping);
-    this.flush();
+    this.link!.send(pingPacket());
   }
 
-  private request(request: Request, { op, record }: Operation): void {
+  private request(request: Request, record: Operation): void {
     this.pending.push(request);
-    out.int(request.xid);
-    out.int(op);
-    out.raw(record);
-    if ("previous" in request) out.int(request.xid);
-    this.flush();
-  }
-
-  private flush(): void {
-    this.link!.send(new Uint8Array(out.take()));
+    const { xid } = request;
+    this.link!.send(requestPacket(xid, record, "previous" in request ? xid : undefined));
   }
 
   private onPacket(packet: Uint8Array): void {
     this.receivedAt = this.run.now;
-    const body = new JuteReader(packet, 4);
-    if (this.mode === "connecting") return this.onHandshake(body);
+    if (this.mode === "connecting") return this.onHandshake(packet);
     const checker = this.checker!;
-    const reply = { xid: body.int(), zxid: body.long(), code: body.int(), body };
+    const reply = readReply(packet);
+    const { body } = reply;
     if (reply.xid === PING_XID) return checker.onPing(reply.zxid);
     if (reply.xid === NOTIFICATION_XID) {
       const [type] = [body.int(), body.int()];
@@ -164,14 +150,8 @@ export class Client {
     if (request.type === "close") this.crash();
   }
 
-  private onHandshake(body: JuteReader): void {
-    const [, , session, password, isReadOnly] = [
-      body.int(),
-      body.int(),
-      body.long(),
-      body.binary(),
-      body.boolean(),
-    ];
+  private onHandshake(packet: Uint8Array): void {
+    const { session, password, isReadOnly } = readAdmission(packet);
     if (this.session !== 0 && session !== this.session) {
       // A server without a leader has given it a session of its own.
       if (isReadOnly) return this.disconnect();
@@ -184,7 +164,7 @@ export class Client {
     }
     if (this.session !== 0) this.run.mark(isReadOnly ? "read-only" : "resumed");
     this.session = session;
-    this.password = password!;
+    this.password = password;
     this.mode = isReadOnly ? "readOnly" : "connected";
     this.checker ??= new SessionChecker(this.run, this.history, session);
     const unanswered = this.pending.splice(0).filter((request) => "previous" in request);
@@ -193,15 +173,14 @@ export class Client {
   }
 
   private setWatches({ lastZxid, watches }: SessionChecker): void {
-    out.long(lastZxid);
-    for (const kind of ["data", "exist", "children"]) {
-      const paths = [...watches.keys()].filter((path) => watches.get(path)!.kind === kind);
-      out.vector(paths, (writer, path) => writer.text(path));
-    }
-    this.request(
-      { xid: this.nextXid(), type: "setWatches" },
-      { op: Read.setWatches, record: new Uint8Array(out.take()) },
-    );
+    const record = operation(Read.setWatches, (out) => {
+      out.long(lastZxid);
+      for (const kind of ["data", "exist", "children"]) {
+        const paths = [...watches.keys()].filter((path) => watches.get(path)!.kind === kind);
+        out.vector(paths, (writer, path) => writer.text(path));
+      }
+    });
+    this.request({ xid: this.nextXid(), type: "setWatches" }, record);
   }
 
   private disconnect(): void {

@@ -3,8 +3,8 @@
 import { readChildren, readNode, readStat } from "../client/replies.ts";
 import { EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
-import type { JuteReader } from "../wire/reader.ts";
 import { type History, PATHS, type Run, type State, type Write } from "./history.ts";
+import type { Reply } from "./packets.ts";
 
 export interface ReadRequest {
   readonly xid: number;
@@ -19,13 +19,6 @@ export type Request =
   /** `committed`: the latest zxid when it was sent. */
   | { readonly xid: number; readonly type: "sync"; readonly committed: number }
   | { readonly xid: number; readonly type: "setWatches" | "close" };
-
-export interface Reply {
-  readonly xid: number;
-  readonly zxid: number;
-  readonly code: number;
-  readonly body: JuteReader;
-}
 
 interface Watch {
   /** Its list in `setWatches`. */

@@ -1,6 +1,7 @@
-import { testDamagedValues, testService } from "@quorate/simulation/testing";
+import { testDamagedValues, testService, testSettings } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
 testService(subject, 100, { "snapshot-keeps-connections": 48, "timeout-keeps-later-writes": 91 });
 testDamagedValues(subject, 10);
+testSettings(subject, 10, { recipes: 1 });

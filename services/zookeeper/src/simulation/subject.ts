@@ -1,10 +1,13 @@
 /** `quorate simulate zookeeper`: the production store and gateway, with clients that check what they receive. */
 
+import { Buffer } from "node:buffer";
+
 import {
   type GatewayHost,
   type Link,
   type LinkHandler,
   rethrow,
+  RunError,
   serviceSubject,
   type ServiceWorkload,
   type Subject,
@@ -16,6 +19,8 @@ import type { ZooKeeperStore } from "../state/store.ts";
 import { BUGS } from "./bugs.ts";
 import { Client } from "./client.ts";
 import { History, observedStore, type Run } from "./history.ts";
+import { type Clients, recipeClients } from "./recipes.ts";
+import { attached } from "./servers.ts";
 
 export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8Array>({
   name: "zookeeper",
@@ -29,6 +34,12 @@ export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8
       min: 1,
       max: 20,
       swarm: [2, 4],
+    },
+    recipes: {
+      summary: "1: clients join a group and take turns at a lock, instead of sending any requests",
+      fallback: 0,
+      min: 0,
+      max: 1,
     },
     sessionMs: {
       summary: "timeout of sessions",
@@ -85,6 +96,7 @@ export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8
       sentence:
         "ephemeral nodes and connections end with their session, which is not reported as expired before",
     },
+    { name: "lock", sentence: "at most one client with a session holds the lock of the recipe" },
   ],
   marks: [
     { name: "pipelined", text: "a read is answered while a later write of its session is pending" },
@@ -99,6 +111,24 @@ export const subject: Subject = serviceSubject<ZooKeeperStore, Uint8Array, Uint8
 });
 
 function open(run: Run): ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Array> {
+  const clients = run.settings["recipes"] === 1 ? recipeClients(run) : randomClients(run);
+  let isHealed = false;
+  return {
+    ...clients,
+    machine(node) {
+      const store = clients.machine(node);
+      attached.set(store, { watches: undefined, clients: clients.lockClients });
+      return store;
+    },
+    gateway: (host) => startGateway(run, host, () => isHealed),
+    missing(core) {
+      isHealed = true;
+      return clients.missing?.(core);
+    },
+  };
+}
+
+function randomClients(run: Run): Clients {
   const history = new History(run);
   let xid = 0;
   const newClient = (): Client => new Client(run, history, () => ++xid);
@@ -106,9 +136,10 @@ function open(run: Run): ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Array>
   /** The latest zxid when the faults ended. */
   let healedZxid: number | undefined;
   return {
+    lockClients: [],
     machine: () => observedStore(history),
-    gateway: (host) => startGateway(run, host, () => healedZxid !== undefined),
-    operate(_op, random, node) {
+    operate(_op, random, node, words) {
+      if (words !== undefined) throw new RunError(`"${words.join(".")}" needs recipes=1`);
       for (const [index, { isGone }] of clients.entries()) if (isGone) clients[index] = newClient();
       if (healedZxid === undefined) return clients[random.below(clients.length)]!.act(random, node);
       for (const client of clients) client.settle(random, node);
@@ -145,6 +176,7 @@ function startGateway(
     randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => random.below(256))),
     warnings: { warn: (_from, _text, error) => rethrow(error) },
   });
+  attached.get(machine)!.watches = gateway.tree.watches;
   bug?.inGateway?.(gateway);
   gateway.start();
   return (link) => {

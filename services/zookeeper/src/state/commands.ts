@@ -3,6 +3,8 @@
  * sessions and expired nodes.
  */
 
+import { Buffer } from "node:buffer";
+
 import {
   type Codec,
   decodes,

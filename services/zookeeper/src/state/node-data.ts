@@ -1,5 +1,6 @@
 /** The data of a node: in memory if it is small, otherwise among the state's values, on disk. */
 
+import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 
 import { LARGE_VALUE_BYTES, type ValueRef, type Values } from "@quorate/consensus";

@@ -1,5 +1,7 @@
 /** Node's own conversions between bytes and strings. They accept any `Uint8Array` and are faster than `TextDecoder`. */
 
+import { Buffer } from "node:buffer";
+
 interface Conversions {
   utf8Slice(this: Uint8Array, start: number, end: number): string;
   latin1Slice(this: Uint8Array, start: number, end: number): string;

@@ -1,5 +1,7 @@
 /** Writes jute, ZooKeeper's serialisation, into one growing buffer that is reused. */
 
+import { Buffer } from "node:buffer";
+
 const FIRST_BYTES = 4096;
 const TWO_32 = 0x1_0000_0000;
 

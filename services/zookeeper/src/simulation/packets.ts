@@ -1,0 +1,64 @@
+/** The packets of simulated clients: without a length on their way to a server, and with one on their way back. */
+
+import type { Operation } from "../client/requests.ts";
+import type { Handshake } from "../gateway/handshake.ts";
+import { PING_XID, Read } from "../gateway/opcodes.ts";
+import { JuteReader } from "../wire/reader.ts";
+import { JuteWriter } from "../wire/writer.ts";
+
+export interface Reply {
+  readonly xid: number;
+  readonly zxid: number;
+  readonly code: number;
+  readonly body: JuteReader;
+}
+
+/** The reply to a handshake. The session is 0 if it has expired. */
+interface Admission {
+  readonly session: number;
+  readonly password: string;
+  readonly isReadOnly: boolean;
+}
+
+const LENGTH_BYTES = 4;
+const out = new JuteWriter();
+
+export function handshakePacket(handshake: Omit<Handshake, "isModern">): Uint8Array {
+  out.int(0);
+  out.long(handshake.lastZxid);
+  out.int(handshake.timeoutMs);
+  out.long(handshake.session);
+  out.binary(handshake.password);
+  out.boolean(handshake.acceptsReadOnly);
+  return new Uint8Array(out.take());
+}
+
+/** @param trailer - A number after the record, where servers ignore it. */
+export function requestPacket(
+  xid: number,
+  { op, record }: Operation,
+  trailer?: number,
+): Uint8Array {
+  out.int(xid);
+  out.int(op);
+  out.raw(record);
+  if (trailer !== undefined) out.int(trailer);
+  return new Uint8Array(out.take());
+}
+
+export function pingPacket(): Uint8Array {
+  return requestPacket(PING_XID, { op: Read.ping, record: new Uint8Array(0) });
+}
+
+export function readAdmission(packet: Uint8Array): Admission {
+  const body = new JuteReader(packet, LENGTH_BYTES);
+  // The version of the protocol, and the timeout.
+  body.int();
+  body.int();
+  return { session: body.long(), password: body.binary()!, isReadOnly: body.boolean() };
+}
+
+export function readReply(packet: Uint8Array): Reply {
+  const body = new JuteReader(packet, LENGTH_BYTES);
+  return { xid: body.int(), zxid: body.long(), code: body.int(), body };
+}

@@ -1,0 +1,40 @@
+/**
+ * An esbuild plugin with which the lab's page runs the production code of the ZooKeeper service. That code and the
+ * runtime below it import modules of Node, and packages for Node. A simulated server calls only {@link SUPPLIED}: all
+ * other functions throw, and esbuild drops the files that need them.
+ */
+import { isBuiltin } from "node:module";
+import path from "node:path";
+
+/** Other code that imports a module of Node does not build. */
+const IMPORTERS = [
+  "services/zookeeper",
+  "runtime/host",
+  "runtime/http",
+  "runtime/net",
+  "runtime/service",
+  "runtime/storage",
+];
+const SUPPLIED = new Set(["Buffer", "crc32", "getHeapStatistics"]);
+const SUPPLIER = "./apps/web/src/protocols/zookeeper/node-api.ts";
+
+export const withoutNode = {
+  name: "without-node",
+  setup({ onResolve, onLoad }) {
+    const folders = IMPORTERS.map((folder) => path.resolve(folder, "src"));
+    onResolve({ filter: /^[^.]/ }, ({ path: name, importer }) => {
+      if (name.startsWith("@quorate/") || !folders.some((each) => importer.startsWith(each)))
+        return undefined;
+      const place = isBuiltin(name) ? { namespace: "node" } : { external: true };
+      return { path: name, sideEffects: false, ...place };
+    });
+    onLoad({ filter: /./, namespace: "node" }, async ({ path: name }) => {
+      const lines = Object.keys(await import(name)).map((key, i) => {
+        if (SUPPLIED.has(key)) return `export { ${key} } from "${SUPPLIER}";`;
+        const message = `a browser has no ${key} of ${name}`;
+        return `function f${i}() { throw new Error("${message}"); } export { f${i} as ${key} };`;
+      });
+      return { contents: lines.join("\n"), resolveDir: process.cwd() };
+    });
+  },
+};
