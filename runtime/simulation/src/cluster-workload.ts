@@ -79,10 +79,11 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   ask(op: number, random: Random, node: NodeId, words?: readonly string[]): undefined {
-    if (words !== undefined) return void this.service.operate(op, random, node, words);
-    this.connections.onOperation(random.fork(0));
-    if (this.connections.hasFaults && this.nodes.length >= 3) this.mayDamage(this.victim ?? node);
-    this.service.operate(op, random, node);
+    if (words === undefined) {
+      this.connections.onOperation(random.fork(0));
+      if (this.connections.hasFaults && this.nodes.length >= 3) this.mayDamage(this.victim ?? node);
+    }
+    this.service.operate(op, random, node, words);
   }
 
   private mayDamage(node: NodeId): void {

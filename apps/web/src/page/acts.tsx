@@ -18,10 +18,11 @@ interface ActsProps {
   readonly selected: NodeId | undefined;
   readonly onOperate: (operation: Operation, node: NodeId) => void;
   readonly onAct: (...actions: readonly Action[]) => void;
+  readonly onDeed: (deed: Deed) => void;
 }
 
 export function Acts(props: ActsProps): ComponentChildren {
-  const { frame, display, selected, onOperate, onAct } = props;
+  const { frame, display, selected, onOperate, onDeed } = props;
   const target = targetOf(frame, display, selected);
   return (
     <div class="acts">
@@ -38,7 +39,7 @@ export function Acts(props: ActsProps): ComponentChildren {
             {operation.label}
           </button>
         ))}
-        <Deeds deeds={deedsOf(frame, display, selected)} onAct={onAct} />
+        <Deeds deeds={deedsOf(frame, display, selected)} onDeed={onDeed} />
       </div>
       {selected === undefined ? (
         <p class="hint">
@@ -52,17 +53,17 @@ export function Acts(props: ActsProps): ComponentChildren {
   );
 }
 
-function Deeds({ deeds, onAct }: Pick<ActsProps, "onAct"> & { readonly deeds: readonly Deed[] }) {
-  return deeds.map(({ label, key, hint, actions }) => (
+function Deeds({ deeds, onDeed }: Pick<ActsProps, "onDeed"> & { readonly deeds: readonly Deed[] }) {
+  return deeds.map((deed) => (
     <button
-      key={key}
+      key={deed.key}
       type="button"
-      id={`act-${key}`}
-      title={hint === undefined ? `Key: ${key}` : `${hint}. Key: ${key}`}
-      disabled={actions.length === 0}
-      onClick={() => onAct(...actions)}
+      id={`act-${deed.key}`}
+      title={deed.hint === undefined ? `Key: ${deed.key}` : `${deed.hint}. Key: ${deed.key}`}
+      disabled={deed.actions.length === 0}
+      onClick={() => onDeed(deed)}
     >
-      {label}
+      {deed.label}
     </button>
   ));
 }
@@ -71,11 +72,12 @@ function NodeActs({
   frame,
   selected,
   onAct,
+  onDeed,
 }: ActsProps & { readonly selected: NodeId }): ComponentChildren {
   return (
     <div class="buttons node-acts" role="group" aria-label={`Faults of ${selected}`}>
       <strong>{selected}</strong>
-      <Deeds deeds={actsOf(frame, selected)} onAct={onAct} />
+      <Deeds deeds={actsOf(frame, selected)} onDeed={onDeed} />
       <span class="links">
         {frame.nodes
           .filter(({ id }) => id !== selected && frame.nodes.length <= FEW_NODES)

@@ -6,7 +6,7 @@ import { render } from "preact";
 
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay } from "../protocols/catalogue.ts";
-import type { Display, Operation } from "../protocols/display.ts";
+import type { Deed, Display, Operation } from "../protocols/display.ts";
 import { actsOf, deedsOf, targetOf } from "./acts.tsx";
 import { placeAt } from "./address.ts";
 import { Header } from "./header.tsx";
@@ -82,6 +82,12 @@ export class Lab {
     this.save("push");
   }
 
+  private perform(deed: Deed): void {
+    if (deed.actions.length === 0) return;
+    this.session!.perform(deed);
+    this.save("push");
+  }
+
   private operate(operation: Operation, node: NodeId): void {
     if (operation.stopsAt !== undefined) this.player.stop();
     this.session!.operate(operation, node);
@@ -114,7 +120,7 @@ export class Lab {
     ].find((each) => each.key === key);
     if (node !== undefined) this.select(node.id);
     else if (operation !== undefined && target !== undefined) this.operate(operation, target);
-    else if (deed !== undefined) this.act(...deed.actions);
+    else if (deed !== undefined) this.perform(deed);
     else return false;
     return true;
   }
@@ -130,6 +136,7 @@ export class Lab {
           selected={this.selected}
           onSelect={(node) => this.select(node)}
           onAct={(...actions) => this.act(...actions)}
+          onDeed={(deed) => this.perform(deed)}
           onOperate={(operation, node) => this.operate(operation, node)}
           onAsk={(node, words) => this.ask(node, words)}
         />

@@ -16,7 +16,7 @@ export function saveAddress(address: string, how: Saving): void {
   if (IS_EMBEDDED) return;
   latest = address;
   if (how === "follow") {
-    timer ??= setTimeout(() => saveAddress(latest, "replace"), FOLLOW_MS);
+    timer ??= window.setTimeout(() => saveAddress(latest, "replace"), FOLLOW_MS);
     return;
   }
   cancelSaving();

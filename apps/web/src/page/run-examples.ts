@@ -12,4 +12,8 @@ export const EXAMPLES: readonly (readonly [title: string, run: string])[] = [
     "A leader answers a read without asking the others",
     "raft@1,nodes=5,leaseReads=0,bug=reads-without-heartbeats,seed=2,scenario=manual,do=301.partition.both.n1~1022.ask.n5.5~1068.ask.n1.8",
   ],
+  [
+    "A ZooKeeper client takes the lock as soon as its watch fires",
+    "zookeeper@2,clients=4,recipes=1,bug=event-means-lock,seed=1,scenario=calm",
+  ],
 ];

@@ -90,6 +90,8 @@ export class Recording<V = unknown> implements Spectator {
   private readonly play: Play;
   private simulation: { readonly now: number } = { now: 0 };
   private readonly requests: Map<RequestId, Operated> = new Map();
+  /** The time until which the messages from and to a node are held back. */
+  private readonly clogs: Map<NodeId, number> = new Map();
   /** Minor events since the last major one. */
   private readonly retries: Set<string> = new Set();
   /** Positions of records that are not durable, with the log position that each changes. */
@@ -222,11 +224,12 @@ export class Recording<V = unknown> implements Spectator {
     if (from === to) return; // It never leaves the node.
     const sentMs = this.now;
     const [delay] = delays;
-    const arrivesMs = delay === undefined ? undefined : sentMs + delay;
+    const opensMs = Math.max(this.clogs.get(from) ?? 0, this.clogs.get(to) ?? 0);
+    const arrivesMs = delay === undefined ? undefined : Math.max(sentMs + delay, opensMs);
     const kept = this.display.keep?.(message) ?? message;
     this.flights.push({ from, to, sentMs, arrivesMs, message: kept });
     this.sentTimes.push(sentMs);
-    this.longestFlightMs = Math.max(this.longestFlightMs, delay ?? 0);
+    this.longestFlightMs = Math.max(this.longestFlightMs, (arrivesMs ?? sentMs) - sentMs);
   }
 
   noted(node: NodeId, note: unknown): void {
@@ -241,6 +244,8 @@ export class Recording<V = unknown> implements Spectator {
   }
 
   acted(action: Action): void {
+    if (action.type === "clog") this.clogs.set(action.node, this.now + action.ms);
+    if (action.type === "calm") this.clogs.clear();
     switch (action.type) {
       case "pause":
       case "resume":

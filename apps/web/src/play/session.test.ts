@@ -41,6 +41,16 @@ for (const { name, title } of LOGS) {
   });
 }
 
+test("a delayed message is shown until it arrives", async () => {
+  const game = await session("raft");
+  game.seek(1_000);
+  game.act({ type: "clog", node: game.display.target(game.frame)!, ms: 300 });
+  game.seek(1_300);
+  assert.ok(game.frame.travelling.some(({ flight }) => flight.sentMs < 1_200));
+  game.seek(1_301);
+  assert.ok(game.frame.travelling.every(({ flight }) => flight.sentMs > 1_200));
+});
+
 test("an action in the past drops the later ones", async () => {
   const game = await session("raft");
   game.seek(500);

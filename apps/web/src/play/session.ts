@@ -13,7 +13,7 @@ import {
   type Settings,
 } from "@quorate/lab";
 
-import type { Display, Operation } from "../protocols/display.ts";
+import type { Deed, Display, Operation } from "../protocols/display.ts";
 import { Frame } from "./frame.ts";
 import { GoalTimes } from "./goals.ts";
 import { Recording } from "./recording.ts";
@@ -114,10 +114,17 @@ export class Session {
   /** Sends an operation of a client to a node. */
   operate(operation: Operation, node: NodeId): void {
     this.act({ type: "ask", node, op: this.operationFor(operation, node) });
+    this.skipTo((frame) => operation.stopsAt?.(frame) ?? true);
+  }
+
+  perform(deed: Deed): void {
+    this.skipTo((frame) => deed.isDue?.(frame) ?? true);
+    this.act(...deed.actions);
+  }
+
+  private skipTo(holds: (frame: Frame) => boolean): void {
     const lastMs = Math.min(this.nowMs + AHEAD_MS, this.endMs);
-    while (this.nowMs < lastMs && operation.stopsAt?.(this.frame) === false) {
-      this.seek(this.nowMs + 1);
-    }
+    while (this.nowMs < lastMs && !holds(this.frame)) this.seek(this.nowMs + 1);
   }
 
   /** Sends a node the request that the words spell out. */

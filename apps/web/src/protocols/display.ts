@@ -48,6 +48,8 @@ export interface Deed {
   readonly key: string;
   readonly hint?: string;
   readonly actions: readonly Action[];
+  /** Time advances to the first moment at which this holds, before the actions are performed. */
+  isDue?(frame: Frame): boolean;
 }
 
 /** A task for a beginner. */

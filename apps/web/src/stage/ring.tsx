@@ -6,6 +6,7 @@ import type { ComponentChildren } from "preact";
 import type { FrameNode, Travelling } from "../play/frame.ts";
 import type { Display, StageProps } from "../protocols/display.ts";
 import { arc, between, placesOf, type Point } from "./geometry.ts";
+import { buttonOf } from "./button.ts";
 import { Cross, Shape } from "./shapes.tsx";
 
 export function Ring({
@@ -133,22 +134,6 @@ function Node(props: NodeProps): ComponentChildren {
       </text>
     </g>
   );
-}
-
-/** What makes a drawing a button for mouse and keyboard. */
-function buttonOf(node: NodeId, isSelected: boolean, onSelect: (node: NodeId) => void) {
-  return {
-    role: "button",
-    tabIndex: 0,
-    "aria-pressed": isSelected,
-    onClick: () => onSelect(node),
-    onKeyDown: (event: KeyboardEvent) => {
-      if (event.key !== "Enter" && event.key !== " ") return;
-      event.preventDefault();
-      event.stopPropagation();
-      onSelect(node);
-    },
-  } as const;
 }
 
 /** The time that is left until a timer expires. */

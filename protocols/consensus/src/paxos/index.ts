@@ -1,4 +1,4 @@
-export type { Ballot } from "./ballot.ts";
+export { type Ballot, ballotText, isHigher, isSame } from "./ballot.ts";
 export { type MultiPaxosConfig, multiPaxosDefaults } from "./multi/config.ts";
 export { paxosEngine } from "./multi/engine.ts";
 export { paxosFormat } from "./multi/format.ts";
@@ -6,5 +6,6 @@ export { paxosInvariants } from "./multi/invariants.ts";
 export type { MultiPaxosVocabulary } from "./multi/messages.ts";
 export { MultiPaxos } from "./multi/multi-paxos.ts";
 export { Promises } from "./multi/promises.ts";
+export { sizesAmong } from "./multi/quorums.ts";
 export type { SynodVocabulary } from "./synod/messages.ts";
 export { Synod, type SynodConfig } from "./synod/synod.ts";

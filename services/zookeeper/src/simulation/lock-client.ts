@@ -48,9 +48,9 @@ export class LockClient {
   /** Whether the children of the lock must be read again. */
   private isOutdated = false;
 
-  /** @param index - 0 for the client `a`. */
+  /** @param index - 0 for the client `A`. */
   constructor(run: Run, index: number) {
-    this.name = String.fromCharCode("a".charCodeAt(0) + index);
+    this.name = String.fromCharCode("A".charCodeAt(0) + index);
     this.session = new ClientSession(run, index, (event) => this.onEvent(event));
   }
 

@@ -1,4 +1,4 @@
-/** The clients of `recipes=1`. They take turns at a lock: at random, or as the run says with `ask.n1.1.a.lock`. */
+/** The clients of `recipes=1`. They take turns at a lock: at random, or as the run says with `ask.n1.1.A.lock`. */
 
 import type { Random } from "@quorate/kernel";
 import { RunError, type ServiceWorkload } from "@quorate/simulation";
@@ -60,7 +60,7 @@ function perform(clients: readonly LockClient[], words: readonly string[]): void
   const client = clients.find(({ name }) => name === words[0]);
   const command = COMMANDS.find((each) => each === words[1]);
   if (client === undefined || command === undefined || words.length > 2) {
-    const known = `a client from a to ${clients.at(-1)!.name}, and one of ${COMMANDS.join(", ")}`;
+    const known = `a client from A to ${clients.at(-1)!.name}, and one of ${COMMANDS.join(", ")}`;
     throw new RunError(`"${words.join(".")}" must be ${known}`);
   }
   client.perform(command);

@@ -28,8 +28,7 @@ export type AnyLog = OrderedLog<never> & ObservedLog;
 export function viewOf(process: AnyLog, before: LogView | undefined): LogView {
   const { role, term, leader, commitIndex, configuration, log } = process;
   const { lastIndex } = log;
-  const last =
-    log.termAt(lastIndex) === undefined || lastIndex === 0 ? undefined : log.at(lastIndex);
+  const last = entryAt(process, lastIndex);
   const isSame =
     before?.role === role &&
     before.term === term &&
@@ -43,12 +42,20 @@ export function viewOf(process: AnyLog, before: LogView | undefined): LogView {
   for (let index = first; index <= lastIndex; index++) {
     const entryTerm = log.termAt(index);
     if (entryTerm === undefined) continue;
-    items.push({ index, text: entryText(log.at(index)), sub: entryTerm });
+    items.push({ index, text: entryText(entryAt(process, index)), sub: entryTerm });
   }
   return { role, term, leader, commitIndex, lastIndex, configuration, items, last };
 }
 
-function entryText({ kind, data }: Entry): string {
+/** Undefined for an entry that is compacted, or that the disk has lost. */
+function entryAt({ log, damaged }: AnyLog, index: number): Entry | undefined {
+  const isKnown = index > log.base.index && log.termAt(index) !== undefined;
+  return isKnown && damaged?.has(index) !== true ? log.at(index) : undefined;
+}
+
+function entryText(entry: Entry | undefined): string {
+  if (entry === undefined) return "lost";
+  const { kind, data } = entry;
   if (kind === "command") return String.fromCharCode(...data);
   if (kind === "configuration") return "voters";
   return kind === "noop" ? "no-op" : kind;

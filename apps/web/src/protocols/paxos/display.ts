@@ -1,61 +1,158 @@
-/** Multi-Paxos in the words of its papers. */
+/** Multi-Paxos in the words of its papers (Lamport 2001; van Renesse & Altinbuken 2015). */
 
-import type { MultiPaxosVocabulary } from "@quorate/consensus/paxos";
+import { ballotText, type MultiPaxos, type MultiPaxosVocabulary } from "@quorate/consensus/paxos";
 import type { NodeId } from "@quorate/kernel";
+import type { Action } from "@quorate/lab";
 import { paxos as subject } from "@quorate/specs/paxos";
 
-import type { Display } from "../display.ts";
+import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
-import { logDisplay } from "../log/display.ts";
-import type { LogView } from "../log/view.ts";
+import type { Deed, Display, Face, Headline, MessageKind } from "../display.ts";
+import { logClients } from "../log/clients.ts";
+import { GOALS } from "./goals.ts";
+import { PaxosPicture } from "./picture.tsx";
+import { type PaxosView, paxosView, proposersOf } from "./view.ts";
 
-export const display: Display<LogView> = logDisplay({
+type Message = MultiPaxosVocabulary["Message"];
+
+const KINDS: Partial<Record<Message["type"], MessageKind>> = {
+  prepare: "vote",
+  promise: "vote",
+  accept: "data",
+  accepted: "data",
+  chosen: "data",
+  poll: "heartbeat",
+  polled: "heartbeat",
+  heartbeat: "heartbeat",
+  heartbeatAck: "heartbeat",
+};
+const REPLIES = new Set(["polled", "promise", "nack", "behind", "accepted", "heartbeatAck"]);
+
+/** The longest timeout with the default settings. */
+const TIMEOUT_MS = 1000;
+/** The longest round trip. */
+const POLL_MS = 50;
+/** Longer than a poll and phase 1 take. */
+const DELAY_MS = 300;
+
+export const display: Display<PaxosView> = {
+  ...logClients({ written: "chosen in slot", read: "the state after slot" }),
   subject,
   title: "Multi-Paxos",
-  term: "round",
-  timerText: "election timer",
-  support: "promised to accept its proposals",
-  kinds: {
-    poll: "vote",
-    polled: "vote",
-    prepare: "vote",
-    promise: "vote",
-    nack: "vote",
-    accept: "data",
-    accepted: "data",
-    chosen: "data",
-    heartbeat: "heartbeat",
-    heartbeatAck: "heartbeat",
+  purpose:
+    "These nodes choose one value for each slot of a sequence. Each is an acceptor, and may become a proposer. A ballot is a number with the name of its proposer.",
+  settings: { nodes: 5 },
+  timer: { name: "election", maxMs: TIMEOUT_MS, text: "timeout for the leader" },
+  stage: PaxosPicture,
+  kinds: [
+    ["vote", "prepare"],
+    ["data", "accept"],
+    ["other", "rejection"],
+    ["heartbeat", "heartbeat, poll"],
+  ],
+  goals: GOALS,
+  deeds: (frame) => [duel(frame)],
+  view: (process, before) => paxosView(process as unknown as MultiPaxos, before),
+  face: faceOf,
+  stateText: (view) => {
+    const slots = view.items.map(({ index, text }, i) => {
+      return `${index}:${text}@${ballotText(view.accepted[i]!)}`;
+    });
+    const { role, detail } = faceOf(view);
+    return `${role}, ${detail} [${slots.join(" ")}] chosen ${view.commitIndex}`;
   },
-  replies: new Set(["polled", "promise", "nack", "behind", "accepted", "heartbeatAck"]),
+  kindOf: (message) => KINDS[(message as Message).type] ?? "other",
+  isReply: (message) => REPLIES.has((message as Message).type),
   sentence: (node, note) => sentence(node, note as MultiPaxosVocabulary["Note"]),
-});
+  headline: headlineOf,
+};
+
+function duel({ running }: Frame<PaxosView>): Deed {
+  const leaders = new Set(
+    running.filter(({ view }) => view!.role === "leader").map(({ id }) => id),
+  );
+  const actions = running.map(({ id: node }): Action => {
+    return leaders.has(node)
+      ? { type: "clog", node, ms: DELAY_MS }
+      : { type: "jump", node, ms: TIMEOUT_MS };
+  });
+  const hint = "Delays the leader's messages, and lets all other nodes time out at once";
+  // A message of the leader that arrives during a poll would end it.
+  const isDue = ({ travelling, atMs }: Frame): boolean => {
+    return travelling.every(({ flight: { from, arrivesMs = Infinity } }) => {
+      return !leaders.has(from) || arrivesMs > atMs + POLL_MS;
+    });
+  };
+  return { label: "Duel", key: "u", hint, actions, isDue };
+}
+
+function faceOf({ role, isPreparing, promised }: PaxosView): Face {
+  const detail = promised.round === 0 ? "no promise" : `promised ${ballotText(promised)}`;
+  if (role === "leader") return { tone: "leading", role, detail };
+  if (role !== "candidate") return { tone: "following", role: "acceptor", detail };
+  return { tone: "trying", role: isPreparing ? "proposer" : "polling", detail };
+}
+
+function headlineOf(frame: Frame<PaxosView>): Headline {
+  const { nodes, running } = frame;
+  const proposers = proposersOf(frame);
+  const [first] = proposers;
+  const phase = first?.view!.role === "leader" ? "accept" : "prepare";
+  const needed = running[0]?.view!.quorums[phase] ?? 1;
+  const quorum = `${needed} of the ${nodes.length} acceptors`;
+  if (running.length < needed) {
+    return {
+      text: `No quorum: only ${running.length} of ${nodes.length} acceptors run`,
+      explanation: "No ballot can succeed. Values that are chosen stay chosen.",
+      tone: "bad",
+    };
+  }
+  if (first === undefined) {
+    return {
+      text: "No proposer",
+      explanation:
+        "A node that times out polls the others. If they have no leader, it prepares a ballot.",
+      tone: "waiting",
+    };
+  }
+  const ballot = ballotText(first.view!.promised);
+  if (proposers.length > 1) {
+    return {
+      text: `${proposers.length} proposers duel: ballot ${ballot} is the highest`,
+      explanation: "An acceptor that has promised a ballot rejects all lower ones.",
+      tone: "waiting",
+    };
+  }
+  if (phase === "prepare") {
+    return {
+      text: `${first.id} prepares ballot ${ballot}`,
+      explanation: `It needs promises from ${quorum}. Each promise reports the values that the acceptor has accepted.`,
+      tone: "waiting",
+    };
+  }
+  const reached = frame.reachedBy(first.id).length;
+  const isCutOff = reached < needed;
+  const but = isCutOff ? `, but reaches only ${reached} of ${nodes.length} acceptors` : "";
+  return {
+    text: `${first.id} leads with ballot ${ballot}${but}`,
+    explanation: `A value is chosen when ${quorum} have accepted it in one ballot.`,
+    tone: isCutOff ? "waiting" : "good",
+  };
+}
 
 function sentence(node: NodeId, note: MultiPaxosVocabulary["Note"]): Sentence | undefined {
+  const ballot = "term" in note ? `ballot ${ballotText({ round: note.term, node })}` : "";
   switch (note.type) {
     case "polling":
-      return {
-        text: `${node} has no leader, and asks whether the others have one`,
-        isMajor: false,
-      };
+      return { text: `${node} times out, and polls: do the others have a leader?`, isMajor: false };
     case "preparing":
-      return {
-        text: `${node} prepares round ${note.term}, and asks for promises (phase 1)`,
-        isMajor: true,
-      };
+      return { text: `${node} prepares ${ballot} (phase 1)`, isMajor: true };
     case "elected":
-      return {
-        text: `${node} has promises of a majority, and leads round ${note.term}`,
-        isMajor: true,
-      };
-    case "steppedDown":
-      return {
-        text:
-          note.reason === "quorumLost"
-            ? `${node} reaches no majority, and steps down`
-            : `${node} learns of a higher ballot, and steps down`,
-        isMajor: true,
-      };
+      return { text: `${node} has a quorum of promises for ${ballot} (phase 2)`, isMajor: true };
+    case "steppedDown": {
+      const why = note.reason === "quorumLost" ? "it reaches no quorum" : "it is preempted";
+      return { text: `${node} gives up ${ballot}: ${why}`, isMajor: true };
+    }
     case "filled":
       return { text: `${node} fills the gap at slot ${note.index} with a no-op`, isMajor: true };
     default:

@@ -4,29 +4,61 @@ import type { RaftVocabulary } from "@quorate/consensus/raft";
 import type { NodeId } from "@quorate/kernel";
 import { raft as subject } from "@quorate/specs/raft";
 
-import type { Display } from "../display.ts";
 import type { Sentence } from "../../play/recordable.ts";
-import { logDisplay } from "../log/display.ts";
-import type { LogView } from "../log/view.ts";
+import type { Display, Face, MessageKind } from "../display.ts";
+import { logClients } from "../log/clients.ts";
+import { type AnyLog, type LogView, viewOf } from "../log/view.ts";
+import { GOALS } from "./goals.ts";
+import { headlineOf } from "./headline.ts";
+import { LogPanel } from "./panel.tsx";
 
-export const display: Display<LogView> = logDisplay({
+type Message = RaftVocabulary["Message"];
+
+const KINDS: Partial<Record<Message["type"], MessageKind>> = {
+  requestVote: "vote",
+  vote: "vote",
+  append: "data",
+  appended: "data",
+  refused: "data",
+  heartbeat: "heartbeat",
+  heartbeatAck: "heartbeat",
+};
+const REPLIES = new Set(["vote", "appended", "refused", "heartbeatAck"]);
+
+/** The longest election timeout with the default settings. */
+const ELECTION_MS = 1_000;
+
+export const display: Display<LogView> = {
+  ...logClients({ written: "committed at index", read: "the value at index" }),
   subject,
   title: "Raft",
-  term: "term",
-  timerText: "election timer",
-  support: "voted for it",
-  kinds: {
-    requestVote: "vote",
-    vote: "vote",
-    append: "data",
-    appended: "data",
-    refused: "data",
-    heartbeat: "heartbeat",
-    heartbeatAck: "heartbeat",
+  purpose:
+    "These nodes are servers that keep the same data, so that it survives the loss of some of them. One of them leads: it accepts the writes, and sends them to the others.",
+  settings: { nodes: 5 },
+  timer: { name: "election", maxMs: ELECTION_MS, text: "election timer" },
+  kinds: [
+    ["vote", "election"],
+    ["data", "log entries"],
+    ["heartbeat", "heartbeat"],
+  ],
+  goals: GOALS,
+  view: (process, before) => viewOf(process as unknown as AnyLog, before),
+  face: faceOf,
+  stateText: ({ role, term, items, commitIndex }) => {
+    const held = items.map(({ text, sub }) => `${text}@${sub}`).join(" ");
+    return `${role} ${term} [${held}] committed ${commitIndex}`;
   },
-  replies: new Set(["vote", "appended", "refused", "heartbeatAck"]),
+  kindOf: (message) => KINDS[(message as Message).type] ?? "other",
+  isReply: (message) => REPLIES.has((message as Message).type),
   sentence: (node, note) => sentence(node, note as RaftVocabulary["Note"]),
-});
+  headline: headlineOf,
+  panel: LogPanel,
+};
+
+function faceOf({ role, term }: LogView): Face {
+  const tone = role === "leader" ? "leading" : role === "candidate" ? "trying" : "following";
+  return { tone, role, detail: `term ${term}` };
+}
 
 function sentence(node: NodeId, note: RaftVocabulary["Note"]): Sentence | undefined {
   switch (note.type) {

@@ -1,70 +1,138 @@
-/** Zab in the words of its paper and of ZooKeeper. */
+/** Zab in the words of its paper (Junqueira, Reed & Serafini 2011) and of ZooKeeper. */
 
-import type { ZabVocabulary } from "@quorate/consensus/zab";
+import type { Zab, ZabVocabulary } from "@quorate/consensus/zab";
 import type { NodeId } from "@quorate/kernel";
 import { zab as subject } from "@quorate/specs/zab";
 
-import type { Display } from "../display.ts";
+import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
-import { logDisplay } from "../log/display.ts";
-import type { LogView } from "../log/view.ts";
+import type { Display, Face, Headline, MessageKind } from "../display.ts";
+import { logClients } from "../log/clients.ts";
+import { GOALS } from "./goals.ts";
+import { ZabPicture } from "./picture.tsx";
+import { type ZabView, zabView, zxidText } from "./view.ts";
 
-export const display: Display<LogView> = logDisplay({
+type Message = ZabVocabulary["Message"];
+type Note = ZabVocabulary["Note"];
+
+const KINDS: Partial<Record<Message["type"], MessageKind>> = {
+  notification: "vote",
+  propose: "data",
+  ack: "data",
+  inform: "data",
+  commit: "data",
+  ping: "heartbeat",
+  pong: "heartbeat",
+};
+const REPLIES = new Set(["ackEpoch", "ack", "pong"]);
+
+const RESIGNATIONS: Record<Extract<Note, { type: "steppedDown" }>["reason"], string> = {
+  quorumLost: "it reaches no quorum",
+  outdated: "a follower has a newer history",
+  epochTaken: "a follower has accepted another epoch",
+  handedOver: "it hands over to another server",
+  counterFull: "its epoch has no zxid left",
+  surpassed: "it has received a newer snapshot",
+};
+
+const SYNCHRONISATIONS = {
+  diff: "DIFF, the transactions that it lacks",
+  trunc: "TRUNC, the zxid after which their histories differ",
+  snap: "SNAP, a snapshot",
+};
+
+export const display: Display<ZabView> = {
+  ...logClients({ written: "committed as transaction", read: "the state after transaction" }),
   subject,
   title: "Zab",
-  term: "epoch",
-  timerText: "time until the node looks for a leader",
-  support: "voted for it",
-  kinds: {
-    notification: "vote",
-    followerInfo: "vote",
-    leaderInfo: "vote",
-    ackEpoch: "vote",
-    newLeader: "data",
-    sync: "data",
-    propose: "data",
-    ack: "data",
-    inform: "data",
-    commit: "data",
-    upToDate: "data",
-    ping: "heartbeat",
-    pong: "heartbeat",
+  purpose:
+    "These servers deliver the transactions of one leader, in its order. Each leader has an epoch of its own, and begins it by giving a quorum the same history.",
+  settings: { nodes: 5 },
+  timer: { name: "election", maxMs: 1000, text: "time until it looks for a leader" },
+  stage: ZabPicture,
+  kinds: [
+    ["vote", "election"],
+    ["other", "new epoch"],
+    ["data", "proposal"],
+    ["heartbeat", "ping"],
+  ],
+  goals: GOALS,
+  view: (process, before) => zabView(process as unknown as Zab, before),
+  face: faceOf,
+  stateText: ({ state, phase, acceptedEpoch, term, items, commitIndex }) => {
+    const history = items.map(({ index, text, sub }) => `${text}${zxidText(sub, index)}`).join(" ");
+    return `${state}, ${phase}, accepted ${acceptedEpoch}, current ${term} [${history}] committed ${commitIndex}`;
   },
-  replies: new Set(["ackEpoch", "ack", "pong"]),
-  sentence: (node, note) => sentence(node, note as ZabVocabulary["Note"]),
-});
+  kindOf: (message) => KINDS[(message as Message).type] ?? "other",
+  isReply: (message) => REPLIES.has((message as Message).type),
+  sentence: (node, note) => sentence(node, note as Note),
+  headline: headlineOf,
+};
 
-function sentence(node: NodeId, note: ZabVocabulary["Note"]): Sentence | undefined {
+function faceOf({ role, state, term }: ZabView): Face {
+  const tone = role === "leader" ? "leading" : state === "following" ? "following" : "trying";
+  return { tone, role: state, detail: `epoch ${term}` };
+}
+
+function headlineOf(frame: Frame<ZabView>): Headline {
+  const { nodes, running } = frame;
+  const needed = (nodes.length >> 1) + 1;
+  const quorum = `${needed} of the ${nodes.length} servers`;
+  if (running.length < needed) {
+    return {
+      text: `No quorum: only ${running.length} of ${nodes.length} servers run`,
+      explanation: `Every phase needs ${quorum}.`,
+      tone: "bad",
+    };
+  }
+  const reach = (id: NodeId): number => Math.min(needed, frame.reachedBy(id).length);
+  const [leader] = running
+    .filter(({ view }) => view!.state === "leading")
+    .toSorted((a, b) => reach(b.id) - reach(a.id) || b.view!.acceptedEpoch - a.view!.acceptedEpoch);
+  const waiting = (text: string, explanation: string): Headline => {
+    return { text, explanation, tone: "waiting" };
+  };
+  if (leader === undefined) {
+    return waiting("Election: no leader", "The servers look for the one with the newest history.");
+  }
+  const { id } = leader;
+  const { phase, acceptedEpoch: epoch } = leader.view!;
+  if (phase === "discovery") {
+    const explanation = `It proposes an epoch above all that ${quorum} have accepted.`;
+    return waiting(`Discovery: ${id} collects the epochs of its followers`, explanation);
+  }
+  if (phase === "synchronisation") {
+    const explanation = `The epoch is established when ${quorum} have this history on disk.`;
+    return waiting(`Synchronisation: ${id} sends the history of epoch ${epoch}`, explanation);
+  }
+  const text = `${id} broadcasts in epoch ${epoch}`;
+  const explanation = `A proposal is committed when ${quorum} have it on disk.`;
+  if (reach(id) === needed) return { text, explanation, tone: "good" };
+  return waiting(`${text}, but reaches only ${reach(id)} of ${nodes.length} servers`, explanation);
+}
+
+function sentence(node: NodeId, note: Note): Sentence | undefined {
+  const major = (text: string): Sentence => ({ text: `${node} ${text}`, isMajor: true });
+  const minor = (text: string): Sentence => ({ text: `${node} ${text}`, isMajor: false });
   switch (note.type) {
     case "looking":
-      return { text: `${node} looks for a leader, and sends its vote to all nodes`, isMajor: true };
+      return minor("looks for a leader");
     case "following":
-      return { text: `${node} follows ${note.leader}`, isMajor: false };
+      return minor(`follows ${note.leader}`);
     case "discovering":
-      return {
-        text: `${node} has the votes of a majority, and collects their epochs (discovery)`,
-        isMajor: true,
-      };
+      return major("is elected, and collects the epochs of its followers (discovery)");
+    case "acceptedEpoch":
+      return minor(`${note.from === node ? "proposes" : "accepts"} epoch ${note.epoch}`);
     case "synchronising":
-      return {
-        text: `${node} sends its history to the followers of epoch ${note.epoch} (synchronisation)`,
-        isMajor: false,
-      };
+      return major(`has a quorum for epoch ${note.epoch}, and sends its history (synchronisation)`);
+    case "synchronised":
+      return minor(`sends ${note.peer} ${SYNCHRONISATIONS[note.mode]}`);
     case "established":
-      return { text: `${node} is the established leader of epoch ${note.epoch}`, isMajor: true };
+      return major(`is the established leader of epoch ${note.epoch} (broadcast)`);
     case "steppedDown":
-      return {
-        text:
-          note.reason === "quorumLost"
-            ? `${node} reaches no majority, and resigns`
-            : `${node} resigns: ${note.reason}`,
-        isMajor: true,
-      };
+      return major(`resigns: ${RESIGNATIONS[note.reason]}`);
     case "truncated":
-      return {
-        text: `${node} removes the entries from ${note.from} on: its leader has others`,
-        isMajor: true,
-      };
+      return major(`truncates its history from transaction ${note.from} on`);
     default:
       return undefined;
   }

@@ -2,44 +2,85 @@
 
 import type { Lesson } from "../lesson.ts";
 
-const zabHistory: Lesson = {
+const history: Lesson = {
   name: "zab-history",
-  title: "Zab: the newest history wins",
+  title: "A new epoch begins with the newest history",
   source: "Zab, §IV",
   run: "zab@1,seed=2,scenario=manual,do=411.crash.n1~432.ask.n3.5~533.crash.n3~533.start.n1",
   steps: [
     {
-      atMs: 60,
-      text: "Zab, the protocol of ZooKeeper. Three nodes look for a leader. Each sends its vote to all others, at first for itself.",
-      question: "All logs are empty. For which node do they vote in the end?",
-      answers: ["n1", "n3", "It is random"],
+      atMs: 520,
+      text: "n3 broadcasts in epoch 1. While n1 was down, it has committed k0=5 with the zxid ⟨1,1⟩: its epoch and a counter. Now n3 crashes, and n1 returns with an empty history.",
+      question: "Which server do n1 and n2 elect?",
+      answers: ["n1, which looks for a leader first", "n2, which has the newer history"],
       right: 1,
       because:
-        "A node changes its vote if it receives a better one: first the epoch counts, then the last transaction, then the name of the node.",
+        "The servers compare their current epochs, then their last zxids. So the leader has every committed transaction.",
     },
     {
-      atMs: 520,
-      text: "n3 leads epoch 1. While n1 was down, a client has written k0=5 at n3. Now n3 crashes, and n1 returns with an empty log.",
-      question: "Which node do n1 and n2 elect?",
-      answers: ["n1, which has just started", "n2, which has the newer history"],
-      right: 1,
-      because: "The vote for n2 contains a later transaction, so n1 adopts it.",
-    },
-    {
-      atMs: 1_405,
-      text: "n1 and n2 vote for n2. Before it may accept writes, two phases follow: discovery and synchronisation.",
-      question: "What is the second one for?",
+      atMs: 1_420,
+      text: "Discovery: n2 has learned the epoch of n1, and proposes epoch 2.",
+      question: "What does it mean that n1 accepts this epoch?",
       answers: [
-        "Followers get the history of the leader before the epoch begins",
-        "The clocks of the nodes are set",
+        "It takes no more proposals of epoch 1",
+        "It has the history of n2",
+        "It never follows another leader",
       ],
       right: 0,
-      because: "n1 receives the missing transaction. Only then is n2 the established leader.",
+      because:
+        "Once a quorum has accepted epoch 2, n3 could commit nothing more, even if it were only cut off.",
+    },
+    {
+      atMs: 1_462,
+      text: "Synchronisation: n1 has accepted epoch 2, but its current epoch is still 1, and it lacks ⟨1,1⟩.",
+      question: "When may n2 propose new transactions?",
+      answers: ["Now: n1 catches up later", "When a quorum has its history on disk"],
+      right: 1,
+      because:
+        "n1 stores the history, and then makes 2 its current epoch. With its acknowledgement n2 is established, and broadcast begins.",
     },
   ],
   endMs: 1_600,
   conclusion:
-    "Raft repairs the logs of followers while it already accepts writes. Zab first brings a majority to the same history.",
+    "Discovery ends the earlier epochs, and synchronisation gives a quorum one history. So all transactions of a leader are delivered after those of the leaders before it.",
 };
 
-export const LESSONS: readonly Lesson[] = [zabHistory];
+const stranded: Lesson = {
+  name: "zab-truncation",
+  title: "A proposal that is left behind",
+  source: "Zab, §IV.B and §V",
+  run: "zab@1,seed=2,scenario=manual,do=421.ask.n3.5~521.partition.both.n3~531.ask.n3.6~1501.ask.n2.10~1651.heal",
+  steps: [
+    {
+      atMs: 545,
+      text: "The leader n3 is cut off. It has given the write k0=6 the zxid ⟨1,2⟩, and stored it. Its proposals are lost.",
+      question: "What does the client of this write get?",
+      answers: [
+        "A confirmation, since the leader has it on disk",
+        "An error that says that it has failed",
+        "After some time, that the outcome is unknown",
+      ],
+      right: 2,
+      because:
+        "n3 resigns when no quorum answers its pings. It cannot tell whether another server has received the proposal.",
+    },
+    {
+      atMs: 1_640,
+      text: "n1 and n2 have established epoch 2, and committed k1=10 as ⟨2,2⟩. The history of n3 is just as long, and ends with ⟨1,2⟩. Now the links are repaired.",
+      question: "What happens to ⟨1,2⟩?",
+      answers: [
+        "It is delivered before ⟨2,2⟩, since it is older",
+        "It is delivered after ⟨2,2⟩",
+        "n3 truncates its history, and it is never delivered",
+      ],
+      right: 2,
+      because:
+        "It was not in the initial history of epoch 2. n2 sends TRUNC with the last zxid that both have, and then its own transactions.",
+    },
+  ],
+  endMs: 1_950,
+  conclusion:
+    "A proposal is in the initial history of the next established epoch, or it is lost for good. A leader computes each transaction from the state before it, so a late one could not be applied.",
+};
+
+export const LESSONS: readonly Lesson[] = [history, stranded];

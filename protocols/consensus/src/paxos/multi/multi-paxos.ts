@@ -326,7 +326,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.sendPrepares(ctx);
   }
 
-  private get isPreparing(): boolean {
+  get isPreparing(): boolean {
     return this.role === "candidate" && this.phase === "prepare";
   }
 

@@ -2,10 +2,11 @@
 
 import type { Frame } from "../../play/frame.ts";
 import type { Goal } from "../display.ts";
-import { leaderOf, type LogView } from "./view.ts";
+import { isServed } from "../log/clients.ts";
+import { leaderOf, type LogView } from "../log/view.ts";
 import { groupsOf, lackingIn } from "./voters.ts";
 
-export const LOG_GOALS: readonly Goal<LogView>[] = [
+export const GOALS: readonly Goal<LogView>[] = [
   {
     title: "Elect a leader",
     task: "The arc around each node is its election timer: the first one to expire starts an election.",
@@ -50,10 +51,6 @@ export const LOG_GOALS: readonly Goal<LogView>[] = [
     isReached: (frame, sinceMs) => isServed(frame, sinceMs),
   },
 ];
-
-function isServed({ operations }: Frame<LogView>, sinceMs: number): boolean {
-  return operations.some(({ atMs, response }) => atMs > sinceMs && response?.isServed === true);
-}
 
 /** A client has had no success for a while. */
 function isUnserved({ operations, atMs }: Frame<LogView>, sinceMs: number): boolean {

@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 import type { FrameNode } from "../../play/frame.ts";
 import type { PanelProps } from "../display.ts";
 import { IndexTable, type Item, type Stage } from "../../stage/index-table.tsx";
-import type { LogView } from "./view.ts";
+import type { LogView } from "../log/view.ts";
 
 const LEGEND = [
   ["sent", "received"],

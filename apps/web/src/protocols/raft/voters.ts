@@ -4,7 +4,7 @@ import type { Configuration } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
 import type { Frame } from "../../play/frame.ts";
-import { leaderOf, type LogView } from "./view.ts";
+import { leaderOf, type LogView } from "../log/view.ts";
 
 /** Voters of which a majority is necessary. During a change there are two such groups. */
 export interface Group {

@@ -1,0 +1,59 @@
+/** The state of a Raft cluster in a sentence. */
+
+import type { Frame } from "../../play/frame.ts";
+import type { Headline } from "../display.ts";
+import { leaderOf, type LogView } from "../log/view.ts";
+import { groupsOf, lackingIn, majorityText } from "./voters.ts";
+
+export function headlineOf(frame: Frame<LogView>): Headline {
+  const groups = groupsOf(frame);
+  const leader = leaderOf(frame);
+  const down = lackingIn(groups, frame.running);
+  if (down !== undefined) {
+    const { count, voters, name, majority } = down;
+    const more =
+      majority - count === 1 ? "one more node runs" : `${majority - count} more nodes run`;
+    return {
+      text: `No majority: only ${count} of ${voters.length} ${name} run`,
+      explanation: `No leader can be elected and no write committed until ${more}.`,
+      tone: "bad",
+    };
+  }
+  if (leader === undefined) return withoutLeader(frame, majorityText(groups));
+  const leads = `${leader.id} leads term ${leader.view!.term}`;
+  const unreached = lackingIn(groups, frame.reachedBy(leader.id));
+  if (unreached !== undefined) {
+    const { count, voters, name } = unreached;
+    return {
+      text: `${leads}, but reaches only ${count} of ${voters.length} ${name}`,
+      explanation:
+        groups.length === 1
+          ? "It cannot commit anything. The other nodes elect a new leader."
+          : "It cannot commit anything without a majority of both the old and the new voters.",
+      tone: "waiting",
+    };
+  }
+  return {
+    text: leads,
+    explanation: `A write is committed when it is on the disks of ${majorityText(groups)}.`,
+    tone: "good",
+  };
+}
+
+function withoutLeader({ running }: Frame<LogView>, majority: string): Headline {
+  const [candidate] = running
+    .filter(({ view }) => view!.role === "candidate")
+    .toSorted((a, b) => b.view!.term - a.view!.term);
+  if (candidate === undefined) {
+    return {
+      text: "No leader",
+      explanation: "The first node with an expired election timer becomes a candidate.",
+      tone: "waiting",
+    };
+  }
+  return {
+    text: `${candidate.id} is a candidate`,
+    explanation: `It leads once ${majority}, itself included, have voted for it.`,
+    tone: "waiting",
+  };
+}

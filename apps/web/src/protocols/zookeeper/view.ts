@@ -1,0 +1,76 @@
+/** What the page shows of a ZooKeeper server: its copy of the tree and of the sessions, and its own watches. */
+
+import type { NodeId } from "@quorate/kernel";
+import type { Server } from "@quorate/zookeeper/simulation";
+
+import type { Frame, FrameNode } from "../../play/frame.ts";
+
+export interface Znode {
+  readonly path: string;
+  /** The session of an ephemeral znode, or 0. */
+  readonly owner: number;
+  readonly version: number;
+}
+
+export interface Watch {
+  readonly session: number;
+  readonly path: string;
+}
+
+export interface ServerView {
+  readonly role: "leader" | "follower" | "looking";
+  readonly zxid: number;
+  /** Without the root, and without `/zookeeper`, which every tree has. Siblings are sorted by their sequence numbers, or else by name. */
+  readonly znodes: readonly Znode[];
+  readonly sessions: readonly { readonly id: number; readonly timeoutMs: number }[];
+  readonly watches: readonly Watch[];
+}
+
+/** Of a sequence number. */
+const DIGITS = 10;
+
+/** Returns `before` if nothing has changed. */
+export function serverView(server: Server, before: ServerView | undefined): ServerView {
+  const { store } = server;
+  const role = server.role === "leader" || server.role === "follower" ? server.role : "looking";
+  const watches = watchesOf(server);
+  // The tree and the set of sessions only change with the zxid.
+  if (before?.zxid === store.finishedZxid) {
+    const isSame =
+      before.role === role && JSON.stringify(before.watches) === JSON.stringify(watches);
+    return isSame ? before : { ...before, role, watches };
+  }
+  const { tree } = store;
+  const znodes = Array.from(tree.below(tree.find("/")!), (row) => {
+    const { ephemeralOwner: owner, version } = tree.stat(row);
+    return { path: tree.nodes.pathAt(row)!, owner, version };
+  })
+    .filter(({ path }) => !path.startsWith("/zookeeper"))
+    .toSorted((a, b) => a.path.slice(-DIGITS).localeCompare(b.path.slice(-DIGITS)));
+  return { role, zxid: store.finishedZxid, znodes, sessions: store.sessions.all(), watches };
+}
+
+function watchesOf({ watches }: Server): readonly Watch[] {
+  if (watches === undefined || watches.isEmpty) return [];
+  return Object.values(watches.lists).flatMap(({ byWatcher }) => {
+    return [...byWatcher].flatMap(([{ session }, paths]) => {
+      return Array.from(paths, (path) => ({ session, path }));
+    });
+  });
+}
+
+/** The selected server if it is up; otherwise one with the latest zxid, preferably a leader. */
+export function shownServer(
+  { nodes }: Frame<ServerView>,
+  selected?: NodeId,
+): FrameNode<ServerView> | undefined {
+  const up = nodes.filter(({ view }) => view !== undefined);
+  const rank = ({ view }: FrameNode<ServerView>) =>
+    2 * view!.zxid + Number(view!.role === "leader");
+  return up.find(({ id }) => id === selected) ?? up.toSorted((a, b) => rank(b) - rank(a))[0];
+}
+
+/** Zxids and sessions, as ZooKeeper prints them. */
+export function hex(number: number): string {
+  return `0x${number.toString(16)}`;
+}
