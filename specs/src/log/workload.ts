@@ -4,16 +4,17 @@
  * depends only on what has changed since the node's last step.
  */
 
-import {
-  type Entry,
-  type LogOutput,
-  type LogRequest,
-  type LogResponse,
-  type LogVocabulary,
-  members,
-  type ObservedLog,
-  type OrderedLog,
+import type {
+  Entry,
+  LogOutput,
+  LogRequest,
+  LogResponse,
+  LogVocabulary,
+  ObservedLog,
+  OrderedLog,
 } from "@quorate/consensus";
+// The package's index would put the replica and all three logs into the first screen of the lab's page.
+import { members } from "@quorate/consensus/quorum";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Settled, Workload, RunView } from "@quorate/lab";
 
