@@ -10,6 +10,8 @@ import { ZooKeeperPicture } from "./picture.tsx";
 import { hex, type ServerView, serverView, shownServer } from "./view.ts";
 
 const TONES = { leader: "leading", follower: "following", looking: "trying" } as const;
+/** By then the first sessions are open. */
+const OPENING_MS = 450;
 
 export const display: Display<ServerView> = {
   subject,
@@ -23,7 +25,10 @@ export const display: Display<ServerView> = {
   timer: undefined,
   stage: ZooKeeperPicture,
   goals: GOALS,
-  opening: (session) => session.ask("n1", ["A", "lock"]),
+  opening: (session) => {
+    session.ask("n1", ["A", "lock"]);
+    session.seek(OPENING_MS);
+  },
   chronicle: (tell) => new Chronicle(tell),
   view: (process, before) => serverView(serverOf(process), before),
   face: ({ role, zxid }) => ({ tone: TONES[role], role, detail: `zxid ${hex(zxid)}` }),
