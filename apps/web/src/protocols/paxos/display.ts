@@ -116,27 +116,29 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
     };
   }
   const ballot = ballotText(first.view!.promised);
+  const reached = frame.reachedBy(first.id).length;
+  const isCutOff = reached < needed;
+  // Side by side counts the time in which the tone is not good as time without commits.
+  const tone = phase === "accept" && !isCutOff ? "good" : "waiting";
   if (proposers.length > 1) {
     return {
       text: `${proposers.length} proposers duel: ballot ${ballot} is the highest`,
       explanation: "An acceptor that has promised a ballot rejects all lower ones.",
-      tone: "waiting",
+      tone,
     };
   }
   if (phase === "prepare") {
     return {
       text: `${first.id} prepares ballot ${ballot}`,
       explanation: `It needs promises from ${quorum}. Each promise reports the values that the acceptor has accepted.`,
-      tone: "waiting",
+      tone,
     };
   }
-  const reached = frame.reachedBy(first.id).length;
-  const isCutOff = reached < needed;
   const but = isCutOff ? `, but reaches only ${reached} of ${nodes.length} acceptors` : "";
   return {
     text: `${first.id} leads with ballot ${ballot}${but}`,
     explanation: `A value is chosen when ${quorum} have accepted it in one ballot.`,
-    tone: isCutOff ? "waiting" : "good",
+    tone,
   };
 }
 
