@@ -1,7 +1,7 @@
 /** Reports of the experiments for `quorate simulate gossip`: tables in Markdown, and a chart of the scale. */
 
+import { chart, type Panel } from "../../chart.ts";
 import { markdownTable } from "../../markdown.ts";
-import { type Panel, chart } from "./chart.ts";
 import { measureDelivery, measureStorm } from "./delivery.ts";
 import { compareDetectors } from "./detectors.ts";
 import { type LifeguardPlan, lifeguardTable, measureDetection } from "./lifeguard.ts";
@@ -64,14 +64,14 @@ export function scaleReport(
 }
 
 function scaleChart(results: readonly ScaleResult[]): string {
-  const line = (name: string, field: keyof ScaleResult, scale = 1, dashed = false) => ({
+  const line = (name: string, field: keyof ScaleResult, scale = 1, isDashed = false) => ({
     name,
     points: results.map((result) => [result.nodes, result[field] * scale] as const),
-    dashed,
+    isDashed,
   });
   const panels: readonly Panel[] = [
     {
-      title: "Broadcast",
+      title: "A broadcast reaches the nodes",
       unit: "gossip rounds",
       series: [
         line("half of the nodes", "roundsHalf"),
@@ -81,7 +81,7 @@ function scaleChart(results: readonly ScaleResult[]): string {
       ],
     },
     {
-      title: "Crash",
+      title: "A crash is detected",
       unit: "seconds",
       series: [
         line("first suspicion", "suspectFirstMs", 0.001),
@@ -92,11 +92,11 @@ function scaleChart(results: readonly ScaleResult[]): string {
     },
     {
       title: "Load of a node",
-      unit: "bytes/s",
+      unit: "bytes per second",
       series: [line("idle", "idleBytes"), line("ten crashes in 41 s", "busyBytes")],
     },
   ];
-  return chart("SWIM with Lifeguard, profile lan, by number of nodes", panels);
+  return chart(panels);
 }
 
 /** The Lifeguard paper's comparison. */
