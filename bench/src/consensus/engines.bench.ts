@@ -1,16 +1,13 @@
 /**
  * Compares the consensus engines in virtual time: the cost of a batch in each, compared with
- * theory, and the time without a leader after a failure. The results are the same on every machine.
+ * theory. The results are the same on every machine.
  *
  *     npm run bench -w bench -- engines
  */
 
-import { COMMAND_BYTES, costOf, ENGINE_NAMES, everyLoad } from "./engine-costs.ts";
+import { COMMAND_BYTES, costOf, everyLoad } from "./engine-costs.ts";
 import { theoryOf } from "./engine-theory.ts";
-import { percentile, report } from "../report.ts";
-import { successionMs } from "./successions.ts";
-
-const SEEDS = 200;
+import { report } from "../report.ts";
 
 report(
   `Cost of a batch of ${COMMAND_BYTES}-byte commands, counted`,
@@ -34,25 +31,4 @@ report(
       "syncs in line": cost.syncsInLine,
     };
   }),
-);
-
-report(
-  `Virtual ms to the first commit under another leader, ${SEEDS} seeds, messages and writes 1 ms`,
-  (["crash", "transfer"] as const).flatMap((ending) =>
-    [3, 5].flatMap((nodes) =>
-      ENGINE_NAMES.map((engine) => {
-        const times = Float64Array.from({ length: SEEDS }, (_, seed) =>
-          successionMs(engine, nodes, ending, seed + 1),
-        );
-        return {
-          ending,
-          nodes,
-          engine,
-          p50: percentile(times, 0.5),
-          p90: percentile(times, 0.9),
-          max: Math.max(...times),
-        };
-      }),
-    ),
-  ),
 );

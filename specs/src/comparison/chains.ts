@@ -9,7 +9,7 @@ import type { Ledger, LedgerVocabulary } from "../blockchain/ledger.ts";
 import { proofOfStake } from "../blockchain/stake.ts";
 import { proofOfWork } from "../blockchain/work.ts";
 import { EPOCH_S } from "../blockchain/workload.ts";
-import { type Measured, measured } from "./trial.ts";
+import { type Measured, measured } from "./measured.ts";
 
 export const CHAINS: readonly Measured[] = [
   chain("Proof of authority", "crashes of f of 2f+1 signers (Szilágyi 2017)", proofOfAuthority),
@@ -24,7 +24,6 @@ function chain<E extends Engine & ObservedChain>(
 ): Measured {
   return measured<LedgerVocabulary, Ledger<E>>({
     name,
-    type: "blockchain",
     operation: "add a block",
     published,
     nodesMax: 100,
@@ -41,7 +40,8 @@ function chain<E extends Engine & ObservedChain>(
     request: (number) => ({ type: "submit", transaction: `tx${number}` }),
     succeeded: () => true,
     begins: ({ type }) => type === "proposed",
-    ends: () => true,
+    arrives: ({ added }, first) => first?.type === "proposed" && added.includes(first.hash),
+    isBroadcast: true,
     sizeOf: (message) =>
       message.type === "transaction" || message.type === "gossip"
         ? 0

@@ -11,7 +11,7 @@ import {
 import { encode, type NodeId } from "@quorate/kernel";
 
 import { Site, type SiteVocabulary } from "../commit/site.ts";
-import { type Measured, measured } from "./trial.ts";
+import { type Measured, measured } from "./measured.ts";
 
 /** With 2F+1 acceptors, F of them may crash. */
 const ACCEPTORS = 3;
@@ -39,16 +39,22 @@ function commit(
   published: string,
   make: (nodes: readonly NodeId[]) => CommitNode,
 ): Measured {
-  return measured<SiteVocabulary, Site>({
-    name,
-    type: "atomic commitment",
-    operation: "commit a transaction",
-    published,
-    nodesMax: 1_000,
-    open: (members) => () => new Site(make(members), ["yes"]),
-    request: (_number, to, members) => members.filter((member) => member !== to),
-    succeeded: (response) => response !== "overloaded" && response.outcome === "committed",
-    isBlocked: ({ part }) => part.inDoubt.size > 0,
-    sizeOf: (message: CommitVocabulary["Message"]) => encode(messageCodec, message).length,
-  });
+  return measured<SiteVocabulary, Site>(
+    {
+      name,
+      operation: "commit a transaction",
+      published,
+      nodesMax: 1_000,
+      open: (members) => () => new Site(make(members), ["yes"]),
+      request: (_number, to, members) => members.filter((member) => member !== to),
+      succeeded: (response) => response !== "overloaded" && response.outcome === "committed",
+      asksLeader: true,
+      arrives: ({ outcome }) => outcome === "committed",
+      isBlocked: ({ part }) => part.inDoubt.size > 0,
+      sizeOf: (message: CommitVocabulary["Message"]) => encode(messageCodec, message).length,
+    },
+    {
+      "read-only transaction": { open: (members) => () => new Site(make(members), ["readOnly"]) },
+    },
+  );
 }

@@ -6,19 +6,12 @@
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import type { Observer } from "@quorate/lab";
 
+import type { Contender } from "./trial.ts";
+
 /** Numbers of sequential messages and writes. */
 export interface Delays {
   readonly messages: number;
   readonly writes: number;
-}
-
-/** The beginning and the end of an operation that is not a request with its response. */
-export interface Extent<V extends Vocabulary> {
-  begins?(note: V["Note"]): boolean;
-  /** The operation ends with the last such output on any node. */
-  ends?(output: V["Output"]): boolean;
-  /** Length of an encoded message. */
-  sizeOf?(message: V["Message"]): number;
 }
 
 const NONE: Delays = { messages: 0, writes: 0 };
@@ -29,15 +22,17 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
   writes = 0;
   /** On the way from the beginning to the end of the operation; undefined before its end. */
   delays: Delays | undefined;
-  private readonly extent: Extent<V>;
+  private readonly contender: Contender<V, P>;
   /** The steps that belong to the operation, by number. */
   private readonly reached: Map<number, Delays> = new Map();
   private step = 0;
   private current: Delays | undefined;
   private isAwaited = false;
+  /** The note that the operation began with. */
+  private first: V["Note"] | undefined;
 
-  constructor(extent: Extent<V>) {
-    this.extent = extent;
+  constructor(contender: Contender<V, P>) {
+    this.contender = contender;
   }
 
   /** Counts the next operation. */
@@ -45,16 +40,16 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
     this.isAwaited = true;
   }
 
-  /** The operation ends with the current step. */
-  end(): void {
-    if (this.current !== undefined) this.delays = this.current;
+  /** The response is sent in the current step. */
+  succeeded(): void {
+    if (this.contender.isBroadcast !== true) this.end();
   }
 
   steps(_node: NodeId, kind: string, _from: NodeId, _payload: unknown, cause: number): void {
     this.step++;
     this.current = undefined;
     const before = this.reached.get(cause);
-    if (kind === "request" && this.extent.begins === undefined) this.begin();
+    if (kind === "request" && this.contender.begins === undefined) this.begin();
     else if (before !== undefined && kind !== "timer") {
       if (kind === "sync") this.writes++;
       const messages = before.messages + (kind === "message" ? 1 : 0);
@@ -63,23 +58,30 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
   }
 
   noted(_node: NodeId, note: V["Note"]): void {
-    if (this.extent.begins?.(note) === true) this.begin();
+    if (!this.isAwaited || this.contender.begins?.(note) !== true) return;
+    this.first = note;
+    this.begin();
   }
 
   output(_node: NodeId, output: V["Output"]): void {
-    if (this.extent.ends?.(output) === true) this.end();
+    const { contender, first } = this;
+    if (contender.isBroadcast === true && contender.arrives!(output, first)) this.end();
   }
 
   sent(_from: NodeId, _to: NodeId, message: V["Message"]): void {
     if (this.current === undefined) return;
     this.messages++;
-    this.bytes += this.extent.sizeOf?.(message) ?? 0;
+    this.bytes += this.contender.sizeOf?.(message) ?? 0;
   }
 
   private begin(): void {
     if (!this.isAwaited) return;
     this.isAwaited = false;
     this.enter(NONE);
+  }
+
+  private end(): void {
+    if (this.current !== undefined) this.delays = this.current;
   }
 
   private enter(delays: Delays): void {

@@ -10,7 +10,7 @@ import {
 } from "@quorate/crdt";
 import { encode } from "@quorate/kernel";
 
-import { type Measured, measured } from "./trial.ts";
+import { type Measured, measured } from "./measured.ts";
 
 type Counter = HandleOf<typeof counter>;
 
@@ -24,12 +24,12 @@ export const CRDTS: Measured = measured<
   DeltaSync<number, Counter, number>
 >({
   name: "CRDT",
-  type: "replicated data type",
   operation: "increment a counter",
   published: "crashes of all other replicas, and partitions (Shapiro et al. 2011)",
   nodesMax: 100,
   open: (members) => (node) => new DeltaSync(counter, editor, node, members),
   request: () => ({ type: "edit", command: 1, wallMs: 0 }),
   succeeded: ({ type }) => type === "edited",
+  arrives: () => true,
   sizeOf: (message) => encode(syncMessageCodec, message).length,
 });

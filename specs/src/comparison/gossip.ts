@@ -13,28 +13,27 @@ import {
 import type { NodeId } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
 
-import { type Cost, type Measured, measured } from "./trial.ts";
+import { type Cost, type Measured, measured, remembered } from "./measured.ts";
 
 const JOIN_MS = 10;
 const SETTLE_MS = 5_000;
-const GOSSIP_MS = 200;
+export const GOSSIP_MS = 200;
 /** Longer than a member repeats the news. */
 const SPREAD_MS = 3_000;
 
 const swim: Measured = measured<SwimVocabulary, Swim>({
   name: "SWIM",
-  type: "gossip",
   operation: "change a member's data",
   published: "crashes of all other members (Das et al. 2002)",
   nodesMax: 10_000,
   open: (members) => swimNodes(members),
   request: (number) => ({ type: "setMeta", meta: Uint8Array.of(number) }),
   succeeded: ({ type }) => type === "done",
+  arrives: isUpdate,
 });
 
 const plumtree: Measured = measured<BroadcastVocabulary, Plumtree>({
   name: "Plumtree",
-  type: "gossip",
   operation: "broadcast a message",
   published: "crashes of 80 % of the nodes at the same time (Leitão et al. 2007)",
   nodesMax: 1_000,
@@ -50,14 +49,19 @@ const plumtree: Measured = measured<BroadcastVocabulary, Plumtree>({
   },
   request: (number) => ({ type: "broadcast", id: `${number}`, payload: new Uint8Array(0) }),
   succeeded: ({ type }) => type === "done",
-  ends: () => true,
+  arrives: () => true,
+  isBroadcast: true,
 });
 
-export const GOSSIP: readonly Measured[] = [{ ...swim, cost: costOfNews }, plumtree];
+export const GOSSIP: readonly Measured[] = [{ ...swim, cost: remembered(costOfNews) }, plumtree];
 
 function swimNodes(members: readonly NodeId[]): (name: NodeId) => Swim {
   const initialMembers = aliveMembers(members);
   return (name) => new Swim(lan({ name, wire: plainWire, initialMembers }));
+}
+
+function isUpdate(output: SwimVocabulary["Output"]): boolean {
+  return output.type === "member" && output.change === "update";
 }
 
 /**
@@ -80,7 +84,7 @@ function costOfNews(nodes: number): Cost {
         bytes += length;
       },
       output(_node, output) {
-        if (output.type === "member" && output.change === "update") lastMs = simulation.now;
+        if (isUpdate(output)) lastMs = simulation.now;
       },
     },
   });

@@ -1,1 +1,1 @@
-export { type Comparison, compareProtocols, SIZES } from "./report.ts";
+export { comparison, type Section } from "./sections.ts";

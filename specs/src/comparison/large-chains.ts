@@ -25,6 +25,7 @@ interface Spread {
 }
 
 const VALIDATORS = 20;
+const NODES_MIN = 2 * VALIDATORS;
 const NODES_MAX = 1_000;
 /** One way. */
 const LATENCY_MS = [10, 50] as const;
@@ -35,9 +36,10 @@ const BLOCKS = 10;
 const REST_MS = 8_000;
 const STEP_MS = 100;
 
-export function chainsTable(sizes: readonly number[]): string {
+export function followersText(sizes: readonly number[]): string {
   const nodes = Math.max(0, ...sizes.filter((size) => size <= NODES_MAX));
-  if (nodes < 2 * VALIDATORS) return "";
+  if (nodes < NODES_MIN)
+    return `Followers are measured among ${NODES_MIN} to ${NODES_MAX} nodes.\n`;
   const row = (name: string, spread: Spread): string[] => {
     const { messages, copies, transactionMessages, delaysMs, included } = spread;
     const times = [0.5, 0.99, 1].map((share) => delaysMs[Math.ceil(share * delaysMs.length) - 1]!);
@@ -50,14 +52,23 @@ export function chainsTable(sizes: readonly number[]): string {
     ];
   };
   const heading = ["messages per block", "copies", "median", "99 %", "all"];
-  return markdownTable(
-    [`${nodes.toLocaleString("en")} nodes`, ...heading, "messages per transaction", "included"],
+  const caption =
+    `${VALIDATORS} validators or miners with ${nodes - VALIDATORS} followers, for ${BLOCKS} blocks. ` +
+    `${withholding(nodes)} followers announce blocks and transactions, but answer no request for them. ` +
+    `A message takes ${LATENCY_MS.join(" to ")} ms.`;
+  const table = markdownTable(
+    ["protocol", ...heading, "messages per transaction", "included"],
     [
       row("Proof of authority", spreadOf(proofOfAuthority, nodes)),
       row("Proof of stake", spreadOf(proofOfStake, nodes)),
       row("Proof of work", spreadOf(proofOfWork, nodes)),
     ],
   );
+  return `${caption}\n\n${table}`;
+}
+
+function withholding(nodes: number): number {
+  return Math.floor(nodes / 5);
 }
 
 function spreadOf<E extends Engine>(
@@ -67,7 +78,7 @@ function spreadOf<E extends Engine>(
   const sizes = {
     nodes: VALIDATORS,
     followers: nodes - VALIDATORS,
-    withholding: Math.floor(nodes / 5),
+    withholding: withholding(nodes),
   };
   const cluster = subject.open({ ...settingsOf(subject, {}), ...sizes }, undefined);
   const tally = new Tally();

@@ -1,18 +1,53 @@
-/** `quorate compare`: measures all protocols in simulated clusters, and prints the tables of docs/reference/comparison.md. */
+/** `quorate compare`: measures the protocols in simulated clusters, and prints the figures that the documentation shows. */
 
-import { compareProtocols } from "@quorate/specs/comparison";
+import { mkdirSync, writeFileSync } from "node:fs";
+import path from "node:path";
 
-import { EXIT, type ExitStatus } from "../errors.ts";
+import { comparison, type Section } from "@quorate/specs/comparison";
+
+import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
 export interface CompareFlags {
   readonly nodes?: number | readonly number[];
+  readonly svg?: string;
 }
 
-export function compare({ nodes }: CompareFlags, terminal: Terminal): ExitStatus {
-  const { protocols, messages, metadata, chains } = compareProtocols(
-    typeof nodes === "number" ? [nodes] : nodes,
-  );
-  terminal.write([protocols, messages, metadata, chains].filter(Boolean).join("\n"));
+/** One in each region. */
+const NODES_MIN = 3;
+
+/** @param names - Of sections; none: all. @throws CliError */
+export function compare(
+  names: readonly string[],
+  { nodes, svg }: CompareFlags,
+  terminal: Terminal,
+): ExitStatus {
+  const sizes =
+    nodes === undefined ? undefined : [...new Set([nodes].flat())].toSorted((a, b) => a - b);
+  if (sizes !== undefined && sizes[0]! < NODES_MIN) {
+    throw usage(`a compared cluster has at least ${NODES_MIN} nodes`);
+  }
+  const all = comparison(sizes);
+  const chosen = (names.length > 0 ? names : [...all.keys()]).map((name): [string, Section] => {
+    const section = all.get(name);
+    if (section !== undefined) return [name, section];
+    throw usage(`there is no section ${name}, only ${[...all.keys()].join(", ")}`);
+  });
+  if (svg !== undefined) {
+    if (chosen.every(([, { plots }]) => plots === undefined)) {
+      const plotted = [...all].filter(([, { plots }]) => plots !== undefined);
+      throw usage(`only these sections have plots: ${plotted.map(([name]) => name).join(", ")}`);
+    }
+    mkdirSync(svg, { recursive: true });
+  }
+  for (const [name, { text, plots }] of chosen) {
+    terminal.write(`## ${name}\n\n${text()}\n`);
+    if (svg === undefined) continue;
+    for (const [file, plot] of plots?.() ?? []) writeFileSync(path.join(svg, file), plot);
+  }
   return EXIT.fine;
+}
+
+function usage(reason: string): CliError {
+  return new CliError({ code: "usage", reason });
 }

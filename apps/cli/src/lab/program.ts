@@ -41,11 +41,22 @@ function addPage(root: Command, terminal: Terminal, ended: Ended): void {
 
 function addCompare(root: Command, terminal: Terminal, ended: Ended): void {
   root
-    .command("compare")
-    .description("measure all protocols in simulated clusters: messages, writes, latency, crashes")
-    .option("--nodes <sizes>", "cluster sizes (default: 3 to 10,000)", sizes)
-    .addHelpText("after", examples("quorate compare", "quorate compare --nodes 3,10,100"))
-    .action(async (flags) => ended((await import("./compare.ts")).compare(flags, terminal)));
+    .command("compare [sections...]")
+    .description("measure the protocols in simulated clusters: messages, writes, latency, crashes")
+    .option("--nodes <sizes>", "cluster sizes of the plots and of tables with several", sizes)
+    .option("--svg <directory>", "write the plots of messages and latency")
+    .addHelpText(
+      "after",
+      examples(
+        "quorate compare",
+        "quorate compare regions",
+        "quorate compare messages bytes --nodes 3,10,100",
+        "quorate compare consensus commit gossip chains --svg plots",
+      ),
+    )
+    .action(async (names, flags) => {
+      ended((await import("./compare.ts")).compare(names, flags, terminal));
+    });
 }
 
 function addCheck(root: Command, terminal: Terminal, ended: Ended): void {

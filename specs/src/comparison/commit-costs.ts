@@ -1,42 +1,29 @@
-/** Counts the messages and writes of one transaction, without other load. */
+/** Counts the costs of one transaction as the papers do: a write counts only if a message or the response waits for it. */
 
-import type { NodeId, Process } from "@quorate/kernel";
+import type { CommitNode, CommitVocabulary, Vote } from "@quorate/commit";
+import type { Context, NodeId, Process } from "@quorate/kernel";
 import { ForwardingContext, Simulation } from "@quorate/lab";
-
-import type { CommitVocabulary } from "./atomic-commit.ts";
-import type { Vote } from "./outcome.ts";
-import type { CommitNode, Ctx } from "./commit-node.ts";
 
 export const COORDINATOR = "c";
 
 export interface Costs {
-  /** Acknowledgements of the outcome, for which no node waits, are counted separately. */
   readonly messages: number;
-  readonly acknowledgements: number;
-  /** Writes that a message or the response to the client waits for. A write may contain several records. */
+  /** Forced writes. A write may contain several records. */
   readonly writes: number;
   readonly writesOfCoordinator: number;
-  /** Writes that only acknowledgements wait for. */
-  readonly writesForAcknowledgements: number;
+  /** Sequential messages until the client and all participants have the outcome. */
+  readonly delays: number;
 }
 
-export interface Delays {
-  /** Until the client has the response. */
-  readonly client: number;
-  /** Until the last participant has the outcome. */
-  readonly participants: number;
-}
+type Ctx = Context<CommitVocabulary>;
+type Message = CommitVocabulary["Message"];
 
 class Counter {
   messages = 0;
-  acknowledgements = 0;
   readonly writes: NodeId[] = [];
-  writesForAcknowledgements = 0;
   /** Nodes with records for which no effect has waited yet. */
   readonly dirty: Set<NodeId> = new Set();
 }
-
-type Message = CommitVocabulary["Message"];
 
 class CountingContext extends ForwardingContext<CommitVocabulary> {
   private readonly counter: Counter;
@@ -52,29 +39,23 @@ class CountingContext extends ForwardingContext<CommitVocabulary> {
   }
 
   override send(to: NodeId, message: Message): void {
-    if (this.counter.dirty.delete(this.self)) {
-      if (message.type === "ack") this.counter.writesForAcknowledgements++;
-      else this.counter.writes.push(this.self);
-    }
-    this.count(message);
+    this.force();
+    this.counter.messages++;
     super.send(to, message);
   }
 
   override sendEagerly(to: NodeId, message: Message): void {
-    this.count(message);
+    this.counter.messages++;
     super.sendEagerly(to, message);
   }
 
   override reply(id: number, response: CommitVocabulary["Response"]): void {
-    if (response.type === "outcome" && this.counter.dirty.delete(this.self)) {
-      this.counter.writes.push(this.self);
-    }
+    if (response.type === "outcome") this.force();
     super.reply(id, response);
   }
 
-  private count({ type }: Message): void {
-    if (type === "ack") this.counter.acknowledgements++;
-    else this.counter.messages++;
+  private force(): void {
+    if (this.counter.dirty.delete(this.self)) this.counter.writes.push(this.self);
   }
 }
 
@@ -112,21 +93,15 @@ export interface Case {
   readonly others?: readonly NodeId[];
 }
 
-/** Runs a transaction with the given times for a message and for a write, in milliseconds. */
-function run(
-  { create, votes, others = [] }: Case,
-  messageMs: number,
-  writeMs: number,
-): { readonly counter: Counter; readonly delays: Delays } {
+/** Runs a transaction in which a message takes a millisecond, and a write no time. */
+export function costsOf({ create, votes, others = [] }: Case): Costs {
   const counter = new Counter();
   const participants = votes.map((_, i) => `p${i + 1}`);
-  let [client, last] = [0, 0];
+  let last = 0;
   const simulation: Simulation<CommitVocabulary, Counted> = new Simulation({
     seed: 1,
     nodes: [COORDINATOR, ...participants, ...others],
     create: () => new Counted(create(), counter),
-    latencyMs: [messageMs, messageMs],
-    syncMs: [writeMs, writeMs],
     onOutput(node, { type, tx }) {
       if (type === "settle") last = simulation.now;
       const vote = votes[participants.indexOf(node)]!;
@@ -142,30 +117,10 @@ function run(
   simulation.request(COORDINATOR, { type: "begin" }, (response) => {
     if (response.type !== "begun") return;
     const request = { type: "commit", tx: response.tx, participants } as const;
-    simulation.request(COORDINATOR, request, () => (client = simulation.now));
+    simulation.request(COORDINATOR, request, () => (last = simulation.now));
   });
   simulation.runFor(100);
-  return { counter, delays: { client: client - begun, participants: last - begun } };
-}
-
-export function costsOf(transaction: Case): Costs {
-  const { counter } = run(transaction, 1, 1);
-  const { messages, acknowledgements, writes, writesForAcknowledgements } = counter;
-  return {
-    messages,
-    acknowledgements,
-    writes: writes.length,
-    writesOfCoordinator: writes.filter((node) => node === COORDINATOR).length,
-    writesForAcknowledgements,
-  };
-}
-
-/** Sequential messages. */
-export function messageDelays(transaction: Case): Delays {
-  return run(transaction, 1, 0).delays;
-}
-
-/** Sequential writes. */
-export function writeDelays(transaction: Case): Delays {
-  return run(transaction, 0, 1).delays;
+  const { messages, writes } = counter;
+  const writesOfCoordinator = writes.filter((node) => node === COORDINATOR).length;
+  return { messages, writes: writes.length, writesOfCoordinator, delays: last - begun };
 }

@@ -1,0 +1,122 @@
+/** Protocols for the same need: a short table of their figures, and plots of them over the number of nodes. */
+
+import { chart, type Series } from "../chart.ts";
+import { markdownTable } from "../markdown.ts";
+import { CHAINS } from "./chains.ts";
+import { COMMITS } from "./commits.ts";
+import { CRDTS } from "./crdt.ts";
+import { GOSSIP } from "./gossip.ts";
+import { LOCKS } from "./locks.ts";
+import { LOGS } from "./logs.ts";
+import { type Measured, NODES } from "./measured.ts";
+import { interruption, milliseconds } from "./tables.ts";
+
+export interface Family {
+  readonly name: string;
+  readonly protocols: readonly Measured[];
+  /** What one operation is called. */
+  readonly operation: string;
+  /** The cluster sizes at which it is used. */
+  readonly sizes: readonly number[];
+  /** Whether the plot shows the time to all nodes, instead of that to the response. */
+  readonly spreads: boolean;
+}
+
+export const FAMILIES: readonly Family[] = [
+  {
+    name: "consensus",
+    protocols: [...LOGS, LOCKS],
+    operation: "write",
+    sizes: [3, 5, 7, 9, 11],
+    spreads: false,
+  },
+  {
+    name: "commit",
+    protocols: COMMITS,
+    operation: "transaction",
+    sizes: [3, 5, 7, 9, 11],
+    spreads: false,
+  },
+  {
+    name: "gossip",
+    protocols: [...GOSSIP, CRDTS],
+    operation: "change",
+    sizes: [3, 5, 10, 30, 100, 1_000],
+    spreads: true,
+  },
+  {
+    name: "chains",
+    protocols: CHAINS,
+    operation: "block",
+    sizes: [4, 7, 10, 13, 16],
+    spreads: true,
+  },
+];
+
+export function familyText({ protocols, operation }: Family): string {
+  const row = (name: string, cell: (protocol: Measured) => string) => [
+    name,
+    ...protocols.map(cell),
+  ];
+  return markdownTable(
+    row(`a ${operation}, ${NODES} nodes`, ({ name }) => name),
+    [
+      row("messages", ({ cost }) => `${cost(NODES).messages}`),
+      row("latency beside", ({ latency }) => milliseconds(latency(NODES).besideMs)),
+      row("latency away", ({ latency }) => milliseconds(latency(NODES).awayMs)),
+      row("at all nodes", ({ latency }) => milliseconds(latency(NODES).everywhereMs)),
+      row("crashes tolerated", ({ toleratedCrashes }) => `${toleratedCrashes(NODES)}`),
+      row("interruption", interruption),
+    ],
+  );
+}
+
+/** SVG, by file name. A family without a cluster of these sizes has none. */
+export function familyPlots(family: Family, sizes: readonly number[]): ReadonlyMap<string, string> {
+  const { name, protocols, operation, spreads } = family;
+  const lines = (value: (protocol: Measured, nodes: number) => number, prefix = "") =>
+    linesOf(protocols, sizes, value, prefix);
+  const messages = lines(({ cost }, n) => cost(n).messages);
+  if (messages.length === 0) return new Map();
+  const latency = spreads
+    ? lines((protocol, n) => protocol.latency(n).everywhereMs!)
+    : [
+        ...lines((protocol, n) => protocol.latency(n).awayMs, "away: ").map(dashed),
+        ...lines((protocol, n) => protocol.latency(n).besideMs, "beside: "),
+      ];
+  const timed = spreads ? "Time to all nodes" : `Latency of a ${operation}`;
+  const plot = (title: string, unit: string, series: readonly Series[]) =>
+    chart([{ title, unit, series }], Math.max(messages.length, latency.length));
+  return new Map([
+    [`${name}-messages.svg`, plot(`Messages of a ${operation}`, "messages", messages)],
+    [`${name}-latency.svg`, plot(`${timed} in three regions`, "milliseconds", latency)],
+  ]);
+}
+
+/** Protocols with the same figures share a line, which has the look of the first one. */
+function linesOf(
+  protocols: readonly Measured[],
+  sizes: readonly number[],
+  value: (protocol: Measured, nodes: number) => number,
+  prefix: string,
+): readonly Series[] {
+  const lines = new Map<string, Series & { readonly names: readonly string[] }>();
+  for (const [i, protocol] of protocols.entries()) {
+    const measured = sizes.filter((nodes) => nodes <= protocol.nodesMax);
+    const points = measured.map((nodes) => [nodes, value(protocol, nodes)] as const);
+    if (points.length === 0) continue;
+    const same = lines.get(points.join());
+    const names = [...(same?.names ?? []), protocol.name];
+    lines.set(points.join(), {
+      names,
+      name: prefix + names.join(", "),
+      points,
+      look: same?.look ?? i,
+    });
+  }
+  return [...lines.values()];
+}
+
+function dashed(series: Series): Series {
+  return { ...series, isDashed: true };
+}

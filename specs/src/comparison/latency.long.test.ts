@@ -1,0 +1,126 @@
+/** The measured latencies are those that the protocols' message patterns predict, in two geographies. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { GOSSIP_MS } from "./gossip.ts";
+import { AWAY, type Geography, GEOGRAPHY } from "./regions.ts";
+import { PROTOCOLS } from "./sections.ts";
+
+const NEARBY: Geography = {
+  roundTripMs: [
+    [4, 20, 60],
+    [20, 4, 50],
+    [60, 50, 4],
+  ],
+  writeMs: 3,
+};
+
+function measure(name: string, nodes: number, geography: Geography, read?: string) {
+  const protocol = PROTOCOLS.find((each) => each.name === name)!;
+  const timed = protocol.reads.find(({ operation }) => operation === read) ?? protocol;
+  const { besideMs, awayMs, everywhereMs } = timed.latency(nodes, geography);
+  return everywhereMs === undefined ? [besideMs, awayMs] : [besideMs, awayMs, everywhereMs];
+}
+
+/** The time at which `count` of some events have happened. */
+function awaiting(count: number, times: readonly number[]): number {
+  return times.toSorted((a, b) => a - b)[count - 1]!;
+}
+
+for (const [geography, nodes] of [
+  [GEOGRAPHY, 5],
+  [NEARBY, 3],
+  [NEARBY, 7],
+] as const) {
+  const all = Array.from({ length: nodes }, (_, node) => node);
+  const others = all.slice(1);
+  /** One way. Node 0 leads. */
+  const way = (a: number, b: number) => (a === b ? 0 : geography.roundTripMs[a % 3]![b % 3]! / 2);
+  const trips = all.map((node) => 2 * way(0, node));
+  const majority = awaiting((nodes >> 1) + 1, trips);
+  const [far, write] = [way(0, AWAY), geography.writeMs];
+  // Where writes of several roles queue on one disk, the theory counts messages only.
+  const withoutWrites = { ...geography, writeMs: 0 };
+  const where = `${nodes} nodes, up to ${2 * far} ms from the leader`;
+  const of = (name: string, read?: string) => measure(name, nodes, geography, read);
+
+  test(`a log writes in a round trip to a majority and one write: ${where}`, () => {
+    const commit = majority + write;
+    assert.deepEqual(of("Zab"), [commit, far + commit + far, commit + far]);
+    // These send the commit index to a follower after its own acknowledgement, unless a heartbeat is due earlier.
+    const acknowledged = Math.max(commit, 2 * far + write);
+    const isInTime = (sentMs: number) => sentMs >= commit && sentMs <= acknowledged;
+    for (const name of ["Raft", "Multi-Paxos"]) {
+      const [beside, away, everywhere] = of(name);
+      assert.equal(beside, commit, name);
+      assert.ok(
+        isInTime(away! - 2 * far) && isInTime(everywhere! - far),
+        `${name}: ${away}, ${everywhere}`,
+      );
+    }
+  });
+
+  test(`a log reads in a round trip to a majority, and a leader with a lease in none: ${where}`, () => {
+    const forwarded = far + majority + far;
+    for (const name of ["Raft", "Multi-Paxos", "Zab"]) {
+      assert.deepEqual(of(name, "linearizable read"), [majority, forwarded], name);
+      assert.deepEqual(of(name, "read with a lease"), [0, forwarded], name);
+    }
+  });
+
+  test(`Chubby adds the round trip to the master, unless a file is cached: ${where}`, () => {
+    const toMaster = [geography.roundTripMs[0]![0]!, 2 * far];
+    assert.deepEqual(
+      of("Chubby"),
+      toMaster.map((ms) => ms + majority + write),
+    );
+    assert.deepEqual(
+      of("Chubby", "read a file"),
+      toMaster.map((ms) => ms + majority),
+    );
+    assert.deepEqual(of("Chubby", "read a cached file"), [0, 0]);
+  });
+
+  test(`a transaction waits for the farthest participant: ${where}`, () => {
+    const decidedAt = (ms: number) => [ms, far + ms + far, ms + far];
+    assert.deepEqual(of("Two-phase commit"), decidedAt(2 * far + 2 * write));
+    assert.equal(of("Two-phase commit", "read-only transaction")[0], 2 * far + write);
+    // Then a majority of the participants pre-commits.
+    const preCommit = awaiting((others.length >> 1) + 1, trips.slice(1));
+    assert.deepEqual(of("Three-phase commit"), decidedAt(2 * far + preCommit + 4 * write));
+    // Each vote passes through the first two acceptors.
+    const votes = others.flatMap((p) => [0, 1].map((a) => way(0, p) + way(p, a) + way(a, 0)));
+    assert.deepEqual(measure("Paxos Commit", nodes, withoutWrites), decidedAt(Math.max(...votes)));
+  });
+
+  test(`gossip and CRDTs answer without the network: ${where}`, () => {
+    assert.deepEqual(of("CRDT"), [write, write, write + far + write]);
+    // Plumtree's path may lead through every node. The rounds of SWIM are those of push gossip with a fan-out of 3.
+    const longest = Math.max(...geography.roundTripMs.flat()) / 2;
+    const rounds = Math.ceil(Math.log(nodes) / Math.log(4) + Math.log(nodes) / 3);
+    const bounds = { Plumtree: others.length * longest, SWIM: rounds * (GOSSIP_MS + longest) };
+    for (const [name, boundMs] of Object.entries(bounds)) {
+      const [beside, away, everywhere] = of(name);
+      assert.deepEqual([beside, away], [0, 0], name);
+      assert.ok(everywhere! >= far && everywhere! <= boundMs, `${name}: ${everywhere} ms`);
+    }
+  });
+
+  test(`a block needs one message, or by proof of stake two further rounds of votes: ${where}`, () => {
+    for (const name of ["Proof of authority", "Proof of work"]) {
+      assert.deepEqual(of(name), [write, write + far + write, write + far + write], name);
+    }
+    const quorum = Math.floor((2 * nodes) / 3) + 1;
+    const voted = (sent: readonly number[]) =>
+      all.map((to) =>
+        awaiting(
+          quorum,
+          all.map((from) => sent[from]! + way(from, to)),
+        ),
+      );
+    const final = voted(voted(all.map((node) => way(0, node))));
+    const expected = [final[0], final[AWAY], Math.max(...final)];
+    assert.deepEqual(measure("Proof of stake", nodes, withoutWrites), expected);
+  });
+}

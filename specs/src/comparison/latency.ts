@@ -1,0 +1,125 @@
+/** The virtual time that an operation takes in a cluster across three regions, without faults or other load. */
+
+import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
+import type { Observer } from "@quorate/lab";
+
+import { AWAY, type Geography, HOME, Regions } from "./regions.ts";
+import { type Contender, median, Trial } from "./trial.ts";
+
+/** Medians of several operations. */
+export interface Latency {
+  /** Until the response, for a client in the region of the leader. */
+  readonly besideMs: number;
+  /** Until the response, for a client in the farthest region. */
+  readonly awayMs: number;
+  /** Until the operation of the first client has reached all members; undefined if they do not report that. */
+  readonly everywhereMs: number | undefined;
+}
+
+/** An even number, so that a client releases its lock before the other one begins. */
+const SAMPLES = 6;
+/** Between two operations. Not a multiple of a protocol's interval, so that they begin at different points of it. */
+const PAUSE_MS = 430;
+/** A block that has not arrived by then has lost against another one. */
+const ARRIVAL_MS = 3_000;
+
+export function latencyOf<V extends Vocabulary, P extends Process<V>>(
+  contender: Contender<V, P>,
+  nodes: number,
+  geography: Geography,
+): Latency {
+  const watch = new Stopwatch(contender, nodes, geography);
+  const samples = Array.from({ length: SAMPLES });
+  const [beside, away] = watch.places;
+  const runs =
+    contender.begins === undefined
+      ? samples.map(() => watch.request(beside))
+      : samples.map(() => watch.nextProposal());
+  const distant = samples.map((_, i) => runs[i]!.awayMs ?? watch.request(away).responseMs);
+  return {
+    besideMs: median(runs.map((run) => run.responseMs)),
+    awayMs: median(distant),
+    everywhereMs: contender.arrives && median(runs.map((run) => run.everywhereMs)),
+  };
+}
+
+interface Run {
+  readonly responseMs: number;
+  readonly everywhereMs: number;
+  /** A block includes the transactions of both clients. */
+  readonly awayMs?: number;
+}
+
+class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<V, P> {
+  /** The nodes of the two clients: beside the leader, and away from it. */
+  readonly places: readonly [NodeId, NodeId];
+  private readonly contender: Contender<V, P>;
+  private readonly regions: Regions;
+  private readonly trial: Trial<V, P>;
+  /** The operation that is timed, with the note that it began with and the time that it took to each node. */
+  private current:
+    | { origin: NodeId; at: number; note?: V["Note"]; arrivalMs: Map<NodeId, number> }
+    | undefined;
+  private awaitsProposal = false;
+
+  constructor(contender: Contender<V, P>, nodes: number, geography: Geography) {
+    this.contender = contender;
+    this.regions = new Regions(geography, nodes);
+    this.trial = new Trial(contender, nodes, this.regions, this);
+    const { members, leader } = this.trial;
+    // Any node may have won the election, so the regions are assigned again around it.
+    this.regions.leader = members.indexOf(leader!);
+    const away = members.find((_, i) => this.regions.regionOf(i) === AWAY)!;
+    this.places = contender.clients ?? [leader!, away];
+  }
+
+  /** Times an operation of the client on a node. */
+  request(client: NodeId): Run {
+    const { trial, regions } = this;
+    const { simulation } = trial;
+    const to = this.contender.asksLeader === true ? trial.leader! : client;
+    const wayMs = regions.message(simulation.nodes.indexOf(client), simulation.nodes.indexOf(to));
+    simulation.runFor(PAUSE_MS);
+    const at = simulation.now;
+    this.current = { origin: to, at, arrivalMs: new Map() };
+    let responseMs = Infinity;
+    trial.request({ to, onSuccess: () => (responseMs = wayMs + simulation.now - at + wayMs) });
+    trial.runUntil(() => responseMs < Infinity);
+    const others = trial.members.filter((member) => member !== to);
+    return { responseMs, everywhereMs: this.arrivalMs(others) };
+  }
+
+  /** Times the next block that is proposed in the first region, until it is in the chain of a client's node. */
+  nextProposal(): Run {
+    this.trial.simulation.runFor(PAUSE_MS);
+    this.awaitsProposal = true;
+    this.trial.runUntil(() => !this.awaitsProposal);
+    return {
+      everywhereMs: this.arrivalMs(this.trial.members),
+      responseMs: this.arrivalMs([this.current!.origin]),
+      awayMs: this.arrivalMs([this.places[1]]),
+    };
+  }
+
+  noted(node: NodeId, note: V["Note"]): void {
+    if (!this.awaitsProposal || this.contender.begins?.(note) !== true) return;
+    if (this.regions.regionOf(this.trial.members.indexOf(node)) !== HOME) return;
+    this.awaitsProposal = false;
+    this.current = { origin: node, at: this.trial.simulation.now, note, arrivalMs: new Map() };
+  }
+
+  output(node: NodeId, output: V["Output"]): void {
+    const { current } = this;
+    if (current === undefined || current.arrivalMs.has(node)) return;
+    if (this.contender.arrives?.(output, current.note) !== true) return;
+    current.arrivalMs.set(node, this.trial.simulation.now - current.at);
+  }
+
+  /** Runs until the current operation has reached some nodes. Returns the time to the last one. */
+  private arrivalMs(nodes: readonly NodeId[]): number {
+    if (this.contender.arrives === undefined) return Infinity;
+    const { arrivalMs } = this.current!;
+    this.trial.runUntil(() => nodes.every((node) => arrivalMs.has(node)), ARRIVAL_MS);
+    return Math.max(...nodes.map((node) => arrivalMs.get(node) ?? Infinity));
+  }
+}

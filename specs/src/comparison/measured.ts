@@ -1,0 +1,141 @@
+/** What is measured of each protocol: costs, latency, tolerated crashes and interruptions. */
+
+import type { Process, Vocabulary } from "@quorate/kernel";
+
+import { Consequences, type Delays } from "./consequences.ts";
+import { type Latency, latencyOf } from "./latency.ts";
+import { type Geography, GEOGRAPHY } from "./regions.ts";
+import { type Contender, LocalNetwork, median, REST_MS, Trial } from "./trial.ts";
+
+/** A protocol and an operation of it. */
+interface About {
+  readonly name: string;
+  readonly operation: string;
+  /** What it tolerates according to the literature, with the source. */
+  readonly published: string;
+  /** The largest cluster that is measured. */
+  readonly nodesMax: number;
+}
+
+export interface Cost {
+  readonly messages: number;
+  /** Mean length of a message. */
+  readonly messageBytes: number | undefined;
+  readonly writes: number;
+  readonly delays: Delays;
+  /** Gossip: number of intervals until the last node has the news, instead of delays. */
+  readonly rounds?: number;
+}
+
+/** An operation across three regions. */
+interface Timed {
+  readonly operation: string;
+  readonly latency: (nodes: number, geography?: Geography) => Latency;
+}
+
+/** A contender with its measurements, independent of its vocabulary. */
+export interface Measured extends About, Timed {
+  readonly cost: (nodes: number) => Cost;
+  readonly reads: readonly Timed[];
+  /** Number of members that may crash for good, the leader first, while the others still serve. */
+  readonly toleratedCrashes: (nodes: number) => number;
+  /** Median time from a crash of the leader during an operation until the others serve again; infinite if they never do. */
+  readonly interruptionMs: (nodes: number) => number;
+}
+
+/** Number of nodes, where a figure states no other. */
+export const NODES = 5;
+/** Number of runs for an interruption, which depends on random timeouts. */
+export const SEEDS = 21;
+
+/** @param reads - By name: how each differs from the contender's operation. */
+export function measured<V extends Vocabulary, P extends Process<V>>(
+  contender: About & Contender<V, P>,
+  reads: Readonly<Record<string, Partial<Contender<V, P>>>> = {},
+): Measured {
+  const { name, published, nodesMax } = contender;
+  const { arrives: _, ...withoutEffect } = contender;
+  return {
+    name,
+    published,
+    nodesMax,
+    ...timed(contender.operation, contender),
+    reads: Object.entries(reads).map(([read, own]) => timed(read, { ...withoutEffect, ...own })),
+    cost: remembered((nodes) => costOf(contender, nodes, 1).cost),
+    toleratedCrashes: remembered((nodes) => toleratedCrashes(contender, nodes)),
+    interruptionMs: remembered((nodes) =>
+      median(Array.from({ length: SEEDS }, (_seed, i) => interruptionMs(contender, nodes, i + 1))),
+    ),
+  };
+}
+
+/** Several tables and plots show the same figure, which is measured once. */
+export function remembered<T>(measure: (nodes: number) => T): (nodes: number) => T {
+  const known = new Map<number, T>();
+  return (nodes) => {
+    if (!known.has(nodes)) known.set(nodes, measure(nodes));
+    return known.get(nodes)!;
+  };
+}
+
+function timed<V extends Vocabulary, P extends Process<V>>(
+  operation: string,
+  contender: Contender<V, P>,
+): Timed {
+  const usual = remembered((nodes) => latencyOf(contender, nodes, GEOGRAPHY));
+  return {
+    operation,
+    latency: (nodes, other) => (other ? latencyOf(contender, nodes, other) : usual(nodes)),
+  };
+}
+
+/** Returns the cluster too, which is at rest again. */
+function costOf<V extends Vocabulary, P extends Process<V>>(
+  contender: Contender<V, P>,
+  nodes: number,
+  seed: number,
+): { readonly cost: Cost; readonly trial: Trial<V, P> } {
+  const consequences = new Consequences(contender);
+  const trial = new Trial(contender, nodes, new LocalNetwork(seed), consequences);
+  consequences.awaitNext();
+  trial.request({ onSuccess: () => consequences.succeeded() });
+  trial.runUntil(() => consequences.delays !== undefined);
+  trial.simulation.runFor(REST_MS);
+  const { messages, bytes, writes, delays = { messages: NaN, writes: NaN } } = consequences;
+  const messageBytes = contender.sizeOf === undefined ? undefined : bytes / messages;
+  return { cost: { messages, messageBytes, writes, delays }, trial };
+}
+
+function toleratedCrashes<V extends Vocabulary, P extends Process<V>>(
+  contender: Contender<V, P>,
+  nodes: number,
+): number {
+  for (let crashes = 1; crashes < nodes; crashes++) {
+    const trial = new Trial(contender, nodes, new LocalNetwork(1));
+    const { leader, members } = trial;
+    const others = members.filter((member) => member !== leader);
+    for (const member of [leader!, ...others].slice(0, crashes)) trial.simulation.crash(member);
+    // A signer of a chain can add one block without the others, but not as many.
+    if (!members.every(() => trial.serve())) return crashes - 1;
+  }
+  return nodes - 1;
+}
+
+function interruptionMs<V extends Vocabulary, P extends Process<V>>(
+  contender: Contender<V, P>,
+  nodes: number,
+  seed: number,
+): number {
+  const { cost, trial } = costOf(contender, nodes, seed);
+  const { simulation, members, leader } = trial;
+  // The leader crashes before it receives the last message that it needs. Clients on other nodes have the response one
+  // message later.
+  const left = contender.clients === undefined ? 1 : 2;
+  trial.request({});
+  simulation.runFor(Math.max(0, cost.delays.messages + cost.delays.writes - left));
+  simulation.crash(leader!);
+  const begun = simulation.now;
+  const others = members.filter((member) => member !== leader);
+  const isFree = () => !others.some((node) => contender.isBlocked?.(simulation.process(node)!));
+  return trial.runUntil(isFree) && trial.serve(others) ? simulation.now - begun : Infinity;
+}
