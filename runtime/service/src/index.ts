@@ -10,9 +10,15 @@ export {
   type Reply,
 } from "./group-calls.ts";
 export { heapBudget } from "./heap-budget.ts";
-export { type HeldLock, LISTED_LOCKS, LockQueues } from "./lock-queues.ts";
 export { Quota } from "./quota.ts";
-export { done, type Operation, operation, type OperationOutcome, refused } from "./operation.ts";
+export {
+  done,
+  type Operation,
+  operation,
+  type OperationOutcome,
+  type Refused,
+  refused,
+} from "./operation.ts";
 export type {
   Member,
   PreparedService,
@@ -28,3 +34,18 @@ export type {
   ServiceMachine,
   ServiceModule,
 } from "./service.ts";
+export { LISTED_PARTICIPANTS, lockPage, type LockQuery, PAGE } from "./views/lock-page.ts";
+export { LockQueues } from "./views/lock-queues.ts";
+export { previewOf } from "./views/preview.ts";
+export {
+  isRefused,
+  type LockSource,
+  lockView,
+  notServing,
+  type StoreSource,
+  storeViews,
+  type View,
+  view,
+  type ViewClient,
+  type Watch,
+} from "./views/views.ts";

@@ -5,14 +5,16 @@ import * as v from "valibot";
 
 export type OperationOutcome =
   | { readonly type: "done"; readonly value: unknown }
-  | { readonly type: "stream"; readonly body: AsyncIterable<Uint8Array> }
-  /** `code` is for programs, `reason` for people. */
-  | {
-      readonly type: "refused";
-      readonly status: 400 | 404 | 409 | 503 | 504;
-      readonly code: string;
-      readonly reason: string;
-    };
+  | { readonly type: "stream"; readonly body: Uint8Array | AsyncIterable<Uint8Array> }
+  | Refused;
+
+/** `code` is for programs, `reason` for people. */
+export interface Refused {
+  readonly type: "refused";
+  readonly status: 400 | 401 | 403 | 404 | 409 | 503 | 504;
+  readonly code: string;
+  readonly reason: string;
+}
 
 export interface Operation {
   readonly path: string;
@@ -52,11 +54,7 @@ export function done(value: unknown): OperationOutcome {
   return { type: "done", value };
 }
 
-export function refused(
-  status: Extract<OperationOutcome, { type: "refused" }>["status"],
-  code: string,
-  reason: string,
-): OperationOutcome {
+export function refused(status: Refused["status"], code: string, reason: string): Refused {
   return { type: "refused", status, code, reason };
 }
 

@@ -9,9 +9,9 @@ import type { Address, OperatorDenial, PortTls } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 
 import type { Clock } from "./clock.ts";
-import { type HeldLock } from "./lock-queues.ts";
 import type { Operation } from "./operation.ts";
 import { type SettingTable } from "./settings/setting.ts";
+import type { View } from "./views/views.ts";
 
 /** A node of the cluster. */
 export interface Member {
@@ -136,8 +136,8 @@ export interface PreparedService {
   readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
   /** @param group - Its name; default: that of the service. */
   readonly size?: (group?: string) => StateSize | undefined;
-  /** Some of the held locks. */
-  readonly locks?: () => readonly HeldLock[];
+  /** What the status page shows of its data. */
+  readonly views?: readonly View[];
   /** The members' states, if the service knows them: name → status. */
   readonly membership?: () => Readonly<Record<string, string>>;
   /** Additional routes of the service on the node's HTTP port. */

@@ -55,6 +55,16 @@ export const access: AccessTable = (_t, file) => ({
     resolver.setServers([dns]);
     const paths = (names: string): string => names.replaceAll(/\w+/g, "/chubby/$&");
     return [
+      {
+        port: "http",
+        rules: { user: "/views/chubby/locks" },
+        admits: async (path, role) => {
+          const handle = await create(overHttp, `/${SECRET}${files++}`, { acl, rights: ["write"] });
+          await overHttp("acquire", { ...handle, sequence: 1 }, headersOf("admin", TOKENS.admin));
+          const response = await post(http + path, {}, headersOf(role, TOKENS[role]));
+          return (await response.text()).includes(SECRET);
+        },
+      },
       { port: "http", rules: { operator: "/chubby/break" }, admits: byStatus(http, TOKENS) },
       {
         port: "http",
@@ -82,7 +92,8 @@ export const access: AccessTable = (_t, file) => ({
   },
 });
 
-async function create(send: Send, path: string, more: object): Promise<void> {
+/** Resolves to the handle. */
+async function create(send: Send, path: string, more: object): Promise<object> {
   const headers = headersOf("admin", TOKENS.admin);
   const session = await until(async () => (await send("begin", {}, headers))[1].session);
   const [status, body] = await send(
@@ -91,6 +102,7 @@ async function create(send: Send, path: string, more: object): Promise<void> {
     headers,
   );
   assert.equal(status, 200, JSON.stringify(body));
+  return { session, handle: 1 };
 }
 
 let files = 0;

@@ -6,6 +6,7 @@ import { Cell } from "@quorate/locks";
 import {
   done,
   heapBudget,
+  lockView,
   operation,
   type PreparedService,
   refused,
@@ -13,6 +14,7 @@ import {
 } from "@quorate/service";
 import * as v from "valibot";
 
+import { heldLocks } from "./gateway/held-locks.ts";
 import { Identities } from "./gateway/identities.ts";
 import { NameServer } from "./gateway/name-server.ts";
 import { CELL_BYTES, ChubbyServer } from "./gateway/server.ts";
@@ -38,7 +40,14 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
     },
     stats: () => server.stats(),
     size: () => server.quota.size(),
-    locks: () => server.locks(),
+    views: [
+      lockView<readonly string[]>(group.name, {
+        whenReadable: (then) => server.whenReadable((is) => then(is && group.fault === "")),
+        readerOf: ({ socket, headers: { authorization } }) =>
+          identities.of({ socket, authorization }),
+        locks: (principals, query) => heldLocks(cell, principals, query),
+      }),
+    ],
     routes: server.port.routes,
     upgrades: server.port.upgrades,
     operations: [

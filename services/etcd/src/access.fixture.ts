@@ -86,7 +86,7 @@ export const access: AccessTable = (t) => {
       );
       const ports = Object.keys(addresses).filter((port) => /^(etcd$|keyspace-)/.test(port));
       const stores = await Promise.all(
-        ports.map((port) => routesOf(t, port, addresses[port]!, [...paths])),
+        ports.map((port) => routesOf(t, port, addresses, [...paths])),
       );
       const routes = PAGES.map((page) => `/${page}`);
       const pages = [...ports, "etcd-metrics"].map((port) => {
@@ -100,9 +100,10 @@ export const access: AccessTable = (t) => {
 async function routesOf(
   t: TestContext,
   port: string,
-  address: string,
+  addresses: Readonly<Record<string, string>>,
   paths: readonly string[],
 ): Promise<readonly RouteSet[]> {
+  const address = addresses[port]!;
   const store = new ProtectedStore(address);
   await store.create();
   const session = http2.connect(`http://${address}`);
@@ -143,7 +144,32 @@ async function routesOf(
         return assert.fail("no response");
       }),
     },
+    viewsOf(addresses["http"]!, port, store),
   ];
+}
+
+/** The views of the status page. A group has the name of its port. */
+function viewsOf(http: string, group: string, store: ProtectedStore): RouteSet {
+  const bodies: Readonly<Record<string, object>> = {
+    locks: {},
+    login: { user: "ann", password: "ann" },
+  };
+  const paths = (names: string): string => names.replaceAll(/\w+/g, `/views/${group}/$&`);
+  return {
+    port: "http",
+    rules: { anonymous: paths("login"), user: paths("list details value watch locks") },
+    admits: async (path, role) => {
+      const name = path.split("/").at(-1)!;
+      const response = await post(
+        http + path,
+        bodies[name] ?? { path: KEY },
+        store.headersOf(role),
+      );
+      await response.body!.cancel();
+      assert.ok(response.ok || response.status === 401, `status ${response.status}`);
+      return response.ok;
+    },
+  };
 }
 
 /** A store with root, and with a user that may read and write the keys below `SECRET`. */

@@ -87,7 +87,7 @@ export function prepare(
     alias: settings.member?.alias,
     alarms: () => [[group.name, server.alarms]],
     size: () => server.size,
-    locks: () => store.locks(),
+    views: server.views,
     stats: () => {
       const { keys, leases, live } = store.sizes();
       const { watchers, pending } = server.load;

@@ -51,6 +51,7 @@ export function prepare(
     stats: () => server.stats(),
     alarms: () => [...spaces.values()].flatMap((space) => space.alarms()),
     size: (of) => [...spaces].find(([name]) => KEYSPACE_PREFIX + name === of)?.[1].size?.(),
+    views: [...spaces.values()].flatMap((space) => space.views ?? []),
     routes: server.routes,
     operations: transactionOperations(server),
   };

@@ -11,7 +11,9 @@ import { formatAddress, parseAddress } from "@quorate/net";
 import {
   type AccessTable,
   byStatus,
+  headersOf,
   pathsAt,
+  post,
   type Role,
   type RouteSet,
   type Rules,
@@ -86,6 +88,7 @@ export const access: AccessTable = (t, file) => ({
         rules: HTTP_RULES,
         admits: byStatus(http, AUTHORIZATIONS),
       },
+      viewsAt(http),
       requestsAt(zookeeper),
       {
         port: "zookeeper words",
@@ -119,7 +122,7 @@ DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
     settings: {
       fromFile: { zooConfig: readZooConfig(file(config)), lines: new Map(), onServers: () => {} },
     },
-    open: async ({ http, zookeeper = "" }) => {
+    open: async ({ http = "", zookeeper = "" }) => {
       await protect(t, zookeeper);
       const bound = await Promise.all(mock.calls.map(({ result }) => result!));
       const [admin = "", metrics = "", ...others] = bound
@@ -128,6 +131,7 @@ DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
       assert.deepEqual(others, []);
       const { operator = "", ...rules } = HTTP_RULES;
       return [
+        viewsAt(http),
         requestsAt(zookeeper),
         {
           port: "AdminServer",
@@ -161,6 +165,24 @@ async function protect(t: TestContext, zookeeper: string): Promise<void> {
   // Commands that list ephemeral nodes or watches would show these paths.
   await owner.request(create(`${PATH}/lock-0000000001`, { acl: ACL, flags: EPHEMERAL }));
   await owner.request(watchTree(PATH));
+}
+
+/** The views of the status page. */
+function viewsAt(http: string): RouteSet {
+  const views = (names: string): string => names.replaceAll(/\w+/g, "/views/zookeeper/$&");
+  return {
+    port: "http",
+    rules: { anonymous: views("watch"), user: views("list details value locks") },
+    admits: async (path, role) => {
+      const headers = headersOf(role, role === "anonymous" ? undefined : AUTHORIZATIONS[role]);
+      if (path.endsWith("locks"))
+        return (await (await post(http + path, {}, headers)).text()).includes(SECRET);
+      const response = await post(http + path, { path: PATH }, headers);
+      await response.body!.cancel();
+      assert.ok(response.ok || response.status === 403, `status ${response.status}`);
+      return response.ok;
+    },
+  };
 }
 
 function requestsAt(address: string): RouteSet {

@@ -1,7 +1,7 @@
 /** The ZooKeeper service on a node: the replicated tree and its client port. */
 
 import { type Address, isLoopback, type PortTls } from "@quorate/net";
-import { heapBudget, type PreparedService, type ServiceHost } from "@quorate/service";
+import { heapBudget, type PreparedService, type ServiceHost, storeViews } from "@quorate/service";
 
 import { ConfiguredPorts } from "./compat/configured-ports.ts";
 import { withZooConfig } from "./compat/translate.ts";
@@ -11,7 +11,6 @@ import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
 import { Routines, type RoutinesOptions } from "./ensemble/routines.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
-import { heldLocks } from "./gateway/held-locks.ts";
 import {
   type ServerSettings,
   serverSettings,
@@ -83,7 +82,7 @@ export function prepare(
     },
     reconfigure: (changes) => ensemble.change(changes),
     size: () => server.size(),
-    locks: () => heldLocks(store.tree),
+    views: storeViews(group.name, server.znodes),
     stats: () => {
       const { tree, sessions } = store;
       const clients = server.view.clients.size;

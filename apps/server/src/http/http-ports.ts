@@ -18,9 +18,9 @@ import type { Operation, PreparedService } from "@quorate/service";
 import { operatorSocket } from "../listeners.ts";
 import { HTTP } from "../ports.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
-import { memberRoutes, routes, type RoutesOptions } from "./routes.ts";
+import { memberRoutes, type NodeRoutes, routes, type RoutesOptions } from "./routes.ts";
 
-export interface HttpPortsOptions extends Omit<RoutesOptions, "ofServices"> {
+export interface HttpPortsOptions extends NodeRoutes {
   readonly settings: CompleteSettings;
   /** For clients. */
   readonly tls: PortTls | undefined;
@@ -87,14 +87,17 @@ export class HttpPorts {
   }
 
   private create(operations: RoutesOptions["operations"], tls: PortTls | undefined): HttpPort {
-    const { services, hostNames, warnings } = this.options;
+    const { settings, services, hostNames, warnings } = this.options;
+    const views = () => [...services.values()].flatMap((each) => each.views ?? []);
+    // With the settings of an original, the ports for clients have addresses and certificates of their own.
+    const isClientPort = settings.listeners === undefined;
     const ofServices = () =>
       [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
     const upgrades = () =>
       [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
-      handler: routes({ ...this.options, operations, ofServices }),
+      handler: routes({ ...this.options, operations, ofServices, views, isClientPort }),
       onUpgrade: upgradeRouter({ upgrades, hostNames }),
       limits: { connections: CONNECTIONS },
       warnings,

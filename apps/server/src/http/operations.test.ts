@@ -44,6 +44,7 @@ async function serve(
   const unused = (): never => assert.fail("only operations are requested here");
   const handler = routes({
     reporter: {
+      phase: "serving",
       reason: "",
       differences: [],
       failures: {},
@@ -56,6 +57,8 @@ async function serve(
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },
     serviceChanges: () => ofLaterServices.length,
     ofServices: () => [],
+    views: () => [],
+    isClientPort: true,
     operations: () => [...table, own, ...ofLaterServices],
     rules: operatorRules({ clientTls: tls, operators, operatorTokenFile: "" }, assert.fail),
     hostNames: () => [],

@@ -5,13 +5,18 @@
  */
 
 import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
-import { type Operation } from "@quorate/service";
+import { type Operation, type View } from "@quorate/service";
 
 import { denialOf, isCertified, type OperatorRules } from "../operators.ts";
 
 const BODY_BYTES = 64 << 10;
 
-export function operationRoute({ run, ownerIn, isOpen }: Operation, rules: OperatorRules): Route {
+/** @param operation - Or a view, which also gets the client. */
+export function operationRoute(
+  operation: Omit<Operation, "run"> & View,
+  rules: OperatorRules,
+): Route {
+  const { run, ownerIn, isOpen } = operation;
   return {
     method: "POST",
     answer: async (request) => {
@@ -23,7 +28,7 @@ export function operationRoute({ run, ownerIn, isOpen }: Operation, rules: Opera
       if ("refusal" in body) return body.refusal;
       const isAllowed = denial === undefined || isCertified(socket, ownerIn?.(body.value) ?? []);
       if (!isAllowed) return forbid(denial);
-      const outcome = await run(body.value);
+      const outcome = await run(body.value, request);
       if (outcome.type === "done") return json(200, outcome.value);
       if (outcome.type === "stream") {
         return { status: 200, type: "application/octet-stream", body: outcome.body };

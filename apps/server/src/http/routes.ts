@@ -4,7 +4,7 @@ import type { NodeMetrics } from "@quorate/host";
 import { type HttpResponse, json, type Route, router } from "@quorate/http";
 import type { HttpHandler } from "@quorate/net";
 import type { ClusterStatus, MemberHistory } from "@quorate/web";
-import type { Operation } from "@quorate/service";
+import { notServing, type Operation, type View } from "@quorate/service";
 
 import type { OperatorRules } from "../operators.ts";
 import type { History } from "../status/history.ts";
@@ -16,7 +16,7 @@ import { operationRoute } from "./operations.ts";
 export interface RoutesOptions {
   readonly reporter: Pick<
     Reporter,
-    "reason" | "confirmedReason" | "alarms" | "differences" | "failures" | "report"
+    "phase" | "reason" | "confirmedReason" | "alarms" | "differences" | "failures" | "report"
   >;
   readonly history: Pick<History, "read">;
   readonly view: Pick<ClusterView, "look" | "histories">;
@@ -24,12 +24,18 @@ export interface RoutesOptions {
   /** Increases when a service starts or fails, which changes the routes. */
   readonly serviceChanges: () => number;
   readonly operations: () => readonly Operation[];
+  readonly views: () => readonly View[];
+  /** Whether the port admits the same clients as the ports of the services. Otherwise views are for operators. */
+  readonly isClientPort: boolean;
   readonly rules: OperatorRules;
   /** Names under which browsers may reach the port, besides addresses. */
   readonly hostNames: () => readonly string[];
   /** What services answer themselves. */
   readonly ofServices: () => readonly (readonly [string, Route])[];
 }
+
+/** The options that are the same at all ports. */
+export type NodeRoutes = Omit<RoutesOptions, "ofServices" | "views" | "isClientPort">;
 
 export function routes(options: RoutesOptions): HttpHandler {
   const { reporter, view, registry, operations, rules, hostNames } = options;
@@ -55,7 +61,7 @@ export function routes(options: RoutesOptions): HttpHandler {
       if (knownServices === options.serviceChanges()) return known;
       knownServices = options.serviceChanges();
       const changes = operations().map((each) => [each.path, operationRoute(each, rules)] as const);
-      known = new Map([...options.ofServices(), ...table, ...changes]);
+      known = new Map([...options.ofServices(), ...table, ...changes, ...viewRoutes(options)]);
       return known;
     },
     headers: PAGE_HEADERS,
@@ -63,11 +69,21 @@ export function routes(options: RoutesOptions): HttpHandler {
   });
 }
 
+function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])[] {
+  const { reporter, views, isClientPort: isOpen, rules } = options;
+  return views().map(({ path, run: answer }) => {
+    // The HTTP port opens before the services have read their users from the disk.
+    const run: View["run"] = async (body, client) =>
+      reporter.phase === "serving" ? answer(body, client) : notServing();
+    return [path, operationRoute({ path, run, isOpen }, rules)];
+  });
+}
+
 /**
  * The routes that members use, for the peer port. They give no data of services. Its clients can act as members, so they
  * need no further credential to take the place of an unstarted one.
  */
-export function memberRoutes(options: Omit<RoutesOptions, "ofServices">): HttpHandler {
+export function memberRoutes(options: NodeRoutes): HttpHandler {
   const { operations, rules, hostNames } = options;
   const claims = (): readonly (readonly [string, Route])[] => {
     const found = operations().filter(({ path }) => path === "/members/claim");

@@ -1,6 +1,6 @@
 /** The report of a node at `/status`, and the schema with which others read it. */
 
-import type { HeldLock, StateSize } from "@quorate/service";
+import type { StateSize } from "@quorate/service";
 import * as v from "valibot";
 
 /** The reason of a node that still reads its log. Its report may lack entries and members. */
@@ -8,13 +8,6 @@ export const STARTING = "the node is starting";
 
 const count = v.pipe(v.number(), v.finite());
 const text = v.pipe(v.string(), v.maxLength(1000));
-
-const lockSchema = v.object({
-  name: text,
-  mode: v.picklist(["exclusive", "shared"]),
-  holders: v.array(text),
-  waiting: count,
-});
 
 const groupSchema = v.object({
   name: text,
@@ -53,8 +46,6 @@ const groupSchema = v.object({
   ),
   /** The alarms because of which this node rejects writes. */
   alarms: v.optional(v.array(text)),
-  /** Held locks, with their sessions or leases. */
-  locks: v.optional(v.array(lockSchema)),
 });
 
 const memberSchema = v.object({
@@ -129,7 +120,6 @@ export interface GroupReport {
   readonly stats: Readonly<Record<string, number>>;
   readonly size?: StateSize | undefined;
   readonly alarms?: readonly string[] | undefined;
-  readonly locks?: readonly HeldLock[] | undefined;
 }
 
 export interface MemberReport {

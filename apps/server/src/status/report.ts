@@ -27,9 +27,6 @@ const COUNTERS = {
   peerBytes: "quorate_peers_received_bytes_total",
 } as const;
 
-/** Clients may give their locks names of any length. */
-const LOCK_NAME_LENGTH = 200;
-
 export class Reporter {
   phase: Phase = "starting";
   readonly certificates: CertificateEnds;
@@ -177,12 +174,9 @@ export class Reporter {
       const service = this.services.get(status.name);
       const stats = service?.stats() ?? {};
       const size = sizes.get(status.name);
-      const locks = service?.locks?.().map(({ name, mode, holders, waiting }) => {
-        return { name: name.slice(0, LOCK_NAME_LENGTH), mode, holders, waiting };
-      });
       const { promotable } = group.log.configuration;
       const alarms = raised.get(status.name);
-      return { ...status, promotable, leader: status.leader ?? null, stats, size, alarms, locks };
+      return { ...status, promotable, leader: status.leader ?? null, stats, size, alarms };
     });
   }
 

@@ -56,20 +56,29 @@ export class Handles {
     return this.found(this.holders.get(path));
   }
 
+  /** The first holders of a lock, and after them the handles that wait for it: at most `count`, and the number of all. */
+  queueOf(
+    path: string,
+    count: number,
+  ): { readonly first: readonly Handle[]; readonly length: number } {
+    const [holders, waiting] = [this.holders.get(path), this.waiting.get(path)];
+    const first: Handle[] = [];
+    for (const keys of [holders, waiting]) {
+      for (const key of keys) {
+        if (first.length === count) break;
+        first.push(this.all.get(key)!);
+      }
+    }
+    return { first, length: holders.size + waiting.size };
+  }
+
   waitingCount(path: string): number {
     return this.waiting.get(path).size;
   }
 
-  /** Up to `count` files with held locks, beginning with those for which other handles wait. */
-  lockedPaths(count: number): readonly string[] {
-    const paths = new Set<string>();
-    for (const map of [this.waiting, this.holders]) {
-      for (const path of map.keys()) {
-        if (paths.size === count) return [...paths];
-        paths.add(path);
-      }
-    }
-    return [...paths];
+  /** The files with held locks. */
+  lockedPaths(): Iterable<string> {
+    return this.holders.keys();
   }
 
   firstWaiting(path: string): Handle | undefined {

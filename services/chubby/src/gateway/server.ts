@@ -7,16 +7,7 @@ import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapStatistics } from "node:v8";
 
-import {
-  type Clock,
-  drain,
-  GroupCalls,
-  type HeldLock,
-  LISTED_LOCKS,
-  type Outcome,
-  Quota,
-  systemClock,
-} from "@quorate/service";
+import { type Clock, drain, GroupCalls, type Outcome, Quota, systemClock } from "@quorate/service";
 import type { Group } from "@quorate/host";
 import { type HttpResponse, json } from "@quorate/http";
 import {
@@ -69,8 +60,6 @@ export const CELL_BYTES: number = Math.min(
 const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
 /** Reserved for the handle and the file that a pending `open` may add. */
 const OPEN_BYTES = 2000;
-/** In the status of a node. */
-const LISTED_HOLDERS = 10;
 
 export class ChubbyServer {
   readonly port: CallPort;
@@ -125,20 +114,9 @@ export class ChubbyServer {
     return { files: files.size, bytes: files.bytes, sessions: sessions.size, isMaster };
   }
 
-  /** Some held locks, except those of files that not every client may read. */
-  locks(): readonly HeldLock[] {
-    const { files, handles, sessions } = this.cell;
-    return handles.lockedPaths(LISTED_LOCKS).flatMap((name) => {
-      const held = handles.holdersOf(name);
-      if (held.length === 0 || files.get(name)?.acl.read !== "") return [];
-      const holders = held.slice(0, LISTED_HOLDERS);
-      return {
-        name,
-        mode: held[0]!.mode,
-        holders: holders.map(({ session }) => `session ${sessions.get(session)!.number}`),
-        waiting: handles.waitingCount(name),
-      };
-    });
+  /** Calls back when the cell of this node can be read, also if it is not the master. */
+  whenReadable(onReadable: (isReadable: boolean) => void): void {
+    this.calls.read("local", ({ type }) => onReadable(type === "done"));
   }
 
   /** Takes a lock from its holders, for an administrator. */

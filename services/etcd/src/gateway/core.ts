@@ -62,7 +62,7 @@ export class GatewayCore {
   readonly calls: Calls;
   readonly capacity: Capacity;
   readonly watches: WatchService;
-  private readonly groupCalls: GroupCalls<EtcdResult>;
+  readonly groupCalls: GroupCalls<EtcdResult>;
   private readonly responder: Responder;
   private readonly leases: Expiry<LeaseInfo>;
   private readonly stopListening: () => void;

@@ -3,7 +3,7 @@
  * and pending calls, but no data.
  */
 
-import { type Clock, drain, type StateSize, systemClock } from "@quorate/service";
+import { type Clock, drain, type StateSize, systemClock, type View } from "@quorate/service";
 import {
   type CallObserver,
   GrpcServer,
@@ -36,6 +36,7 @@ import { type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics.ts";
 import type { Denials } from "./operations.ts";
 import { registerAdministration } from "./administration.ts";
+import { etcdViews } from "./views/etcd-views.ts";
 import { USUAL_ACCESS } from "./web-access.ts";
 
 export interface EtcdServerOptions {
@@ -83,6 +84,8 @@ const MESSAGE_OVERHEAD = 512 << 10;
 const MOST_CONNECTIONS = Math.floor(heapPart(1 / 8) / 8192);
 
 export class EtcdServer {
+  /** For the status page. */
+  readonly views: readonly View[];
   private readonly server: GrpcServer;
   /** Another one, without methods, if HTTP has ports of its own. */
   private readonly httpServer: GrpcServer;
@@ -138,15 +141,14 @@ export class EtcdServer {
     this.http = new HttpService({ node, group, store, registry, capacity, gateway, access });
     this.compaction =
       options.retention && new AutoCompaction(store, group, options.retention, clock);
+    const users = { store, group, tokens: this.tokens, passwords: this.passwords };
+    this.views = etcdViews({ ...users, callers, calls: this.core.groupCalls });
     registerAdministration(this.core, {
-      store,
-      group,
+      ...users,
       memberList,
       change: options.change ?? changeGroup(group),
       maxLearners: member?.maxLearners,
       token,
-      tokens: this.tokens,
-      passwords: this.passwords,
       denials: options.denials ?? {},
     });
     serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);

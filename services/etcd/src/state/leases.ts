@@ -31,7 +31,7 @@ export interface Lease {
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  /** Locks and elections of etcd's client libraries. Their participants are leases. */
+  /** Locks and elections of etcd's client libraries. Their entries are keys. */
   readonly locks: LockQueues = new LockQueues();
   private readonly byId: Map<string, Lease> = new Map();
   /** Estimated memory of all attached keys. */
@@ -78,14 +78,14 @@ export class LeaseTable {
     this.byId.get(id)?.keys.add(key);
     this.keyBytes += KEY_BYTES + key.length;
     const lock = lockOf(id, key);
-    if (lock !== undefined) this.locks.enter(lock, id, create);
+    if (lock !== undefined) this.locks.enter(lock, key, create);
   }
 
   detach(id: string, key: Binary): void {
     this.byId.get(id)?.keys.delete(key);
     this.keyBytes -= KEY_BYTES + key.length;
     const lock = lockOf(id, key);
-    if (lock !== undefined) this.locks.leave(lock, id);
+    if (lock !== undefined) this.locks.leave(lock, key);
   }
 
   private replace(lease: Lease, by: Lease): void {
@@ -94,10 +94,10 @@ export class LeaseTable {
   }
 }
 
-/** The name of the lock or election in which a key takes part: `NAME/LEASE` does under this lease, and our client's `NAME/quorate-lock-LEASE`. */
+/** The name of the lock or election in which a key takes part: `NAME/LEASE` does under this lease, and our client's `NAME/quorate-lock-[shared-]LEASE`. */
 function lockOf(lease: string, key: Binary): Binary | undefined {
   if (!key.endsWith(lease)) return undefined;
-  return /^(.*)\/(?:quorate-lock-)?$/s.exec(key.slice(0, -lease.length))?.[1];
+  return /^(.*)\/(?:quorate-lock-(?:shared-)?)?$/s.exec(key.slice(0, -lease.length))?.[1];
 }
 
 /** Orders binary strings by their bytes. */

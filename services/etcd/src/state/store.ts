@@ -20,10 +20,9 @@ import {
   type Values,
   type Work,
 } from "@quorate/consensus";
-import type { HeldLock } from "@quorate/service";
 import type { BoltSource } from "../snapshot/bolt-reader.ts";
 import { DatabaseWriter, readDatabase } from "../snapshot/etcd-buckets.ts";
-import { type Binary, bytesOf } from "../wire/binary.ts";
+import { type Binary } from "../wire/binary.ts";
 import { type KeyValue, type RangeRequest, type TxnRequest } from "../wire/kv.ts";
 import {
   readCompaction,
@@ -153,7 +152,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   /** Opens a range request on the present state. If commands are applied before its last step, it needs a {@link pin}. */
   rangeInSteps(request: RangeRequest): Work<RangeResult | Failure> {
     if (this.alarms.has(ALARM.corrupt)) return failing(FAILURES.corrupt);
-    const view = new View(this.keyspace, this.revision);
+    const view = this.view();
     this.operations.add(0, 0, 1);
     const refused = checkRange(request) ?? checkRevision(view, request.revision);
     return refused === undefined ? range(view, request, new Room()) : failing(refused);
@@ -215,14 +214,9 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.leases.list();
   }
 
-  /** Some locks and elections of clients; none if users need rights to read. */
-  locks(): readonly HeldLock[] {
-    const { auth, leases } = this.keyspace;
-    if (auth.enabled) return [];
-    return leases.locks.list().map(({ name, holder, waiting }) => {
-      const text = new TextDecoder().decode(bytesOf(name));
-      return { name: text, mode: "exclusive", holders: [`lease ${holder}`], waiting };
-    });
+  /** The present keys, for a reader that takes one step. */
+  view(): View {
+    return new View(this.keyspace, this.revision);
   }
 
   /** etcd's HashKV up to a revision, 0 for the current one. */

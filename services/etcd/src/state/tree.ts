@@ -127,6 +127,22 @@ export class KeyTree {
     this.scanNode(this.root, from, end, visit);
   }
 
+  /** The put of the first existing key that is not less than `from`. Nodes with only deleted keys are skipped. */
+  firstLive(from: Binary, node: Node = this.root): Place | undefined {
+    if (node.live === 0) return undefined;
+    if (node.children === undefined) {
+      const id = node.ids
+        .slice(this.placeOf(node, from))
+        .find((each) => isPut(this.keys.newestOf(each)));
+      return id === undefined ? undefined : this.keys.newestOf(id);
+    }
+    for (let at = childFor(node, from); at < node.children.length; at++) {
+      const put = this.firstLive(from, node.children[at]);
+      if (put !== undefined) return put;
+    }
+    return undefined;
+  }
+
   /** Index of the first key that is not less than `key`. */
   private placeOf({ ids }: Leaf, key: Binary): number {
     let low = 0;

@@ -48,6 +48,18 @@ export class DigestMd5Login {
   }
 }
 
+/** Whether a user has this password, for a client that sends the password itself. */
+export function hasPassword(
+  passwords: ReadonlyMap<string, string>,
+  user: string,
+  given: string,
+): boolean {
+  const password = passwords.get(user);
+  return (
+    timingSafeEqual(md5(given).digest(), md5(password ?? "").digest()) && password !== undefined
+  );
+}
+
 /** RFC 2831, section 2.1.2.1; the server's own answer leaves the method empty (2.1.3). */
 function digest(fields: ReadonlyMap<string, string>, password: string, method: string): string {
   const at = (name: string): string => fields.get(name) ?? "";

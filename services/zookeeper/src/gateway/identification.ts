@@ -2,7 +2,7 @@
 
 import { type Identity, SUPER } from "../state/acl.ts";
 import { authenticate, type LoginRules } from "./credentials.ts";
-import { DigestMd5Login } from "./digest-md5.ts";
+import { DigestMd5Login, hasPassword } from "./digest-md5.ts";
 
 export interface IdentitySettings extends LoginRules {
   /** Further administrators, as `sasl:USER` or `x509:SUBJECT`. */
@@ -45,6 +45,13 @@ export class Identification {
     const step = this.login.next(clientToken);
     if (step?.user !== undefined) this.add([{ scheme: "sasl", id: step.user }]);
     return step?.token;
+  }
+
+  /** The same login in one step, over HTTP. Returns false if it is refused. */
+  logInByPassword(user: string, password: string): boolean {
+    const isValid = hasPassword(this.settings.users, user, password);
+    if (isValid) this.add([{ scheme: "sasl", id: user }]);
+    return isValid;
   }
 
   private add(found: readonly Identity[]): void {

@@ -7,7 +7,7 @@ import { MalformedInput } from "@quorate/kernel";
 
 import type { JuteReader } from "../wire/reader.ts";
 import type { JuteWriter } from "../wire/writer.ts";
-import { type Identity, isAllowed, Permission } from "../state/acl.ts";
+import { type Acl, type Identity, isAllowed, Permission } from "../state/acl.ts";
 import { type DataTree, EventType } from "../state/data-tree.ts";
 import { Code } from "../state/errors.ts";
 import { Int, Long } from "../state/node-table.ts";
@@ -141,10 +141,8 @@ export class Reads {
   private getAcl(record: JuteReader, out: JuteWriter, reader: Watcher): Code {
     const row = this.find(record.text());
     if (row === undefined) return Code.noNode;
-    const acl = this.tree.aclAt(row);
-    const may = (permissions: number): boolean => isAllowed(acl, permissions, reader);
-    if (!may(Permission.read | Permission.admin)) return Code.noAuth;
-    const shown = may(Permission.admin) ? acl : acl.map(withoutDigest);
+    const shown = shownAcl(this.tree.aclAt(row), reader);
+    if (shown === undefined) return Code.noAuth;
     out.vector(shown, (writer, { permissions, scheme, id }) => {
       writer.int(permissions);
       writer.text(scheme);
@@ -268,6 +266,12 @@ function writeUser(out: JuteWriter, { scheme, id }: Identity): void {
   out.text(scheme);
   // For a digest, only the user is shown.
   out.text(scheme === "digest" ? id.split(":")[0]! : id);
+}
+
+/** An access control list as a client may see it; undefined if it may not. */
+export function shownAcl(acl: Acl, reader: Pick<Watcher, "identities">): Acl | undefined {
+  if (isAllowed(acl, Permission.admin, reader)) return acl;
+  return isAllowed(acl, Permission.read, reader) ? acl.map(withoutDigest) : undefined;
 }
 
 /** Clients that may read an access control list but not change it do not see the password digests. */

@@ -34,8 +34,11 @@ import type { ReplicatedTree, TreeGroup } from "./replicated-tree.ts";
 import type { ServerSettings } from "./server-settings.ts";
 import type { Configuration, Role, ServerView } from "./view.ts";
 import { answerWord } from "./words.ts";
+import { ZnodeSource } from "./znode-source.ts";
 
 export class ZooKeeperServer {
+  /** For the status page. */
+  readonly znodes: ZnodeSource;
   private readonly gateway: Gateway;
   private readonly tree: ReplicatedTree;
   private readonly settings: ServerSettings;
@@ -55,6 +58,7 @@ export class ZooKeeperServer {
     this.group = group;
     this.gateway = new Gateway(group, store, this.settings);
     this.tree = this.gateway.tree;
+    this.znodes = new ZnodeSource(this.tree, settings);
     this.elections = new Elections(group);
     this.observers = new ObserverTraffic(this.settings.links);
   }

@@ -53,7 +53,7 @@ export interface TreeReader {
 }
 
 /** Ephemeral nodes of locks and elections: as in ZooKeeper's recipes, and those of Curator and kazoo. */
-const IN_QUEUE = /(?:(?:^|-)(?:lock-|latch-|n_)|__lock__)(\d{10})$/;
+const IN_QUEUE = /(?:(?:^|-)(?:lock-|latch-|n_|read-|write-)|__(?:r?lock|READ|WRIT)__)(\d{10})$/;
 
 /** Approximate memory of a node besides its path and data, and what a lifetime adds with the queue of a lock. */
 const NODE_BYTES = 350;
@@ -62,7 +62,7 @@ const LIFETIME_BYTES = 600;
 export class DataTree {
   readonly nodes: NodeTable = new NodeTable();
   readonly values: Values;
-  /** Locks and elections of clients, by the path of the parent. Their participants are nodes. */
+  /** Locks and elections of clients, by the path of the parent. Their entries are the names of nodes. */
   readonly locks: LockQueues = new LockQueues();
   /** Events since the last {@link takeEvents}, if a gateway keeps watches. */
   private events: TreeEvent[] = [];
@@ -170,15 +170,12 @@ export class DataTree {
     }
   }
 
-  *childRows(row: number): IterableIterator<number> {
-    const { nodes } = this;
-    for (
-      let child = nodes.int(row, Int.first);
-      child !== NONE;
-      child = nodes.int(child, Int.next)
-    ) {
-      yield child;
-    }
+  /** @param first - The child to begin with. */
+  *childRows(
+    row: number,
+    first: number = this.nodes.int(row, Int.first),
+  ): IterableIterator<number> {
+    for (let child = first; child !== NONE; child = this.nodes.int(child, Int.next)) yield child;
   }
 
   create(

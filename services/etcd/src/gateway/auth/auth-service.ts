@@ -34,6 +34,7 @@ import { type Headers } from "../headers.ts";
 import { type LeaderGate } from "../leader-gate.ts";
 import type { Operations } from "../operations.ts";
 import { type Need, needsRoot } from "./callers.ts";
+import { logIn } from "./log-in.ts";
 import { type Passwords } from "./passwords.ts";
 import { type Tokens } from "./tokens.ts";
 
@@ -107,20 +108,17 @@ export class AuthService {
   /** Responds with a token for a user's name and password. */
   private authenticate(call: ServerCall, message: Buffer): void {
     const { name, password } = authenticateRequest.decode(message);
+    const { store, tokens, passwords } = this;
     this.calls.whenReadable(call, undefined, () => {
-      if (!this.store.accounts.enabled) return fail(call, FAILURES.authDisabled);
-      const hash = this.store.accounts.user(name)?.password ?? "";
-      this.calls.follow(call, this.passwords.matches(call, password, hash), (matches) => {
-        if (matches === undefined) return busy(call);
-        const { accounts } = this.store;
-        const user = accounts.user(name);
-        // The password may have been changed meanwhile.
-        if (!matches || user?.password !== hash) return fail(call, FAILURES.wrongPassword);
-        if (!accounts.enabled) return fail(call, FAILURES.authDisabled);
-        const token = this.tokens.issue(user);
-        if (typeof token !== "string") return fail(call, token);
-        call.respond(authenticateResponse.toBytes({ header: this.header(), token }));
-      });
+      this.calls.follow(
+        call,
+        logIn({ store, tokens, passwords }, call, name, password),
+        (token) => {
+          if (token === undefined) return busy(call);
+          if (typeof token !== "string") return fail(call, token);
+          call.respond(authenticateResponse.toBytes({ header: this.header(), token }));
+        },
+      );
     });
   }
 

@@ -16,6 +16,7 @@ import {
 import { type Failure, FAILURES } from "../errors.ts";
 import { type LeaseTable } from "../leases.ts";
 import { type AuthTable, ROOT, type User } from "./auth-table.ts";
+import type { Span } from "./key-ranges.ts";
 
 /** The user of a request. */
 export interface Caller {
@@ -70,6 +71,13 @@ export class Access {
 
   read(key: Binary, rangeEnd: Binary): Failure | undefined {
     return this.check("reads", key, rangeEnd);
+  }
+
+  /** The parts of a span for which {@link read} succeeds, in order. */
+  readable(span: Span): readonly Span[] {
+    if (this.known() !== undefined) return [];
+    // `known` has found the user.
+    return this.isRoot ? [span] : this.auth.rightsOf(this.user!).reads.within(span);
   }
 
   put({ key, lease, prevKv }: PutRequest): Failure | undefined {

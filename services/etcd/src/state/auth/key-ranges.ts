@@ -8,6 +8,12 @@ export interface KeyRange {
   readonly rangeEnd: Binary;
 }
 
+/** The keys from `start` on that are less than `end`, if there is one. */
+export interface Span {
+  readonly start: Binary;
+  readonly end: Binary | undefined;
+}
+
 export class KeyRanges {
   private readonly starts: Binary[] = [];
   /** The first key after each range; `undefined` for the last one if it has no end. */
@@ -39,6 +45,15 @@ export class KeyRanges {
     if (low === 0) return false;
     const end = this.ends[low - 1];
     return (end === undefined || key < end) && isAtMost(endOf(range), end);
+  }
+
+  /** The parts of a span that are in the set, in order. */
+  within(span: Span): readonly Span[] {
+    return this.starts.flatMap((own, at) => {
+      const start = own > span.start ? own : span.start;
+      const end = isAtMost(span.end, this.ends[at]) ? span.end : this.ends[at];
+      return isAtMost(end, start) ? [] : [{ start, end }];
+    });
   }
 }
 

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { LISTED_PARTICIPANTS } from "./lock-page.ts";
+import { LockQueues } from "./lock-queues.ts";
+
+/** Entries are a letter and their order; those with an `r` are shared. */
+function queued(...entries: readonly string[]): LockQueues {
+  const locks = new LockQueues();
+  for (const entry of entries) locks.enter("job", entry, Number(entry.slice(1)));
+  return locks;
+}
+
+function lockOf(locks: LockQueues) {
+  const isShared = (entry: string): boolean => entry.startsWith("r");
+  return locks.describe("job", isShared, (name) => ({ name, owner: "" }));
+}
+
+function described(locks: LockQueues): string {
+  const { mode, holders, waiters } = lockOf(locks);
+  return [mode, ...[holders, waiters].map((all) => all.map(({ name }) => name).join(" "))].join(
+    ", ",
+  );
+}
+
+test("the oldest participant holds a lock, in whatever order a snapshot contains them", () => {
+  for (const entries of ["w1 w2 w3", "w3 w1 w2", "w2 w3 w1"]) {
+    assert.equal(described(queued(...entries.split(" "))), "exclusive, w1, w2 w3");
+  }
+});
+
+test("the next holder is the oldest one that is left", () => {
+  const locks = queued("w3", "w1", "w2");
+  locks.leave("job", "w1");
+  assert.equal(described(locks), "exclusive, w2, w3");
+  locks.enter("job", "w4", 4);
+  locks.leave("job", "w2");
+  assert.equal(described(locks), "exclusive, w3, w4");
+  for (const entry of ["w3", "w4"]) locks.leave("job", entry);
+  assert.deepEqual([...locks.names()], []);
+});
+
+test("a holder that changes its entry keeps the lock", () => {
+  const locks = queued("w1", "w2", "w3");
+  locks.leave("job", "w1");
+  locks.enter("job", "w1", 1);
+  assert.equal(described(locks), "exclusive, w1, w2 w3");
+});
+
+test("shared entries hold a lock together, up to the first exclusive one", () => {
+  assert.equal(described(queued("r1", "r2", "w3", "r4")), "shared, r1 r2, w3 r4");
+  assert.equal(described(queued("r1", "r2")), "shared, r1 r2, ");
+  assert.equal(described(queued("w1", "r2")), "exclusive, w1, r2");
+});
+
+test("of a long queue, only the first participants are described", () => {
+  const { waiters, more } = lockOf(queued(...Array.from({ length: 1000 }, (_, i) => `w${i}`)));
+  assert.deepEqual([1 + waiters.length, more], [LISTED_PARTICIPANTS, 1000 - LISTED_PARTICIPANTS]);
+});

@@ -1,0 +1,64 @@
+/**
+ * The locks that clients of a key-value store build from its data: each participant adds an entry to the queue of the
+ * lock, and the oldest entry holds it, together with the shared entries that follow a shared one. State machines report
+ * these entries, so listing the locks needs no search.
+ */
+
+import { LISTED_PARTICIPANTS } from "./lock-page.ts";
+import type { Lock, Participant } from "./things.ts";
+
+interface Queue {
+  /** Entries with their order: smaller numbers are older. */
+  entries: Map<string, number>;
+  /** The highest order so far, while `entries` is sorted; otherwise infinite. */
+  last: number;
+}
+
+export class LockQueues {
+  private readonly queues: Map<string, Queue> = new Map();
+
+  enter(lock: string, entry: string, order: number): void {
+    let queue = this.queues.get(lock);
+    if (queue === undefined) this.queues.set(lock, (queue = { entries: new Map(), last: order }));
+    queue.entries.set(entry, order);
+    // Snapshots contain the entries in any order, and an entry that gets a new value enters again.
+    queue.last = order < queue.last ? Infinity : order;
+  }
+
+  leave(lock: string, entry: string): void {
+    const queue = this.queues.get(lock);
+    if (queue === undefined) return;
+    queue.entries.delete(entry);
+    if (queue.entries.size === 0) this.queues.delete(lock);
+  }
+
+  /** The held locks. */
+  names(): Iterable<string> {
+    return this.queues.keys();
+  }
+
+  /** One of {@link names}, with its oldest participants. */
+  describe(
+    name: string,
+    isShared: (entry: string) => boolean,
+    participantOf: (entry: string) => Participant,
+  ): Lock {
+    const queue = this.queues.get(name)!;
+    if (queue.last === Infinity) {
+      const sorted = [...queue.entries].toSorted((a, b) => a[1] - b[1]);
+      queue.entries = new Map(sorted);
+      queue.last = sorted.at(-1)![1];
+    }
+    const first: string[] = [];
+    for (const entry of queue.entries.keys()) if (first.push(entry) === LISTED_PARTICIPANTS) break;
+    const exclusive = first.findIndex((entry) => !isShared(entry));
+    const held = exclusive < 0 ? first.length : Math.max(1, exclusive);
+    return {
+      name,
+      mode: exclusive === 0 ? "exclusive" : "shared",
+      holders: first.slice(0, held).map(participantOf),
+      waiters: first.slice(held).map(participantOf),
+      more: queue.entries.size - first.length,
+    };
+  }
+}

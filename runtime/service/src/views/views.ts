@@ -1,0 +1,148 @@
+/**
+ * Views: the requests with which the status page reads the data of a group, as `POST /views/GROUP/NAME` at the HTTP port.
+ * The service identifies the client and applies its own permissions, for each request and for each line of a watch. A
+ * view shows the state of this node, so it works without a quorum, and may be stale.
+ */
+
+import type { IncomingMessage } from "node:http";
+
+import * as v from "valibot";
+
+import { done, operation, type OperationOutcome, type Refused, refused } from "../operation.ts";
+import type { LockQuery } from "./lock-page.ts";
+import type { Changes, Details, Listing, LockListing } from "./things.ts";
+
+export type ViewClient = Pick<IncomingMessage, "socket" | "headers">;
+
+/** As an operation, but for clients of the service, and without an effect. */
+export interface View {
+  readonly path: string;
+  readonly run: (body: unknown, client: ViewClient) => Promise<OperationOutcome>;
+}
+
+/** @typeParam Reader - The rights of a client. They are valid until the state changes. */
+export interface LockSource<Reader> {
+  /** Calls back between two commands; with false if this node serves no client. */
+  whenReadable(onReadable: (isReadable: boolean) => void): void;
+  readerOf(client: ViewClient): Reader | Refused;
+  locks(reader: Reader, query: LockQuery): LockListing;
+}
+
+export interface StoreSource<Reader> extends LockSource<Reader> {
+  /** @param from - The `next` of the page before; "" for the first. */
+  list(reader: Reader, path: string, from: string): Listing | Refused;
+  details(reader: Reader, path: string): Details | Refused;
+  value(reader: Reader, path: string): Uint8Array | Refused;
+  /** Begins to collect the changes at `path` and below. */
+  watch(reader: Reader, path: string): Watch<Reader> | Refused;
+}
+
+export interface Watch<Reader> {
+  /** The changes since the last call. */
+  take(reader: Reader): Changes;
+  close?(): void;
+}
+
+/** Between two lines of a watch. Empty lines are sent, too: a write shows that the client has left. */
+const WATCH_MS = 500;
+
+const text = v.optional(v.string(), "");
+const digits = v.pipe(text, v.regex(/^\d{0,15}$/), v.transform(Number));
+const atPath = v.strictObject({ path: v.string() });
+const ofValue = v.strictObject({
+  path: v.string(),
+  bytes: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0))),
+});
+
+/** Creates a view with a schema of its body. */
+export function view<T>(
+  group: string,
+  name: string,
+  schema: v.GenericSchema<unknown, T>,
+  run: (body: T, client: ViewClient) => Promise<OperationOutcome>,
+): View {
+  const path = `/views/${group}/${name}`;
+  return {
+    path,
+    run: (body, client) => operation(path, schema, (valid) => run(valid, client)).run(body),
+  };
+}
+
+export function lockView<Reader>(group: string, source: LockSource<Reader>): View {
+  return view(group, "locks", v.strictObject({ filter: text, from: digits }), (query, client) =>
+    read(source, client, (reader) => source.locks(reader, query)).then(outcomeOf),
+  );
+}
+
+export function storeViews<Reader>(group: string, source: StoreSource<Reader>): readonly View[] {
+  return [
+    lockView(group, source),
+    view(group, "list", v.strictObject({ path: v.string(), from: text }), (body, client) =>
+      read(source, client, (reader) => source.list(reader, body.path, body.from)).then(outcomeOf),
+    ),
+    view(group, "details", atPath, ({ path }, client) =>
+      read(source, client, (reader) => source.details(reader, path)).then(outcomeOf),
+    ),
+    view(group, "value", ofValue, ({ path, bytes }, client) => {
+      return read(source, client, (reader) => {
+        const value = source.value(reader, path);
+        // A copy, since the response may be sent after further commands.
+        return isRefused(value)
+          ? value
+          : { type: "stream" as const, body: Buffer.from(value.subarray(0, bytes)) };
+      });
+    }),
+    view(group, "watch", atPath, async ({ path }, client) => {
+      const watch = await read(source, client, (reader) => source.watch(reader, path));
+      return isRefused(watch) ? watch : { type: "stream", body: linesOf(source, client, watch) };
+    }),
+  ];
+}
+
+/** Lines of JSON, until the client leaves or is refused. */
+async function* linesOf<Reader>(
+  source: LockSource<Reader>,
+  client: ViewClient,
+  watch: Watch<Reader>,
+): AsyncIterable<Uint8Array> {
+  try {
+    for (;;) {
+      const changes = await read(source, client, (reader) => watch.take(reader));
+      if (isRefused(changes)) return;
+      yield Buffer.from(`${JSON.stringify(changes)}\n`);
+      await new Promise((resolve) => setTimeout(resolve, WATCH_MS).unref());
+    }
+  } finally {
+    watch.close?.();
+  }
+}
+
+/** Checks the rights and reads in one step. */
+function read<Reader, T>(
+  source: LockSource<Reader>,
+  client: ViewClient,
+  answer: (reader: Reader) => T | Refused,
+): Promise<T | Refused> {
+  return new Promise((resolve, reject) => {
+    source.whenReadable((isReadable) => {
+      try {
+        const reader = isReadable ? source.readerOf(client) : notServing();
+        resolve(isRefused(reader) ? reader : answer(reader));
+      } catch (error) {
+        reject(error);
+      }
+    });
+  });
+}
+
+export function notServing(): Refused {
+  return refused(503, "unavailable", "this node serves no client now");
+}
+
+export function isRefused(result: unknown): result is Refused {
+  return result instanceof Object && "type" in result && result.type === "refused";
+}
+
+function outcomeOf(result: object): OperationOutcome {
+  return isRefused(result) ? result : done(result);
+}

@@ -1,0 +1,151 @@
+/** The present keys that one user may read, for the status page. Each method takes one step, whatever the number of keys. */
+
+import { lockPage, type LockQuery, PAGE, previewOf } from "@quorate/service";
+import type {
+  Change,
+  Changes,
+  Details,
+  Entry,
+  Listing,
+  LockListing,
+  Preview,
+} from "@quorate/service/things";
+
+import type { Access } from "../../state/auth/access.ts";
+import type { Span } from "../../state/auth/key-ranges.ts";
+import type { Keyspace } from "../../state/keyspace.ts";
+import type { Place } from "../../state/log.ts";
+import { isWithin, type View } from "../../state/view.ts";
+import { type Binary, endOf, prefixEnd } from "../../wire/binary.ts";
+import { textOf } from "./key-text.ts";
+
+/** If more keys than these are equal up to their next slash, a list has one entry for them. */
+const UNFOLDED = 10;
+/** Changes to any keys that one line of a watch examines. */
+const EXAMINED = 50_000;
+const SHARED = /\/quorate-lock-shared-[^/]*$/;
+
+export class VisibleKeys {
+  private readonly view: View;
+  private readonly keyspace: Keyspace;
+  private readonly access: Access | undefined;
+
+  /** @param access - Undefined while authentication is disabled. */
+  constructor(view: View, access: Access | undefined) {
+    this.view = view;
+    this.keyspace = view.keyspace;
+    this.access = access;
+  }
+
+  get revision(): number {
+    return this.view.revision;
+  }
+
+  mayRead(key: Binary, rangeEnd: Binary = ""): boolean {
+    return this.access?.read(key, rangeEnd) === undefined;
+  }
+
+  /** The page of the keys with a prefix that begins at the key `from`. */
+  list(prefix: Binary, from: Binary): Listing {
+    const spans = this.spansOf(prefix);
+    const entries: Entry[] = [];
+    let put = this.first(spans, from);
+    while (put !== undefined && entries.length < PAGE) {
+      const key = keyAt(put);
+      const folder = key.slice(0, key.indexOf("/", prefix.length + 1) + 1);
+      const children = folder === "" ? 0 : this.count(this.spansOf(folder));
+      const isFolded = children > UNFOLDED;
+      entries.push(isFolded ? { path: textOf(folder), children } : this.entryAt(put));
+      put = this.first(spans, isFolded ? prefixEnd(folder) : `${key}\0`);
+    }
+    return { entries, total: this.count(spans), isSorted: true, next: put && textOf(keyAt(put)) };
+  }
+
+  /** Undefined if the key does not exist, or is not visible. */
+  find(key: Binary): Place | undefined {
+    return this.mayRead(key) ? this.view.get(key) : undefined;
+  }
+
+  detailsAt({ segment, slot }: Place): Details {
+    const revision = String(segment.modAt(slot));
+    const lease = this.keyspace.leases.get(segment.leaseAt(slot));
+    const fields = {
+      Version: String(segment.versionAt(slot)),
+      "Create revision": String(segment.createAt(slot)),
+      "Mod revision": revision,
+      Lease: lease === undefined ? "none" : `${lease.id}, TTL ${lease.ttl} s`,
+    };
+    return { bytes: segment.valueLengthAt(slot), revision, fields };
+  }
+
+  valueAt(put: Place): Uint8Array {
+    return this.keyspace.valueAt(put);
+  }
+
+  /** The first changes of the keys with a prefix after a revision. */
+  changes(prefix: Binary, after: number): Changes {
+    const changes: Change[] = [];
+    const end = endOf(prefixEnd(prefix));
+    let examined = 0;
+    for (const place of this.keyspace.log.from(after + 1)) {
+      if (++examined > EXAMINED) return { changes, isIncomplete: true };
+      if (!isWithin(place, prefix, end) || !this.mayRead(keyAt(place))) continue;
+      if (changes.length === PAGE) return { changes, isIncomplete: true };
+      const { path, revision, value } = this.entryAt(place);
+      const version = place.segment.versionAt(place.slot);
+      if (version === 0) changes.push({ type: "deleted", path, revision });
+      else changes.push({ type: version === 1 ? "created" : "changed", path, revision, value });
+    }
+    return { changes, isIncomplete: after < this.keyspace.compactRevision };
+  }
+
+  /** As in etcd's call `Leader`, the user must be allowed to read the whole queue. */
+  locks(query: LockQuery): LockListing {
+    const { locks } = this.keyspace.leases;
+    const participantOf = (key: Binary) => {
+      const { value, owner = "" } = this.entryAt(this.keyspace.living(key)!);
+      return { name: value.text ?? "", owner };
+    };
+    return lockPage(locks.names(), query, (name) => {
+      if (!this.mayRead(`${name}/`, prefixEnd(`${name}/`))) return undefined;
+      const lock = locks.describe(name, (key) => SHARED.test(key), participantOf);
+      return { ...lock, name: textOf(name) };
+    });
+  }
+
+  private spansOf(prefix: Binary): readonly Span[] {
+    const span = { start: prefix, end: endOf(prefixEnd(prefix)) };
+    return this.access?.readable(span) ?? [span];
+  }
+
+  private first(spans: readonly Span[], from: Binary): Place | undefined {
+    for (const { start, end } of spans) {
+      if (end !== undefined && end <= from) continue;
+      const put = this.keyspace.tree.firstLive(start > from ? start : from);
+      if (put === undefined || isWithin(put, start, end)) return put;
+    }
+    return undefined;
+  }
+
+  private count(spans: readonly Span[]): number {
+    const { tree } = this.keyspace;
+    const rank = (key: Binary | undefined): number =>
+      key === undefined ? tree.live : tree.rank(key);
+    return spans.reduce((sum, { start, end }) => sum + rank(end) - rank(start), 0);
+  }
+
+  private entryAt(place: Place): Entry & { readonly revision: string; readonly value: Preview } {
+    const { segment, slot } = place;
+    const lease = segment.leaseAt(slot);
+    return {
+      path: textOf(keyAt(place)),
+      value: previewOf(segment.valueLengthAt(slot), () => this.valueAt(place)),
+      revision: String(segment.modAt(slot)),
+      ...(lease !== "" && { owner: `lease ${lease}` }),
+    };
+  }
+}
+
+function keyAt({ segment, slot }: Place): Binary {
+  return segment.keyAt(slot);
+}

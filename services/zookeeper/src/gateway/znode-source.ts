@@ -1,0 +1,214 @@
+/**
+ * The tree for the status page. A client has the identities that it would have at the client port: its address, its
+ * certificate, and `Authorization: digest USER:PASSWORD` or `sasl USER:PASSWORD`. It needs no session.
+ */
+
+import {
+  isRefused,
+  lockPage,
+  type LockQuery,
+  notServing,
+  PAGE,
+  previewOf,
+  type Refused,
+  refused,
+  type StoreSource,
+  type ViewClient,
+  type Watch,
+} from "@quorate/service";
+import type { Change, Details, Entry, Listing, LockListing } from "@quorate/service/things";
+
+import { type AclEntry, isAllowed, Permission } from "../state/acl.ts";
+import { type DataTree, EventType } from "../state/data-tree.ts";
+import { Int } from "../state/node-table.ts";
+import { childOf, nameOf } from "../state/paths.ts";
+import { connectionIdentities } from "./credentials.ts";
+import { Identification } from "./identification.ts";
+import { shownAcl } from "./reads.ts";
+import type { ReplicatedTree } from "./replicated-tree.ts";
+import type { ServerSettings } from "./server-settings.ts";
+import { hex } from "./view.ts";
+import type { Watcher } from "./watches.ts";
+
+type Reader = Pick<Watcher, "identities">;
+
+/** More children than these are listed in the order of the tree, since sorting takes all of them. */
+const SORTED = 1000;
+/** Nodes of shared locks: those of our client, Curator, kazoo and ZooKeeper's recipe. */
+const SHARED = /^quorate-lock-shared-|(?:__READ__|__rlock__|read-)\d{10}$/;
+const CHANGES: Partial<Record<EventType, Change["type"]>> = {
+  [EventType.created]: "created",
+  [EventType.dataChanged]: "changed",
+  [EventType.deleted]: "deleted",
+};
+
+export class ZnodeSource implements StoreSource<Reader> {
+  private readonly replicated: ReplicatedTree;
+  private readonly settings: ServerSettings;
+
+  constructor(replicated: ReplicatedTree, settings: ServerSettings) {
+    this.replicated = replicated;
+    this.settings = settings;
+  }
+
+  private get tree(): DataTree {
+    return this.replicated.store.tree;
+  }
+
+  whenReadable(onReadable: (isReadable: boolean) => void): void {
+    const { replicated, settings } = this;
+    replicated.synchronize((isCurrent) => {
+      const isServing = settings.isMember() && (!replicated.isCutOff || settings.allowsReadOnly);
+      onReadable(isCurrent && isServing && !replicated.hasFault);
+    }, "local");
+  }
+
+  readerOf({ socket, headers: { authorization } }: ViewClient): Reader | Refused {
+    const reader = new Identification(this.settings, connectionIdentities(socket));
+    if (authorization !== undefined && !logIn(reader, authorization)) {
+      return refused(401, "login", "authentication failed");
+    }
+    if (reader.isSufficient) return reader;
+    const schemes = [...this.settings.requiredSchemes].join(" or ");
+    return refused(401, "login", `clients must authenticate by ${schemes}`);
+  }
+
+  /** @param from - The name of a child. */
+  list(reader: Reader, path: string, from: string): Listing | Refused {
+    const { tree } = this;
+    const row = this.find(reader, path);
+    if (isRefused(row)) return row;
+    const total = tree.nodes.int(row, Int.children);
+    const isSorted = total <= SORTED;
+    let names: string[] = [];
+    if (isSorted)
+      names = tree
+        .children(row)
+        .filter((name) => name >= from)
+        .toSorted();
+    else {
+      // A name with a slash would begin the page among the children of another node.
+      const first = from === "" || from.includes("/") ? undefined : tree.find(childOf(path, from));
+      if (from !== "" && first === undefined) {
+        return refused(409, "pageGone", "the first znode of this page was deleted");
+      }
+      for (const child of tree.childRows(row, first)) {
+        if (names.push(nameOf(tree.nodes.pathAt(child)!)) > PAGE) break;
+      }
+    }
+    const entries = names.slice(0, PAGE).map((name) => this.entryAt(reader, childOf(path, name)));
+    return { entries, total, isSorted, next: names[PAGE] };
+  }
+
+  details(reader: Reader, path: string): Details | Refused {
+    const row = this.find(reader, path);
+    if (isRefused(row)) return row;
+    const stat = this.tree.stat(row);
+    const lifetime = this.tree.lifetimeAt(row);
+    const fields = {
+      Type:
+        lifetime?.type === "ttl" ? `TTL ${lifetime.ttlMs} ms` : (lifetime?.type ?? "persistent"),
+      ...(stat.ephemeralOwner !== 0 && { Session: hex(stat.ephemeralOwner) }),
+      Created: momentOf(stat.czxid, stat.ctime),
+      Modified: momentOf(stat.mzxid, stat.mtime),
+      Children: `${stat.numChildren}, last changed at ${hex(stat.pzxid)}`,
+      Versions: `data ${stat.version}, children ${stat.cversion}, ACL ${stat.aversion}`,
+      ACL: shownAcl(this.tree.aclAt(row), reader)!.map(aclText).join("\n"),
+    };
+    return { bytes: stat.dataLength, revision: hex(stat.mzxid), fields };
+  }
+
+  value(reader: Reader, path: string): Uint8Array | Refused {
+    const row = this.find(reader, path);
+    return isRefused(row) ? row : this.dataAt(row);
+  }
+
+  /** A recursive watch, as that of a client: each event is checked against the ACL of its node. */
+  watch({ identities }: Reader, path: string): Watch<Reader> | Refused {
+    const { watches, store } = this.replicated;
+    const events: Change[] = [];
+    let { replacements } = store;
+    const watcher: Watcher = {
+      session: 0,
+      identities,
+      notify: (type, at, zxid) => {
+        if (events.length <= PAGE)
+          events.push({ type: CHANGES[type]!, path: at, revision: hex(zxid) });
+      },
+    };
+    watches.add("recursive", path, watcher);
+    if (!watches.has("recursive", path, watcher)) return notServing();
+    return {
+      take: (reader) => {
+        // A snapshot has no events.
+        const isIncomplete = events.length > PAGE || replacements !== store.replacements;
+        replacements = store.replacements;
+        const changes = events.splice(0).slice(0, PAGE);
+        return { changes: changes.map((change) => this.withValue(reader, change)), isIncomplete };
+      },
+      close: () => watches.removeAll(watcher),
+    };
+  }
+
+  locks(reader: Reader, query: LockQuery): LockListing {
+    const { locks } = this.tree;
+    return lockPage(locks.names(), query, (path) => {
+      if (isRefused(this.find(reader, path))) return undefined;
+      const participantOf = (name: string) => {
+        const { value, owner = name } = this.entryAt(reader, childOf(path, name));
+        return { name: value?.text ?? "", owner };
+      };
+      return locks.describe(path, (name) => SHARED.test(name), participantOf);
+    });
+  }
+
+  /** The row of a node that the client may read. */
+  private find(reader: Reader, path: string): number | Refused {
+    const row = this.tree.find(path);
+    if (row === undefined) return refused(404, "notFound", "the znode does not exist");
+    if (isAllowed(this.tree.aclAt(row), Permission.read, reader)) return row;
+    return refused(403, "permission", "the ACL of the znode does not allow to read it");
+  }
+
+  private entryAt(reader: Reader, path: string): Entry {
+    const row = this.find(reader, path);
+    if (isRefused(row)) return { path };
+    const { dataLength, mzxid, ephemeralOwner, numChildren } = this.tree.stat(row);
+    return {
+      path,
+      value: previewOf(dataLength, () => this.dataAt(row)),
+      revision: hex(mzxid),
+      children: numChildren,
+      ...(ephemeralOwner !== 0 && { owner: `session ${hex(ephemeralOwner)}` }),
+    };
+  }
+
+  /** Events have no data. That of the node is added if the node has not changed again. */
+  private withValue(reader: Reader, change: Change): Change {
+    const { revision, value } = this.entryAt(reader, change.path);
+    return revision === change.revision ? { ...change, value } : change;
+  }
+
+  private dataAt(row: number): Uint8Array {
+    return Buffer.from(this.tree.contentAt(row) ?? "", "latin1");
+  }
+}
+
+/** @param authorization - UTF-8, with one character per byte. */
+function logIn(reader: Identification, authorization: string): boolean {
+  const [, scheme = "", credentials = ""] = /^(\S+) (.*)$/s.exec(authorization) ?? [];
+  if (scheme !== "sasl") return reader.authenticate(scheme, credentials);
+  const [user = "", ...rest] = Buffer.from(credentials, "latin1").toString().split(":");
+  return reader.logInByPassword(user, rest.join(":"));
+}
+
+function momentOf(zxid: number, timeMs: number): string {
+  return `${new Date(timeMs).toISOString()}\nzxid ${hex(zxid)}`;
+}
+
+/** As `setAcl` of zkCli.sh takes it. */
+function aclText({ scheme, id, permissions }: AclEntry): string {
+  const names = ["create", "delete", "read", "write", "admin"] as const;
+  const granted = names.filter((name) => (permissions & Permission[name]) !== 0);
+  return `${scheme}:${id}:${granted.map((name) => name[0]).join("")}`;
+}
