@@ -3,12 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Chubby } from "@quorate/chubby/client";
 import { defaultTokenFile, readOperatorToken } from "@quorate/http";
-import { NAMES, withCluster } from "@quorate/testkit/cluster";
+import { withCluster } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
-import zookeeper from "node-zookeeper-client";
 import { chromium } from "playwright-core";
 
 test("the status page transfers the leadership, refuses a dangerous removal, and remembers what happened", () =>
@@ -41,9 +39,10 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
       assert.ok(await address.evaluate((element) => element.isConnected));
 
       await page.getByLabel("Member", { exact: true }).selectOption(leader);
-      await page.getByText("The buttons need an operator").waitFor();
+      await page.getByText("This needs an operator").waitFor();
       assert.ok(await page.getByRole("button", { name: "Transfer leadership" }).isDisabled());
       await page.getByLabel("Operator token").fill(readOperatorToken(defaultTokenFile()));
+      await page.keyboard.press("Enter");
       await page.getByRole("button", { name: "Transfer leadership" }).click();
       const result = page.locator("#result:not(:empty)");
       assert.equal(await result.textContent(), `Done: transfer leadership, ${leader}`);
@@ -121,65 +120,5 @@ test("the status page names all alarms, their service and the remedies, and fits
       assert.doesNotMatch(await page.locator("#explanation").innerText(), /alarm/);
     } finally {
       await browser.close();
-    }
-  }));
-
-test("the status page shows the holder of a lock, those that wait, and memory beside its limit", () =>
-  withCluster({ services: "etcd,chubby" }, async (cluster) => {
-    const endpoints = NAMES.map((name) => cluster.http(name));
-    const cells = [new Chubby({ endpoints }), new Chubby({ endpoints })] as const;
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
-    try {
-      await cells[0].lock("/services/reports/leader");
-      const second = cells[1].lock("/services/reports/leader");
-      const page = await browser.newPage();
-      page.setDefaultTimeout(60_000);
-      await page.goto(`http://${cluster.http("n1")}/`);
-      const lock = page.locator(".locks li", { hasText: "/services/reports/leader" });
-      await lock.getByText(/exclusive, held by session \d+; 1 waiting/).waitFor();
-      await page.getByText(/ of 2,147 MB/).waitFor();
-      await page
-        .getByText(/ memory/)
-        .first()
-        .waitFor();
-      await cells[0].close();
-      await second;
-      await lock.getByText(/held by session \d+$/).waitFor();
-    } finally {
-      await browser.close();
-      for (const cell of cells) await cell.close();
-    }
-  }));
-
-test("the status page shows the locks of etcd's and ZooKeeper's clients, and the blocks of a chain", () =>
-  withCluster({ services: "etcd,zookeeper,ethereum" }, async (cluster) => {
-    const etcdctl = new Etcdctl(cluster.etcd("n1"));
-    const holder = etcdctl.talk("lock", "nightly");
-    const lease = (await holder.prints(/nightly\/(\w+)/))[1]!;
-    const waiter = etcdctl.talk("lock", "nightly");
-    const client = zookeeper.createClient(`${cluster.host}:${cluster.base("n2") + 3}`);
-    const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
-    try {
-      client.connect();
-      const { PERSISTENT, EPHEMERAL_SEQUENTIAL } = zookeeper.CreateMode;
-      const create = (path: string, mode: number) =>
-        new Promise((resolve) => client.create(path, mode, resolve));
-      await create("/reports", PERSISTENT);
-      await create("/reports/lock-", EPHEMERAL_SEQUENTIAL);
-      const page = await browser.newPage();
-      page.setDefaultTimeout(60_000);
-      await page.goto(`http://${cluster.http("n1")}/`);
-      const job = page.locator(".locks li", { hasText: "nightly" });
-      await job.getByText(`exclusive, held by lease ${lease}; 1 waiting`).waitFor();
-      const reports = page.locator(".locks li", { hasText: "/reports" });
-      await reports.getByText(/held by session 0x[0-9a-f]+$/).waitFor();
-      const chain = page.locator(".service", { hasText: "ethereum" });
-      await chain.locator("div", { hasText: /height\s*[1-9]/ }).waitFor();
-      await holder.interrupt();
-      await job.getByText(/held by lease \w+$/).waitFor();
-    } finally {
-      await browser.close();
-      client.close();
-      await waiter.interrupt();
     }
   }));

@@ -1,18 +1,16 @@
 /**
  * Changes of the members. Each action shows its command, and the reason if the cluster would refuse it now. A removal
- * needs a second click. The operator token stays in the memory of the page.
+ * needs a second click.
  */
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 
+import { useHeaders } from "./credentials.ts";
 import type { Member } from "./reports.ts";
+import { post, type Refusal, usePolled } from "./requests.ts";
+import { Refused } from "./sign-in.tsx";
 import { groupsOf } from "./summary.ts";
-
-interface Answer {
-  readonly error?: string;
-  readonly code?: string;
-}
 
 interface Action {
   readonly label: string;
@@ -27,22 +25,23 @@ const CONFIRM_MS = 5000;
 /** A click so soon after another one belongs to a double click, or to a key that is held. */
 const HASTY_MS = 700;
 /** Without this, a command reaches the cluster at the default ports, which may be another one. */
-const ENDPOINTS = location.protocol === "https:" ? location.origin : location.host;
+export const ENDPOINTS: string = location.protocol === "https:" ? location.origin : location.host;
 
 export function Actions({ members }: { readonly members: readonly Member[] }): ComponentChildren {
   const [chosen, choose] = useState("");
-  const [token, setToken] = useState("");
+  const headers = useHeaders("");
   const [result, setResult] = useState("");
   const [isRunning, setRunning] = useState(false);
   const name = (members.find((member) => member.name === chosen) ?? members[0])?.name ?? "";
-  const trial = useTrialRemoval(name, token);
-  const isDenied = trial?.code === "forbidden";
+  // A dry run also shows whether the page has the rights of an operator.
+  const trial = usePolled("/members/remove", { name, dryRun: true }, headers, CONFIRM_MS);
+  const isDenied = trial?.refusal?.code === "forbidden";
   const run = async ({ label, command }: Action): Promise<void> => {
     setResult("");
     setRunning(true);
-    const { error } = await post(command, { name }, token);
+    const { refusal } = await post(`/members/${command}`, { name }, headers);
     setRunning(false);
-    setResult(error ?? `Done: ${label.toLowerCase()}, ${name}`);
+    setResult(refusal?.error ?? `Done: ${label.toLowerCase()}, ${name}`);
   };
   return (
     <section class="card actions">
@@ -54,23 +53,9 @@ export function Actions({ members }: { readonly members: readonly Member[] }): C
             <option key={member.name}>{member.name}</option>
           ))}
         </select>
-        <label class="row">
-          Operator token
-          <input
-            type="password"
-            autocomplete="off"
-            onInput={(event) => setToken(event.currentTarget.value.trim())}
-          />
-        </label>
       </p>
-      {isDenied && (
-        <p class="hint">
-          {token !== "" && "This token was refused. "}
-          The buttons need an operator’s certificate or the node’s token, by default in{" "}
-          <code>~/.config/quorate/operator-token</code>.
-        </p>
-      )}
-      {actionsOn(name, members, isDenied ? undefined : trial).map((action) => (
+      {isDenied && <Refused refusal={trial.refusal} />}
+      {actionsOn(name, members, isDenied ? undefined : trial?.refusal).map((action) => (
         <ActionRow
           key={`${name} ${action.command}`}
           action={action}
@@ -123,7 +108,7 @@ function ActionRow({ action, name, isEnabled, onRun }: ActionRowProps): Componen
 function actionsOn(
   name: string,
   members: readonly Member[],
-  trial: Answer | undefined,
+  trial: Refusal | undefined,
 ): readonly Action[] {
   const groups = groupsOf(members);
   const leads = groups.some(({ leader }) => leader === name);
@@ -146,40 +131,4 @@ function actionsOn(
       refusal: groups.length === 0 ? fixed : (trial?.error ?? ""),
     },
   ];
-}
-
-/** The latest answer to a dry run of the removal, which also shows whether the page has the rights of an operator. */
-function useTrialRemoval(name: string, token: string): Answer | undefined {
-  const [latest, setLatest] = useState<Answer & { readonly name: string }>();
-  useEffect(() => {
-    let isCurrent = true;
-    const check = async (): Promise<void> => {
-      if (document.hidden) return;
-      const answer = await post("remove", { name, dryRun: true }, token);
-      if (answer.code === "forbidden") clearInterval(timer);
-      if (isCurrent) setLatest({ ...answer, name });
-    };
-    void check();
-    const timer = setInterval(() => void check(), CONFIRM_MS);
-    return () => {
-      isCurrent = false;
-      clearInterval(timer);
-    };
-  }, [name, token]);
-  return latest?.name === name ? latest : undefined;
-}
-
-async function post(command: string, body: object, token: string): Promise<Answer> {
-  try {
-    const headers = { "Content-Type": "application/json", "Quorate-Operator-Token": token };
-    const response = await fetch(`/members/${command}`, {
-      method: "POST",
-      headers,
-      body: JSON.stringify(body),
-    });
-    // Every response of a node is a JSON object.
-    return (await response.json()) as Answer;
-  } catch {
-    return { error: "this node does not answer" };
-  }
 }

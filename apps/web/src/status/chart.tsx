@@ -1,6 +1,10 @@
-/** A line chart over time. Its legend has the values at a chosen moment. */
+/** A line chart over the time of day. Its legend has the values at a chosen moment. */
 
 import type { ComponentChildren } from "preact";
+
+import { timeTicks, valueTicks } from "./axes.ts";
+import { duration } from "./format.ts";
+import { SAMPLE_MS } from "./monitor.ts";
 
 export interface Line {
   readonly name: string;
@@ -17,6 +21,7 @@ interface Span {
 
 interface ChartProps {
   readonly title: string;
+  /** A value with its unit. */
   readonly format: (value: number) => string;
   readonly lines: readonly Line[];
   readonly span: Span;
@@ -30,21 +35,26 @@ const STYLES = 6;
 export function Chart({ title, format, lines, span }: ChartProps): ComponentChildren {
   const { nowMs, agoMs, seconds } = span;
   const top = Math.max(0, ...lines.flatMap(({ points }) => points.map(({ value }) => value)));
+  const ticks = valueTicks(top);
   const chosenOf = ({ points }: Line): string => {
     const last = points.findLast(({ atMs }) => atMs <= nowMs - agoMs);
     return last === undefined || nowMs - agoMs - last.atMs > GAP_MS ? "–" : format(last.value);
   };
   return (
     <figure>
-      <figcaption>
-        {title}
-        <div class="hint">up to {format(top)}</div>
-      </figcaption>
-      <svg viewBox={`0 0 ${seconds} 100`} preserveAspectRatio="none" aria-hidden="true">
-        {lines.map((line, i) => (
-          <path key={line.name} class={`line${i % STYLES}`} d={outline(line, top || 1, span)} />
-        ))}
-        {agoMs > 0 && <path d={`M${seconds - agoMs / 1000} 0V100`} />}
+      <figcaption>{title}</figcaption>
+      <svg role="img" aria-label={`${title}: up to ${format(top)} in ${duration(1000 * seconds)}`}>
+        <Axes ticks={ticks} format={format} span={span} />
+        <svg viewBox={`0 0 ${seconds} 100`} preserveAspectRatio="none">
+          {lines.map((line, i) => (
+            <path
+              key={line.name}
+              class={`line${i % STYLES}`}
+              d={outline(line, ticks.at(-1)!, span)}
+            />
+          ))}
+          {agoMs > 0 && <path d={`M${seconds - agoMs / 1000} 0V100`} />}
+        </svg>
       </svg>
       <ul class="row hint">
         {lines.map((line, i) => (
@@ -62,11 +72,48 @@ export function Chart({ title, format, lines, span }: ChartProps): ComponentChil
   );
 }
 
+interface AxesProps extends Pick<ChartProps, "format" | "span"> {
+  readonly ticks: readonly number[];
+}
+
+/** In per cent of the plot, so that the labels keep their size at any width. */
+function Axes({ ticks, format, span: { nowMs, seconds } }: AxesProps): ComponentChildren {
+  const fromMs = nowMs - 1000 * seconds;
+  return (
+    <>
+      {ticks.map((value) => {
+        const y = `${100 - (100 * value) / ticks.at(-1)!}%`;
+        return (
+          <g key={value} class="value-axis">
+            <line x2="100%" y1={y} y2={y} />
+            <text x="-6" y={y}>
+              {value === 0 ? "0" : format(value)}
+            </text>
+          </g>
+        );
+      })}
+      {timeTicks(fromMs, nowMs).map((atMs) => {
+        const x = `${(atMs - fromMs) / 10 / seconds}%`;
+        return (
+          <g key={atMs} class="time-axis">
+            <line x1={x} x2={x} y2="104%" />
+            <text x={x} y="100%" dy="17">
+              {new Date(atMs).toTimeString().slice(0, 5)}
+            </text>
+          </g>
+        );
+      })}
+    </>
+  );
+}
+
+/** A line begins with the interval of its first sample, so that a single sample is visible. */
 function outline({ points }: Line, top: number, { nowMs, seconds }: Span): string {
+  const xOf = (atMs: number): string => Math.max(0, seconds - (nowMs - atMs) / 1000).toFixed(1);
   const steps = points.map(({ atMs, value }, i) => {
-    const x = seconds - (nowMs - atMs) / 1000;
-    const y = 98 - (value / top) * 94;
-    return `${atMs - (points[i - 1]?.atMs ?? 0) > GAP_MS ? "M" : "L"}${x.toFixed(1)} ${y.toFixed(1)}`;
+    const y = (100 - (100 * value) / top).toFixed(1);
+    const isFirst = atMs - (points[i - 1]?.atMs ?? 0) > GAP_MS;
+    return `${isFirst ? `M${xOf(atMs - SAMPLE_MS)} ${y}` : ""}L${xOf(atMs)} ${y}`;
   });
   return steps.join("");
 }

@@ -15,6 +15,11 @@ export function count(value: number): string {
   return value.toLocaleString("en");
 }
 
+/** A count with its noun. */
+export function counted(value: number, one: string, many: string = `${one}s`): string {
+  return `${count(value)} ${value === 1 ? one : many}`;
+}
+
 export function decimal(value: number): string {
   return value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
 }

@@ -48,7 +48,7 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
       </section>
       <section class="card">
         <h2>Events</h2>
-        <ol id="events">
+        <ol id="events" tabIndex={0} aria-label="Events">
           {events.map(({ atMs, text }) => (
             <li key={`${atMs} ${text}`}>
               <time class="hint">{timeOf(atMs, nowMs)}</time> {text}
@@ -63,6 +63,7 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
 
 function chartsOf(histories: readonly MemberHistory[]) {
   const ms = (value: number): string => `${decimal(value)} ms`;
+  const rate = (value: number): string => `${decimal(value)}/s`;
   const byNode = (measure: Measure): readonly Line[] =>
     histories.map(({ name, samples, memoryBytes }) => ({
       name,
@@ -76,7 +77,7 @@ function chartsOf(histories: readonly MemberHistory[]) {
     highest("99th percentile", byNode("p99Ms")),
   ];
   return [
-    { title: "Applied entries per second", format: decimal, lines: byNode("entries") },
+    { title: "Applied entries", format: rate, lines: byNode("entries") },
     { title: "Latency of writes, slowest node", format: ms, lines: latency },
     { title: "Durable write of the log, mean", format: ms, lines: byNode("syncMs") },
     { title: "Memory", format: size, lines: byNode("residentBytes") },

@@ -34,7 +34,7 @@ export function Members({ cluster, groups }: MembersProps): ComponentChildren {
   return (
     <section class="card">
       <h2 id="members-title">Members</h2>
-      <table role="table" aria-labelledby="members-title">
+      <table class="members" role="table" aria-labelledby="members-title">
         <thead role="rowgroup">
           <tr role="row">
             {["Node", ...COLUMNS].map((column) => (

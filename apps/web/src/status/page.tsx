@@ -1,33 +1,44 @@
 /** The status page of a node. Without a response it turns grey, since its content may be outdated. */
 
 import { type ComponentChildren, render } from "preact";
+import { useState } from "preact/hooks";
 
 import { Actions } from "./actions.tsx";
+import { currentPlace, linkTo, type Place } from "./address.ts";
+import { Browser } from "./browser.tsx";
+import { NO_CREDENTIALS, SignedIn } from "./credentials.ts";
 import { duration } from "./format.ts";
 import { History } from "./history.tsx";
+import { Locks } from "./locks.tsx";
 import { Members } from "./members.tsx";
 import { Monitor } from "./monitor.ts";
+import type { ClusterStatus } from "./reports.ts";
 import { Services } from "./services.tsx";
-import { explanationOf, verdictOf } from "./summary.ts";
+import { explanationOf, hasLocks, isEtcd, isStore, verdictOf } from "./summary.ts";
+import { Transactions } from "./transactions.tsx";
 
 function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
+  const credentials = useState(NO_CREDENTIALS);
   const { cluster, isStale, groups } = monitor;
   if (cluster === undefined) return <p>{isStale ? "This node does not answer." : "Loading…"}</p>;
   const { answeredBy, clusterId, version, members } = cluster;
   const { tone, text } = isStale
     ? { tone: "bad", text: `Not known: ${answeredBy} does not answer` }
     : verdictOf(members);
+  const tabs = tabsOf(groups.map(({ name }) => name));
+  const wanted = currentPlace();
+  const place = tabs.has(wanted.tab) ? wanted : { tab: "" };
   return (
-    <>
+    <SignedIn.Provider value={credentials}>
       <header>
-        <nav>
+        <nav aria-label="Pages of the node">
           <span class="brand">Quorate</span>
-          <a href="/" aria-current="page">
+          <a href="#" aria-current="page">
             Status
           </a>
           <a href="/lab/">Lab</a>
           {["/cluster", "/status", "/health", "/metrics"].map((path) => (
-            <a key={path} href={path}>
+            <a key={path} class="wide" href={path}>
               {path}
             </a>
           ))}
@@ -43,14 +54,53 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
               : explanationOf(members)}
           </p>
         </div>
-        <Services members={members} monitor={monitor} />
-        <Members cluster={cluster} groups={groups} />
-        <History monitor={monitor} />
-        <Actions members={members} />
+        <nav class="views" aria-label="Views">
+          {Array.from(tabs, ([tab, title]) => (
+            <a
+              key={tab}
+              href={linkTo({ tab })}
+              aria-current={tab === place.tab ? "true" : undefined}
+            >
+              {title}
+            </a>
+          ))}
+        </nav>
+        {contentOf(place, monitor, cluster)}
         <p class="unseen" role="status">
           {monitor.announcement}
         </p>
       </main>
+    </SignedIn.Provider>
+  );
+}
+
+/** Titles by the names of the tabs. */
+function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
+  const tabs = new Map([["", "Overview"]]);
+  for (const group of groups.filter(isStore)) {
+    tabs.set(
+      group,
+      isEtcd(group) ? `Keys${group.replace(/^etcd$/, "").replace("keyspace-", " of ")}` : "Znodes",
+    );
+  }
+  if (groups.some(hasLocks)) tabs.set("locks", "Locks");
+  if (groups.includes("transactions")) tabs.set("transactions", "Transactions");
+  return tabs;
+}
+
+function contentOf(place: Place, monitor: Monitor, cluster: ClusterStatus): ComponentChildren {
+  const { groups, nowMs } = monitor;
+  const names = groups.map(({ name }) => name);
+  if (place.tab === "locks") return <Locks groups={names.filter(hasLocks)} />;
+  if (place.tab === "transactions")
+    return <Transactions nowMs={nowMs} keyspaces={names.filter(isEtcd)} />;
+  if (place.tab !== "") return <Browser key={place.tab} place={place} />;
+  return (
+    <>
+      <Services members={cluster.members} monitor={monitor} />
+      <Members cluster={cluster} groups={groups} />
+      <History monitor={monitor} />
+      <Actions members={cluster.members} />
     </>
   );
 }
@@ -59,3 +109,4 @@ const monitor = new Monitor();
 const show = (): void => render(<Page monitor={monitor} />, document.getElementById("status")!);
 show();
 monitor.start(show);
+addEventListener("hashchange", show);

@@ -45,14 +45,6 @@ export interface Group {
   readonly stats: Stats;
   readonly size?: { readonly bytes: number; readonly maxBytes: number } | undefined;
   readonly alarms?: readonly string[] | undefined;
-  readonly locks?: readonly Lock[] | undefined;
-}
-
-export interface Lock {
-  readonly name: string;
-  readonly mode: string;
-  readonly holders: readonly string[];
-  readonly waiting: number;
 }
 
 /** An element of the response at `/cluster/history`. */

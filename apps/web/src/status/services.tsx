@@ -1,18 +1,18 @@
-/** A card for each service, with its stats and its held locks. */
+/** A card for each service, with its stats and its first locks. */
 
 import type { ComponentChildren } from "preact";
 
 import { count, decimal, size } from "./format.ts";
+import { FirstLocks } from "./locks.tsx";
 import type { Monitor } from "./monitor.ts";
-import type { Lock, Member, Stats } from "./reports.ts";
-import { groupsOf, type Summary } from "./summary.ts";
+import type { Member, Stats } from "./reports.ts";
+import { groupsOf, hasLocks, type Summary } from "./summary.ts";
 
 interface Service {
   readonly name: string;
   readonly note: string;
   /** Texts by their labels. */
   readonly values: ReadonlyMap<string, string>;
-  readonly locks: readonly Lock[];
 }
 
 interface ServicesProps {
@@ -34,7 +34,7 @@ export function Services({ members, monitor }: ServicesProps): ComponentChildren
   const services = monitor.groups.map((group) => withLog(group, members, monitor.rateOf(group)));
   return (
     <div class="services">
-      {[...services, ...withoutLog(members)].map(({ name, note, values, locks }) => (
+      {[...services, ...withoutLog(members)].map(({ name, note, values }) => (
         <section key={name} class="service card">
           <h2>
             <b>{name}</b> {note}
@@ -47,15 +47,7 @@ export function Services({ members, monitor }: ServicesProps): ComponentChildren
               </div>
             ))}
           </dl>
-          <ul class="locks">
-            {locks.map(({ name: lock, mode, holders, waiting }) => (
-              <li key={lock}>
-                <code>{lock}</code>
-                {` ${mode}, held by ${holders.join(", ")}`}
-                {waiting > 0 && `; ${count(waiting)} waiting`}
-              </li>
-            ))}
-          </ul>
+          {hasLocks(name) && <FirstLocks group={name} />}
         </section>
       ))}
     </div>
@@ -63,7 +55,7 @@ export function Services({ members, monitor }: ServicesProps): ComponentChildren
 }
 
 function withLog(group: Summary, members: readonly Member[], rate: number | undefined): Service {
-  const { name, engine, leader, term, stats, size: state, locks = [] } = group;
+  const { name, engine, leader, term, stats, size: state } = group;
   const all = groupsOf(members).flatMap((each) => (each.name === name ? [each.stats] : []));
   const values = new Map([
     ["entries/s", rate === undefined ? "–" : decimal(rate)],
@@ -71,7 +63,7 @@ function withLog(group: Summary, members: readonly Member[], rate: number | unde
   ]);
   if (state !== undefined) values.set("data", `${size(state.bytes)} of ${size(state.maxBytes)}`);
   const led = leader === null ? "no leader" : `led by ${leader} in term ${term}`;
-  return { name, note: `${engine}, ${led}`, values, locks };
+  return { name, note: `${engine}, ${led}`, values };
 }
 
 /** Services such as blockchains. Their nodes may differ, so the highest value is shown. */
@@ -83,7 +75,7 @@ function withoutLog(members: readonly Member[]): readonly Service[] {
       return labelled(stat, Math.max(...all.map((each) => each[stat] ?? 0)), all);
     });
     const note = `on ${all.length} ${all.length === 1 ? "node" : "nodes"}`;
-    return { name, note, values: new Map(values), locks: [] };
+    return { name, note, values: new Map(values) };
   });
 }
 

@@ -13,6 +13,20 @@ export interface Verdict {
   readonly text: string;
 }
 
+/** Whether a group has keys: etcd, or a key space of the transaction manager. */
+export function isEtcd(group: string): boolean {
+  return group === "etcd" || group.startsWith("keyspace-");
+}
+
+/** Whether a group has keys or znodes to browse. */
+export function isStore(group: string): boolean {
+  return isEtcd(group) || group === "zookeeper";
+}
+
+export function hasLocks(group: string): boolean {
+  return isStore(group) || group === "chubby";
+}
+
 /** The reports of all members about all their groups. */
 export function groupsOf(members: readonly Member[]): readonly Group[] {
   return members.flatMap(({ report }) => report?.groups ?? []);

@@ -1,0 +1,115 @@
+/** A watch of a prefix or a subtree. It starts on request, since it takes one of the browser's few connections to the node. */
+
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+
+import { linkTo } from "./address.ts";
+import { useHeaders } from "./credentials.ts";
+import { Previewed } from "./details.tsx";
+import { post } from "./requests.ts";
+import type { Change, ViewResponses } from "./things.ts";
+
+const KEPT = 100;
+
+type Changes = ViewResponses["watch"];
+
+/** A change, or a note about the watch. */
+interface Line {
+  readonly id: number;
+  readonly content: Change | string;
+}
+
+interface WatchProps {
+  readonly group: string;
+  readonly path: string;
+  readonly isOffered: boolean;
+}
+
+export function Watch({ group, path, isOffered }: WatchProps): ComponentChildren {
+  const headers = useHeaders(group);
+  const [isOn, setOn] = useState(false);
+  const [lines, setLines] = useState<readonly Line[]>([]);
+  const add = (...contents: readonly Line["content"][]): void =>
+    setLines((before) => {
+      const added = contents.map((content, at) => ({ id: (before[0]?.id ?? 0) + 1 + at, content }));
+      return [...added.toReversed(), ...before].slice(0, KEPT);
+    });
+  useEffect(() => {
+    if (!isOn) return undefined;
+    const stop = new AbortController();
+    const read = (response: Response): Promise<void> => {
+      add("The watch has started.");
+      return readLines(response, ({ changes, isIncomplete }) => {
+        if (changes.length > 0) add(...changes);
+        if (isIncomplete) add("Changes may be missing here.");
+      });
+    };
+    const follow = async (): Promise<void> => {
+      const { refusal } = await post(`/views/${group}/watch`, { path }, headers, read, stop.signal);
+      const reason = refusal && !stop.signal.aborted ? `: ${refusal.error}` : "";
+      add(`The watch has ended${reason}.`);
+      if (!stop.signal.aborted) setOn(false);
+    };
+    void follow();
+    return () => stop.abort();
+  }, [isOn]);
+  if (!isOffered && lines.length === 0) return undefined;
+  return (
+    <section class="card titled watch">
+      <h2>Changes</h2>
+      <p class="control">
+        <button type="button" class={isOn ? undefined : "primary"} onClick={() => setOn(!isOn)}>
+          {isOn ? "Stop" : "Watch"}
+        </button>
+      </p>
+      {lines.length === 0 && (
+        <p class="hint">
+          A watch lists each change {path === "" ? "of a key" : `at or below ${path}`}, the latest
+          first.
+        </p>
+      )}
+      {lines.length > 0 && (
+        <ol id="changes" tabIndex={0} aria-label="Changes">
+          {lines.map(({ id, content }) => (
+            <li key={id}>
+              {typeof content === "string" ? (
+                <i class="hint">{content}</i>
+              ) : (
+                described(content, group, path)
+              )}
+            </li>
+          ))}
+        </ol>
+      )}
+    </section>
+  );
+}
+
+function described(
+  { type, path: chosen, revision, value }: Change,
+  tab: string,
+  path: string,
+): ComponentChildren {
+  return (
+    <>
+      <span class={`hint ${type}`}>{type}</span>{" "}
+      <a href={linkTo({ tab, path, chosen })}>{chosen}</a> <span class="hint">{revision}</span>
+      {value !== undefined && value.bytes > 0 && (
+        <div>
+          <Previewed value={value} />
+        </div>
+      )}
+    </>
+  );
+}
+
+async function readLines(response: Response, onLine: (changes: Changes) => void): Promise<void> {
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    const lines = (rest + part.value).split("\n");
+    rest = lines.pop()!;
+    // The page and the node are of one build.
+    for (const line of lines) onLine(JSON.parse(line) as Changes);
+  }
+}

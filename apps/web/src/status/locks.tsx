@@ -1,0 +1,119 @@
+/** The held locks and the elections of each service, with their holders and waiters. */
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+
+import { linkTo } from "./address.ts";
+import { count } from "./format.ts";
+import { Pager, usePages } from "./pager.tsx";
+import { useView } from "./requests.ts";
+import { Access } from "./sign-in.tsx";
+import { isStore } from "./summary.ts";
+import type { Lock, Participant } from "./things.ts";
+
+/** In the card of a service. */
+const BRIEF = 3;
+
+export function Locks({ groups }: { readonly groups: readonly string[] }): ComponentChildren {
+  const [filter, setFilter] = useState("");
+  return (
+    <>
+      <label class="row">
+        Name contains
+        <input
+          type="text"
+          autocapitalize="none"
+          onInput={(event) => setFilter(event.currentTarget.value)}
+        />
+      </label>
+      {groups.map((group) => (
+        <LocksOf key={group} group={group} filter={filter} />
+      ))}
+    </>
+  );
+}
+
+/** The first locks of a group, if the reader may see any. */
+export function FirstLocks({ group }: { readonly group: string }): ComponentChildren {
+  const { locks = [] } = useView(group, "locks", {})?.value ?? {};
+  return (
+    <ul class="locks">
+      {locks.slice(0, BRIEF).map(({ name, holders, waiters, more }) => (
+        <li key={name}>
+          <code>{name}</code> held by{" "}
+          <b>{holders.map((each) => each.name || each.owner).join(", ")}</b>
+          {waiters.length > 0 && `; ${count(waiters.length + more)} waiting`}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function LocksOf({ group, filter }: Record<"group" | "filter", string>): ComponentChildren {
+  const pages = usePages(filter);
+  const { value, refusal } = useView(group, "locks", { filter, from: pages.from }) ?? {};
+  const isWhole = pages.from === "" && value?.next === undefined;
+  return (
+    <section class="card titled" id={`locks-${group}`}>
+      <h2>
+        <b>{group}</b>
+      </h2>
+      <Access group={group} refusal={refusal} />
+      <Pager pages={pages} next={value?.next} />
+      {value?.locks.length === 0 && (
+        <p class="hint">{`No ${filter && "such "}lock that you may read is ${isWhole ? "held" : "on this page"}.`}</p>
+      )}
+      {value !== undefined && value.locks.length > 0 && (
+        <table class="things queues" aria-label={`Locks of ${group}`}>
+          <thead>
+            <tr>
+              <th>Lock</th>
+              <th>Held by</th>
+              <th>Waiting, in order</th>
+            </tr>
+          </thead>
+          <tbody>
+            {value.locks.map((lock) => (
+              <Row key={lock.name} group={group} lock={lock} />
+            ))}
+          </tbody>
+        </table>
+      )}
+    </section>
+  );
+}
+
+function Row({ group, lock }: { readonly group: string; readonly lock: Lock }): ComponentChildren {
+  const { name, mode, holders, waiters, more } = lock;
+  const rest = more > 0 && <li class="hint">and {count(more)} more</li>;
+  return (
+    <tr>
+      <th scope="row">
+        {isStore(group) ? <a href={linkTo({ tab: group, path: `${name}/` })}>{name}</a> : name}
+        {mode === "shared" && <span class="tag">shared</span>}
+      </th>
+      <td data-label="Held by">
+        <ul>
+          {holders.map(named)}
+          {waiters.length === 0 && rest}
+        </ul>
+      </td>
+      <td data-label="Waiting">
+        {waiters.length > 0 && (
+          <ol>
+            {waiters.map(named)}
+            {rest}
+          </ol>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function named({ name, owner }: Participant): ComponentChildren {
+  return (
+    <li>
+      {name !== "" && <b>{name}</b>} <span class={name === "" ? undefined : "hint"}>{owner}</span>
+    </li>
+  );
+}

@@ -1,0 +1,160 @@
+/** The forms for the credentials of a service's clients, and for the operator token. */
+
+import type { ComponentChildren } from "preact";
+import { useContext, useState } from "preact/hooks";
+
+import { type Login, type RequestHeaders, SignedIn, useHeaders } from "./credentials.ts";
+import { type Answer, post, type Refusal } from "./requests.ts";
+import { isEtcd } from "./summary.ts";
+
+interface AccessProps {
+  readonly group: string;
+  /** Of the latest request. */
+  readonly refusal: Refusal | undefined;
+}
+
+/** The reader's login at a group, and what to do about a refusal. */
+export function Access({ group, refusal }: AccessProps): ComponentChildren {
+  const [credentials, change] = useContext(SignedIn);
+  const [isOpen, setOpen] = useState(false);
+  const login = credentials.logins[group];
+  const use = (next: Login | undefined): void => {
+    setOpen(false);
+    change({ ...credentials, logins: { ...credentials.logins, [group]: next } });
+  };
+  const isDenied = refusal?.code === "login" || refusal?.code === "permission";
+  // Without authentication, etcd has no login. With it, it refuses a client without one.
+  const isOffered = login === undefined && !isDenied && !isEtcd(group);
+  const isAsked = login === undefined && refusal?.code === "login" && isEtcd(group);
+  return (
+    <>
+      <p class="control row hint">
+        {login !== undefined && `Signed in ${login.label}`}
+        {login !== undefined && (
+          <button type="button" onClick={() => use(undefined)}>
+            Sign out
+          </button>
+        )}
+        {isOffered && (
+          <button type="button" onClick={() => setOpen(!isOpen)}>
+            {isOpen ? "Cancel" : "Sign in"}
+          </button>
+        )}
+      </p>
+      {isAsked ? (
+        <p>Authentication is enabled. Sign in as a user of {group}.</p>
+      ) : (
+        <Refused refusal={refusal} />
+      )}
+      {(isOpen || isDenied) && <LoginForm group={group} onLogin={use} />}
+    </>
+  );
+}
+
+export function Refused({ refusal }: Pick<AccessProps, "refusal">): ComponentChildren {
+  const [{ operatorToken }] = useContext(SignedIn);
+  if (refusal === undefined) return undefined;
+  if (refusal.code !== "forbidden") return <p class="bad sentence">{refusal.error}</p>;
+  return (
+    <>
+      <p>
+        {operatorToken !== "" && "This token was refused. "}
+        This needs an operator’s certificate or the node’s token, by default in{" "}
+        <code>~/.config/quorate/operator-token</code>.
+      </p>
+      <OperatorToken />
+    </>
+  );
+}
+
+function OperatorToken(): ComponentChildren {
+  const [credentials, change] = useContext(SignedIn);
+  const onSubmit = (event: SubmitEvent & { currentTarget: HTMLFormElement }): void => {
+    event.preventDefault();
+    change({ ...credentials, operatorToken: fieldOf(event.currentTarget, "token").trim() });
+  };
+  return (
+    <form class="row" onSubmit={onSubmit}>
+      <label class="row">
+        Operator token <input name="token" type="password" autocomplete="off" required />
+      </label>
+      <button>Use token</button>
+    </form>
+  );
+}
+
+interface LoginFormProps {
+  readonly group: string;
+  readonly onLogin: (login: Login) => void;
+}
+
+function LoginForm({ group, onLogin }: LoginFormProps): ComponentChildren {
+  const headers = useHeaders(group);
+  const [refusal, setRefusal] = useState<Refusal>();
+  const onSubmit = async (form: HTMLFormElement): Promise<void> => {
+    const answer = await logIn(group, form, headers);
+    setRefusal(answer.refusal);
+    if (answer.refusal === undefined) onLogin(answer.value);
+  };
+  return (
+    <form
+      class="row fields"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void onSubmit(event.currentTarget);
+      }}
+    >
+      {group === "zookeeper" && (
+        <label>
+          Scheme
+          <select name="scheme">
+            <option>digest</option>
+            <option>sasl</option>
+          </select>
+        </label>
+      )}
+      {group !== "chubby" && (
+        <label>
+          User{" "}
+          <input name="user" type="text" autocomplete="username" autocapitalize="none" required />
+        </label>
+      )}
+      <label>
+        {group === "chubby" ? "Token" : "Password"}
+        <input name="secret" type="password" autocomplete="current-password" />
+      </label>
+      <button class="primary">Sign in</button>
+      <span class="bad" role="alert">
+        {refusal?.error}
+      </span>
+    </form>
+  );
+}
+
+/** etcd exchanges the password for a token. The other services check the credentials of each request. */
+async function logIn(
+  group: string,
+  form: HTMLFormElement,
+  headers: RequestHeaders,
+): Promise<Answer<Login>> {
+  const [user, secret] = [fieldOf(form, "user"), fieldOf(form, "secret")];
+  const label = `as ${user}`;
+  if (group === "chubby")
+    return { value: { label: "with a token", authorization: `Bearer ${secret.trim()}` } };
+  if (group === "zookeeper") {
+    // A header has one character per byte.
+    const bytes = new TextEncoder().encode(`${fieldOf(form, "scheme")} ${user}:${secret}`);
+    return { value: { label, authorization: String.fromCharCode(...bytes) } };
+  }
+  const answer = await post<{ token: string }>(
+    `/views/${group}/login`,
+    { user, password: secret },
+    headers,
+  );
+  return answer.refusal ? answer : { value: { label, authorization: answer.value.token } };
+}
+
+function fieldOf(form: HTMLFormElement, name: string): string {
+  const value = new FormData(form).get(name);
+  return typeof value === "string" ? value : "";
+}

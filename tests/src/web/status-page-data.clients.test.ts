@@ -1,0 +1,292 @@
+/** The keys, znodes, locks and transactions of three nodes on the status page, with real clients, users and a killed node. */
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import http from "node:http";
+import type { AddressInfo } from "node:net";
+import { buffer } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+
+import { defaultTokenFile, readOperatorToken } from "@quorate/http";
+import { post } from "@quorate/testkit/access";
+import { Cluster, NAMES } from "@quorate/testkit/cluster";
+import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { CHROMIUM } from "@quorate/testkit/peers/installed";
+import { until } from "@quorate/testkit/wait";
+import { ClientConnection, create } from "@quorate/zookeeper/client";
+import axe from "axe-core";
+import { chromium } from "playwright-core";
+import { connect } from "quorate";
+
+const cluster = new Cluster({ services: "etcd,zookeeper,chubby,transactions,ethereum" });
+const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+const page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
+const problems: string[] = [];
+const addresses = (scheme: string, offset: number): string =>
+  `${scheme}://${NAMES.map((name) => `${cluster.host}:${cluster.base(name) + offset}`).join(",")}`;
+const clients = {
+  etcd: connect(addresses("etcd", 2)),
+  zookeeper: connect(addresses("zookeeper", 3)),
+  chubby: connect(addresses("chubby", 0)),
+};
+const rows = page.locator("#entries tbody tr");
+const link = (name: string) => page.getByRole("link", { name, exact: true });
+const button = (name: string) => page.getByRole("button", { name, exact: true });
+
+before(async () => {
+  page.setDefaultTimeout(60_000);
+  page.on("pageerror", ({ message }) => problems.push(message));
+  await cluster.start(...NAMES);
+  await page.goto(`http://${cluster.http("n1")}/`);
+  await page.evaluate(axe.source);
+});
+
+after(async () => {
+  await browser.close();
+  await Promise.all(Object.values(clients).map((client) => client.close()));
+  await cluster.stop();
+  assert.deepEqual(problems, []);
+});
+
+/** No serious violation of axe, and nothing wider than the window. `QUORATE_SCREENSHOTS` names a directory for pictures. */
+async function checkLooks(name: string): Promise<void> {
+  const directory = process.env["QUORATE_SCREENSHOTS"];
+  for (const [colorScheme, width, height] of [
+    ["dark", 390, 844],
+    ["light", 1366, 768],
+  ] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height });
+    const { violations } = await page.evaluate<axe.AxeResults>(
+      "axe.run({ resultTypes: ['violations'] })",
+    );
+    const serious = violations.filter(
+      ({ impact }) => impact === "serious" || impact === "critical",
+    );
+    assert.deepEqual(
+      serious.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
+      [],
+    );
+    assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+    if (directory === undefined) continue;
+    for (const scheme of ["light", "dark"] as const) {
+      await page.emulateMedia({ colorScheme: scheme });
+      await page.screenshot({
+        path: `${directory}/${name}-${scheme}-${width}.png`,
+        fullPage: name === "overview",
+      });
+    }
+  }
+}
+
+async function signIn(user: string, password: string): Promise<void> {
+  await page.getByLabel("User").fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.keyboard.press("Enter");
+}
+
+test("keys are listed by prefix and in pages, with text, binary and large values", async () => {
+  const { etcd } = clients;
+  const large = "0123456789".repeat(50_000);
+  await Promise.all([
+    ...Array.from({ length: 60 }, (_, i) => etcd.put(`orders/${100 + i}`, `lamp ${i}`)),
+    etcd.put("config/app", '{"replicas":3,"note":"<b>größe</b>"}'),
+    etcd.put("config/icon", Uint8Array.of(0x89, 0x50, 0x4e, 0x47, 13, 10, 26, 10, 0, 0, 0, 13)),
+    etcd.put("config/large", large),
+  ]);
+  await link("Keys").click();
+  await rows.getByText("<b>größe</b>").waitFor();
+  await link("config/icon").click();
+  await page.locator("pre").getByText("89 50 4e 47 0d 0a 1a 0a .PNG").waitFor();
+  await checkLooks("binary");
+  await link("config/large").click();
+  await page.getByText("text, 500 kB; the first 16 kB are shown").waitFor();
+  const [download] = await Promise.all([page.waitForEvent("download"), button("Download").click()]);
+  assert.equal(String(await buffer(await download.createReadStream())), large);
+  await link("orders/").click();
+  await page.locator("#total").getByText("60 keys").waitFor();
+  assert.equal(await rows.count(), 50);
+  await button("Next").click();
+  await rows.getByText("lamp 59").waitFor();
+  assert.equal(await rows.count(), 10);
+  await button("Previous").click();
+  await rows.getByText("lamp 49").waitFor();
+  await checkLooks("keys");
+  await page.getByLabel("Prefix").fill("orders/15");
+  await page.keyboard.press("Enter");
+  await page.locator("#total").getByText("10 keys").waitFor();
+});
+
+test("znodes are listed by their ACLs, and a login shows more", async () => {
+  const acl = [
+    {
+      permissions: 31,
+      scheme: "digest",
+      id: `ann:${createHash("sha1").update("ann:ä").digest("base64")}`,
+    },
+  ];
+  const options = {
+    sessionMs: 40_000,
+    timeoutMs: 40_000,
+    lastZxid: 0,
+    onEvent: () => {},
+    onClose: () => {},
+  };
+  await clients.zookeeper.put("app/config", "open");
+  const { connection } = await ClientConnection.open(
+    `${cluster.host}:${cluster.base("n2") + 3}`,
+    options,
+  );
+  await connection
+    .request(create("/app/secret", { data: "of ann", acl }))
+    .finally(() => connection.close());
+  await link("Znodes").click();
+  await link("app").click();
+  await rows.getByText("no permission").waitFor();
+  await button("Sign in").click();
+  await checkLooks("znodes");
+  await signIn("ann", "ä");
+  await rows.getByText("of ann").waitFor();
+  await link("secret").click();
+  await page
+    .locator("#chosen")
+    .getByText(/digest:ann:.*:cdrwa/)
+    .waitFor();
+  await button("Sign out").click();
+  await page.getByText("does not allow to read").waitFor();
+  assert.equal(await page.getByText("of ann").count(), 0);
+});
+
+test("locks have their holders and waiters by name, and the charts have axes", async (t) => {
+  await link("Locks").click();
+  const ends: (() => void)[] = [];
+  const held: Promise<unknown>[] = [];
+  const candidate = new Etcdctl(cluster.etcd("n2")).talk("elect", "scheduler", "cron-7");
+  t.after(() => candidate.interrupt());
+  for (const [group, client] of Object.entries(clients)) {
+    const row = page.locator(`#locks-${group} tr`, { hasText: "invoices" });
+    held.push(
+      client.lock("invoices", () => new Promise<void>((end) => ends.push(end)), { value: "web-1" }),
+    );
+    await row.locator("[data-label='Held by']").getByText("web-1").waitFor();
+    held.push(client.lock("invoices", () => {}, { value: "web-2" }));
+    // In Chubby only a holder can write its name.
+    await row
+      .locator("[data-label=Waiting]")
+      .getByText(group === "chubby" ? /session \d/ : "web-2")
+      .waitFor();
+  }
+  await page.locator("tr", { hasText: "scheduler" }).getByText("cron-7").waitFor();
+  await checkLooks("locks");
+
+  await link("Overview").click();
+  await page
+    .locator(".locks li", { hasText: "invoices held by web-1; 1 waiting" })
+    .nth(2)
+    .waitFor();
+  await page.locator(".service", { hasText: /ethereum.*height\s*[1-9]/ }).waitFor();
+  await page
+    .getByText(/ of 2,147 MB/)
+    .first()
+    .waitFor();
+  const memory = page.locator("figure", { hasText: "Memory" });
+  await memory.locator(".value-axis", { hasText: /\d MB/ }).first().waitFor({ state: "attached" });
+  assert.match(
+    (await memory.locator(".time-axis").allTextContents()).join(" "),
+    /^\d\d:\d\d \d\d:\d\d/,
+  );
+  await checkLooks("overview");
+  for (const end of ends) end();
+  await Promise.all(held);
+  await page.getByText("invoices").first().waitFor({ state: "detached" });
+  // The file still has the name of the last holder.
+  await clients.chubby.lock("invoices", () =>
+    page.getByText(/invoices held by session \d+$/).waitFor(),
+  );
+});
+
+test("an operator sees the transactions in doubt", async (t) => {
+  const { ledger } = await until(async () => {
+    const view = (await (await fetch(`http://${cluster.http("n1")}/transactions`)).json()) as {
+      ledger: string;
+    };
+    return view.ledger !== "" && view;
+  });
+  const txOf = (name: string): string => `q.${name}.${(Date.now() + 240_000).toString(36)}.1`;
+  const [tx, foreign] = [txOf(ledger), txOf("other")];
+  const stock = http.createServer(({ url }, response) => {
+    response.end(JSON.stringify({ identity: "stock", txs: url === "/in-doubt" ? [tx] : [] }));
+  });
+  await once(stock.listen(0, "127.0.0.1"), "listening");
+  t.after(() => stock.close().closeAllConnections());
+  const token = readOperatorToken(defaultTokenFile());
+  const call = async (name: string, body: object): Promise<void> => {
+    const response = await post(`${cluster.http("n1")}/transactions/${name}`, body, {
+      "quorate-operator-token": token,
+    });
+    assert.ok(response.ok, await response.text());
+  };
+  const url = `http://127.0.0.1:${(stock.address() as AddressInfo).port}`;
+  await call("register", { name: "stock", type: "http", url, secret: "" });
+  const work = { reads: [], writes: [{ key: "balance", value: "" }] };
+  await call("branch/prepare", { keyspace: "etcd", tx: foreign, work });
+  await link("Transactions").click();
+  await page.getByLabel("Operator token").fill(token);
+  await page.keyboard.press("Enter");
+  await page.locator("tr", { hasText: tx }).getByText("stock prepared").waitFor();
+  await page.getByText(foreign).waitFor();
+  await checkLooks("transactions");
+  await call("branch/settle", { keyspace: "etcd", tx: foreign, outcome: "aborted" });
+});
+
+test("watches show the writes at other nodes, also after a node is killed", async () => {
+  const leader = await cluster.leader();
+  await cluster.process(leader === "n1" ? "n2" : leader).killed();
+  await page.getByRole("heading", { name: "no node can be lost" }).waitFor();
+  for (const [group, tab] of [
+    ["zookeeper", "Znodes"],
+    ["etcd", "Keys"],
+  ] as const) {
+    await link(tab).click();
+    await button("Watch").click();
+    await page.getByText("The watch has started").waitFor();
+    await clients[group].put("greeting", "hello");
+    await page.locator("#changes li", { hasText: /created \/?greeting.*hello/ }).waitFor();
+    await rows.getByText("hello").waitFor();
+    await clients[group].delete("greeting");
+    await page.locator("#changes li", { hasText: /deleted \/?greeting/ }).waitFor();
+  }
+  await link("config/app").click();
+  await page.locator("pre").getByText('"replicas": 3').waitFor();
+  await checkLooks("watch");
+});
+
+test("with authentication, a reader signs in and sees only the keys of that user", async () => {
+  const etcdctl = new Etcdctl(cluster.etcd("n1"));
+  for (const command of [
+    "user add root:root",
+    "user grant-role root root",
+    "user add ann:secret",
+    "role add team",
+    "user grant-role ann team",
+    "role grant-permission team read config/ --prefix=true",
+    "auth enable",
+  ]) {
+    await etcdctl.do(command.split(" "));
+  }
+  await page.getByText("The watch has ended").waitFor();
+  await link("Keys").click();
+  await page.getByText("Authentication is enabled").waitFor();
+  await signIn("ann", "wrong");
+  await page.getByText("invalid user ID or password").waitFor();
+  await checkLooks("login");
+  assert.equal(await rows.count(), 0);
+  await signIn("ann", "secret");
+  await page.locator("#total").getByText("3 keys").waitFor();
+  assert.deepEqual(await rows.locator("a").allTextContents(), [
+    "config/app",
+    "config/icon",
+    "config/large",
+  ]);
+});
