@@ -52,7 +52,7 @@ export function usePolled<T>(
   const [latest, setLatest] = useState<{ readonly request: string; readonly answer: Answer<T> }>();
   useEffect(() => {
     let isCurrent = true;
-    let timer: number | undefined;
+    let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = async (): Promise<void> => {
       const answer = document.hidden
         ? undefined
