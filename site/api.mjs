@@ -35,6 +35,7 @@ const OPTIONS = {
   skipErrorChecking: true,
   disableSources: true,
   excludeExternals: true,
+  excludeInternal: true,
   excludeProtected: true,
   hidePageHeader: true,
   hideBreadcrumbs: true,
@@ -48,6 +49,9 @@ const OPTIONS = {
   flattenOutputFiles: true,
   logLevel: "Error",
 };
+
+/** Titles of sections that are kept without their title. */
+const GROUP = /^(Modules|Constructors|Properties|Accessors|Methods|Type Literal|\w+ Signature)$/;
 
 /** Writes `index.md` and the pages of the entry points. */
 export async function writeApi(directory) {
@@ -84,16 +88,11 @@ function compact(text) {
     const [, level, title, rest] = /^(#+) (.*)\n*([^]*)/.exec(section);
     signature = /^> .*/.exec(rest)?.[0] ?? signature;
     if (/\{#.*\}$|^Constructor$/.test(title)) return `${level.slice(0, 3)} ${title}\n\n${rest}`;
-    if (
-      /^(Modules|Constructors|Properties|Accessors|Methods|Type Literal|\w+ Signature)$/.test(title)
-    )
-      return rest;
+    if (GROUP.test(title)) return rest;
     if (/^(Inherited from|Implementation of|Overrides)$/.test(title)) return "";
-    const body = title.endsWith("Parameters")
-      ? describedRows(rest)
-      : title === "Returns"
-        ? withoutType(rest, signature)
-        : rest;
+    let body = rest;
+    if (title.endsWith("Parameters")) body = describedRows(rest);
+    if (title === "Returns") body = withoutType(rest, signature);
     return body.trim() === "" ? "" : `**${title}**\n\n${body}`;
   });
   return kept.join("");

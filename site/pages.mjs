@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { posix as path } from "node:path";
 
+import { walk } from "../tools/workspaces.mjs";
 import { entryPoints } from "./entry-points.mjs";
 
 /** Code, which is skipped, or the target of a link or an image. */
@@ -37,13 +38,7 @@ const API = new Map([
 
 /** @throws Error if a link leads to no file. */
 export function writePages(directory) {
-  const documents = readdirSync("docs", { recursive: true, encoding: "utf8" }).filter((name) =>
-    name.endsWith(".md"),
-  );
-  const files = new Set([
-    "README.md",
-    ...documents.map((name) => `docs/${name.replaceAll("\\", "/")}`),
-  ]);
+  const files = new Set(["README.md", ...documents()]);
   for (const file of files) {
     if (API.has(file)) continue;
     const page = pageOf(file);
@@ -54,22 +49,22 @@ export function writePages(directory) {
   }
 }
 
+/** The Markdown files in `docs/`. */
+export function documents() {
+  const files = walk("docs").map((file) => file.replaceAll("\\", "/"));
+  return files.filter((file) => file.endsWith(".md"));
+}
+
 /** The sidebar: the headings of docs/README.md with their links, and the entry points. */
 export function sidebar() {
-  const contents = withLinks("docs/README.md", new Set());
-  return contents
-    .split("\n## ")
-    .slice(1)
-    .map((section) => {
-      const [text] = section.split("\n");
-      const items = Array.from(section.matchAll(/^- \[(.*?)\]\(\.(.*?)\)/gm), ([, text, link]) => ({
-        text,
-        link,
-      }));
-      if (text === "API")
-        items.push(...entryPoints().map(({ name, page }) => ({ text: name, link: `/${page}` })));
-      return { text, items, collapsed: true };
-    });
+  const [, ...sections] = withLinks("docs/README.md", new Set()).split("\n## ");
+  const api = entryPoints().map(({ name, page }) => ({ text: name, link: `/${page}` }));
+  return sections.map((section) => {
+    const [title] = section.split("\n");
+    const links = section.matchAll(/^- \[(.*?)\]\(\.(.*?)\)/gm);
+    const items = Array.from(links, ([, text, link]) => ({ text, link }));
+    return { text: title, items: title === "API" ? items.concat(api) : items, collapsed: true };
+  });
 }
 
 /** The place of a file or folder of the repository in the site. */

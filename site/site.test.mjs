@@ -1,7 +1,7 @@
 /** The built site, below a base path: its links, and its pages in a headless Chromium. `npm run test:docs` runs this file. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
 
@@ -12,7 +12,7 @@ import { PROTOCOLS } from "../apps/web/dist/protocols/catalogue.js";
 import { CHROMIUM, peerFile } from "../testkit/dist/peers/installed.js";
 import { buildSite, PAGES, SERVED, serveSite } from "./build.mjs";
 import { entryPoints } from "./entry-points.mjs";
-import { sidebar } from "./pages.mjs";
+import { documents, sidebar } from "./pages.mjs";
 
 const BASE = "/some/where/";
 let server, browser;
@@ -47,9 +47,9 @@ test("the check finds a missing page, a missing anchor, and a link without the b
 
 test("docs/README.md lists each page of docs/, so that the sidebar has it", () => {
   const listed = new Set(sidebar().flatMap(({ items }) => items.map(({ link }) => link)));
-  const missing = readdirSync("docs", { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".md") && !/^README|\/decisions\//.test(name))
-    .filter((name) => !listed.has(`/${name}`));
+  const missing = documents()
+    .filter((file) => !/^docs\/(README|internals\/decisions\/)/.test(file))
+    .filter((file) => !listed.has(file.slice("docs".length)));
   assert.deepEqual(missing, []);
 });
 
