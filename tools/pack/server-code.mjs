@@ -91,12 +91,12 @@ function flatten({ onLoad }, programs, version) {
   });
 }
 
-/** Variables get short names. Functions and classes keep theirs, for stack traces. */
+/** Variables and functions get short names. Classes and methods keep theirs, for stack traces. */
 function minified(file, text) {
-  const mangle = { toplevel: true, keepNames: true };
+  const keepNames = { function: false, class: true };
   const { code, errors } = minifySync(file, text, {
-    compress: { target: "node20", keepNames: { function: true, class: true } },
-    mangle,
+    compress: { target: "node20", keepNames },
+    mangle: { toplevel: true, keepNames },
   });
   if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
   // Node prints the whole line of an uncaught error.
