@@ -9,7 +9,7 @@ import { EXIT, type ExitStatus } from "../errors.ts";
 import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import type { Grade, Paper } from "./exam-worker.ts";
-import { checkBug, protocolOf } from "./protocols.ts";
+import { checkBug, labHint, protocolOf } from "./protocols.ts";
 
 export interface ExamFlags {
   readonly bug?: string;
@@ -112,5 +112,6 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
     found === grades.length ? "green" : "red",
     `${found} of ${grades.length} bugs found.`,
   );
-  return `${table(columns, rows, paint)}${runs.join("")}\n${verdict}\n`;
+  const hint = runs.some((each) => each.includes("quorate replay")) ? labHint(protocol) : "";
+  return `${table(columns, rows, paint)}${runs.join("")}${hint}\n${verdict}\n`;
 }

@@ -8,6 +8,7 @@ import { judge } from "@quorate/lab/judge";
 
 import { main } from "../main.ts";
 import { painter, type Terminal } from "../terminal/terminal.ts";
+import { addressOf } from "./page.ts";
 
 /** Runs a command within this process. */
 async function ask(...argv: string[]): Promise<{ status: number; out: string; err: string }> {
@@ -66,7 +67,9 @@ test("a failing seed gives status 1, and its run can be replayed and shrunk", as
   assert.match(failed.out, /^raft-R16 broke at \d+ ms/);
   const run = /^Replay: {2}quorate replay (\S+)$/m.exec(failed.out)?.[1];
   assert.ok(run !== undefined);
-  const again = await ask("replay", run, "--quiet");
+  assert.ok(failed.out.includes(`See:     quorate lab ${run}\n`));
+  assert.equal(await addressOf(run), `run/${run}`);
+  const again = await ask("replay", `http://127.0.0.1:7000/#run/${run}`, "--quiet");
   assert.equal(again.status, 1);
   assert.match(again.out, /raft-R16 broke/);
   const small = await ask("replay", run, "--shrink", "--brief");
@@ -111,6 +114,7 @@ test("exam prints how each bug was found, with the smallest run", async () => {
   assert.equal(status, 0);
   assert.match(out, /leader-counts-itself-first {2}\S+ +\d+ +\d+ {2}raft-R16/);
   assert.match(out, /quorate replay raft@\d+,\S*scenario=list/);
+  assert.match(out, /write quorate lab instead/);
   assert.match(out, /1 of 1 bugs found/);
   const missed = await ask("exam", "raft", "--bug", BUG, "--budget", "1", "--json");
   assert.equal(
@@ -139,6 +143,15 @@ test("the page is written as files, and the address of a moment can be replayed"
   const { status, out } = await ask("replay", "--brief", `http://127.0.0.1:7000/lab/#${run}`);
   assert.equal(status, 0);
   assert.match(out, /crash n2/);
+});
+
+test("the page opens protocols by name, and refuses those without a picture", async () => {
+  assert.equal(await addressOf("paxos"), "paxos");
+  for (const given of ["mesh", "mesh@1,seed=1,scenario=swarm"]) {
+    const { status, err } = await ask("lab", given);
+    assert.equal(status, 2);
+    assert.match(err, /no picture of mesh/);
+  }
 });
 
 test("the steps that led to a violation are printed and drawn", async (t) => {

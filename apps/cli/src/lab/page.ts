@@ -6,12 +6,12 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 import { HttpPort, router } from "@quorate/http";
-import { labRoutes, PAGE_HEADERS, pageFiles, readPageFile } from "@quorate/server/lab";
-import { catalogue } from "@quorate/specs";
+import { encodeRun } from "@quorate/lab";
+import { PICTURED, labRoutes, PAGE_HEADERS, pageFiles, readPageFile } from "@quorate/server/lab";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
-import { runFrom } from "./protocols.ts";
+import { protocolOf, runFrom } from "./protocols.ts";
 
 export interface LabFlags {
   readonly out?: string;
@@ -32,10 +32,7 @@ export async function lab(
   { out, port = 0, open }: LabFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  if (run !== undefined && !catalogue.includes((await runFrom(run)).subject)) {
-    const reason = "the page shows only protocols; use quorate replay for a run of a service";
-    throw new CliError({ code: "usage", reason });
-  }
+  const hash = run === undefined ? "" : `#${await addressOf(run)}`;
   const routes = new Map(labRoutes("/"));
   if (routes.size === 0) {
     throw new CliError({ code: "usage", reason: "the page is not built; run npm start once" });
@@ -49,12 +46,28 @@ export async function lab(
   const stopped = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
   const server = new HttpPort({ handler: router({ routes: () => routes, headers: PAGE_HEADERS }) });
   const address = await server.listen({ host: "127.0.0.1", port });
-  const url = `http://127.0.0.1:${address.port}/${run === undefined ? "" : `#${run}`}`;
+  const url = `http://127.0.0.1:${address.port}/${hash}`;
   terminal.write(`${url}\nCtrl-C stops the page.\n`);
   if (open) openBrowser(url);
   await stopped;
   await server.close();
   return EXIT.fine;
+}
+
+/**
+ * The address of a protocol's name or of a run. A run that the page has not written itself is explained.
+ * @throws CliError if the page has no picture for it.
+ */
+export async function addressOf(given: string): Promise<string> {
+  if (PICTURED.includes(given)) return given;
+  const { subject, run } = given.includes("@")
+    ? await runFrom(given)
+    : { subject: await protocolOf(given), run: undefined };
+  if (run === undefined || !PICTURED.includes(subject.name)) {
+    const reason = `the page has no picture of ${subject.name}; quorate replay --svg draws the steps of any run`;
+    throw new CliError({ code: "usage", reason });
+  }
+  return `${run.scenario === "manual" ? "" : "run/"}${encodeRun(run, subject)}`;
 }
 
 /** Without a browser, the printed address must do. */

@@ -22,7 +22,7 @@ export function addLab(root: Command, terminal: Terminal, ended: Ended): void {
 function addPage(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("lab [run]")
-    .description("open the lab in a browser: run, disturb and rewind a cluster")
+    .description("open the lab in a browser: disturb and rewind a protocol, or see a failing run")
     .option("--out <directory>", "write the page as static files for any web server, and exit")
     .option("--port <port>", "port on this machine (default: a free one)", natural)
     .option("--no-open", "print the address without opening a browser")
@@ -30,7 +30,9 @@ function addPage(root: Command, terminal: Terminal, ended: Ended): void {
       "after",
       examples(
         "quorate lab",
+        "quorate lab paxos",
         "quorate lab raft@1,nodes=5,seed=7,scenario=manual,until=2000",
+        "quorate lab raft@1,bug=acknowledges-before-durable,seed=1,scenario=crash-unsynced",
         "quorate lab --out public/lab",
       ),
     )

@@ -12,6 +12,7 @@ import {
   type Subject,
   subjectOf,
 } from "@quorate/lab";
+import { PICTURED } from "@quorate/server/lab";
 import { didYouMean } from "@quorate/server/settings";
 
 import { CliError } from "../errors.ts";
@@ -66,7 +67,7 @@ export function checkBug(subject: Subject, name: string | undefined): void {
 export async function runFrom(
   given: string,
 ): Promise<{ readonly subject: Subject; readonly run: Run }> {
-  const text = given.replace(/^https?:[^#]*#/, "");
+  const text = given.replace(/^https?:[^#]*#(run\/)?/, "");
   const subject = await protocolOf(understood(() => subjectOf(text)));
   const run = understood(() => decodeRun(text, subject));
   if (run.version !== subject.version) {
@@ -108,4 +109,10 @@ export function findingText(subject: Subject, finding: Finding): string {
 
 export function replayCommand(subject: Subject, run: Run): string {
   return `quorate replay ${encodeRun(run, subject)}`;
+}
+
+/** A line that tells how to see the listed runs; empty if the lab's page has no picture of the subject. */
+export function labHint(subject: string): string {
+  if (!PICTURED.includes(subject)) return "";
+  return "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";
 }

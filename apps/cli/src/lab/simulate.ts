@@ -15,6 +15,7 @@ import {
   Tracer,
   traceText,
 } from "@quorate/lab";
+import { PICTURED } from "@quorate/server/lab";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
@@ -138,7 +139,10 @@ function oneText(subject: Subject, run: Run, outcome: Outcome): string {
   const size = `${steps} events in ${duration(atMs)} of virtual time; ${asked} operations requested, ${served} completed`;
   if (finding === undefined) return `${encodeRun(run, subject)}\nEvery invariant held: ${size}.\n`;
   const replay = replayCommand(subject, run);
-  return `${findingText(subject, finding)}after ${size}\nReplay:  ${replay}\nShrink:  ${replay} --shrink\n`;
+  const see = PICTURED.includes(subject.name)
+    ? `See:     quorate lab ${encodeRun(run, subject)}\n`
+    : "";
+  return `${findingText(subject, finding)}after ${size}\nReplay:  ${replay}\nShrink:  ${replay} --shrink\n${see}`;
 }
 
 /** `2/8` is the second of eight shares. @throws CliError */

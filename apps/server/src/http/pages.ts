@@ -8,6 +8,8 @@ import { gunzipSync } from "node:zlib";
 import type { Route } from "@quorate/http";
 import { SITE } from "@quorate/web";
 
+export { PICTURED } from "@quorate/web";
+
 /** The pages of a node load no external resources, have no inline code and cannot be framed. */
 export const PAGE_HEADERS: Readonly<Record<string, string>> = {
   "Cache-Control": "no-store",

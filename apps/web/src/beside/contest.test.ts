@@ -29,6 +29,24 @@ test("each protocol loses its own leader, and elects another one", async () => {
   }
 });
 
+test("the time without a leader is exact", async () => {
+  const contest = await Contest.open("logs");
+  assert.deepEqual(
+    counts(contest).map(({ interruptedMs }) => interruptedMs),
+    [0, 0, 0],
+  );
+  contest.seek(7.5);
+  assert.deepEqual(
+    counts(contest).map(({ interruptedMs }) => interruptedMs),
+    [7, 7, 7],
+  );
+  contest.seek(1_000);
+  const elected = contest.sessions[0]!.frame.happenings.find(({ text }) =>
+    /is the leader/.test(text),
+  );
+  assert.equal(counts(contest)[0]!.interruptedMs, elected!.atMs);
+});
+
 test("only two-phase commit is blocked by the crash of its coordinator", async () => {
   const contest = await Contest.open("commit,seed=2,until=3000,do=10.ask~36.crash");
   const [twoPhase, threePhase] = counts(contest).map(({ interruptedMs }) => interruptedMs);

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
 import { SITE } from "../index.ts";
 
@@ -29,7 +29,7 @@ export class ServedPage {
 
   constructor() {
     this.server = http.createServer(({ url = "/" }, response) => {
-      const name = url === "/" ? "index.html" : path.basename(url);
+      const name = path.basename(url.split("?")[0]!) || "index.html";
       const body = fs.readFileSync(path.join(fileURLToPath(SITE), name));
       this.loadedBytes += gzipSync(body).length;
       response.writeHead(200, { "content-type": TYPES[path.extname(name)] });
@@ -37,11 +37,14 @@ export class ServedPage {
     });
   }
 
-  async open(hash: string): Promise<Page> {
-    await new Promise<void>((resolve) => this.server.listen(0, "127.0.0.1", resolve));
+  /** Each call opens another page of the same browser. */
+  async open(hash: string, options: BrowserContextOptions = {}): Promise<Page> {
+    if (!this.server.listening) {
+      await new Promise<void>((resolve) => this.server.listen(0, "127.0.0.1", resolve));
+    }
     const { port } = this.server.address() as AddressInfo; // It listens on a port, not on a pipe.
-    this.browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
-    const page = await this.browser.newPage({ viewport: { width: 1280, height: 900 } });
+    this.browser ??= await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+    const page = await this.browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
     // The machine may be busy, and nothing here depends on the time.
     page.setDefaultTimeout(120_000);
     page.on("pageerror", ({ message }) => this.problems.push(message));

@@ -1,9 +1,9 @@
 /** The page in a browser, with real clicks and keys. Needs the page that `tools/setup.mjs` builds. */
 
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { after, afterEach, test, type TestContext } from "node:test";
 
-import type { Page } from "playwright-core";
+import type { BrowserContextOptions, Page } from "playwright-core";
 
 import { ServedPage } from "./browser.fixture.ts";
 
@@ -12,10 +12,27 @@ const FIRST_SCREEN_BYTES = 100_000;
 
 const START = "#raft@1,nodes=5,seed=7,scenario=manual,until=0";
 
-async function opened(t: TestContext, hash: string): Promise<{ served: ServedPage; page: Page }> {
-  const served = new ServedPage();
-  t.after(() => served.close());
-  return { served, page: await served.open(hash) };
+const served = new ServedPage();
+after(() => served.close());
+afterEach(() => assert.deepEqual(served.problems.splice(0), []));
+
+async function opened(
+  t: TestContext,
+  hash: string,
+  options?: BrowserContextOptions,
+): Promise<Page> {
+  const page = await served.open(hash, options);
+  t.after(() => page.close());
+  return page;
+}
+
+/** The virtual time after the browser has drawn ten more frames. */
+function timeSoon(page: Pick<Page, "evaluate">): Promise<number> {
+  return page.evaluate(async () => {
+    // A frame that is out of sight may get no frames of its own.
+    for (let i = 0; i < 10; i++) await new Promise((drawn) => parent.requestAnimationFrame(drawn));
+    return Number.parseInt(document.querySelector("#clock")!.textContent, 10);
+  });
 }
 
 /** Waits until the headline matches. */
@@ -33,11 +50,54 @@ async function done(page: Page, count: number): Promise<void> {
     .waitFor();
 }
 
-test("a beginner elects a leader, loses it, loses the majority, and recovers", async (t) => {
-  const { served, page } = await opened(t, "");
+test("the first screen is small", async (t) => {
+  served.loadedBytes = 0;
+  await opened(t, "");
+  t.diagnostic(`${served.loadedBytes} bytes`);
   assert.ok(served.loadedBytes < FIRST_SCREEN_BYTES, `${served.loadedBytes} bytes`);
-  await page.selectOption("#speed", "0.3");
+});
+
+test("a new run moves by itself, unless the reader prefers reduced motion; a moment stays", async (t) => {
+  const page = await opened(t, "");
+  assert.ok((await timeSoon(page)) > 0);
   await page.click("#play");
+  await page.selectOption("#protocol", "zab");
+  await page.waitForURL(/#zab@/);
+  assert.ok((await timeSoon(page)) < (await timeSoon(page)));
+  await page.goto(new URL(START.replace("until=0", "until=300"), page.url()).href);
+  await headline(page, /leads term 1/);
+  assert.equal(await timeSoon(page), 300);
+  assert.equal(await timeSoon(await opened(t, "", { reducedMotion: "reduce" })), 0);
+});
+
+test("in a frame, the page runs only in sight, follows the colours around, and leaves history and focus alone", async (t) => {
+  const page = await opened(t, "#run", { colorScheme: "dark" });
+  const entries = await page.evaluate(() => {
+    document.body.innerHTML = `<div style="height: 3000px"></div><iframe src="?embed#raft" width="690" height="700"></iframe>`;
+    return history.length;
+  });
+  const frame = (await (await page.waitForSelector("iframe")).contentFrame())!;
+  await frame.waitForSelector("#clock");
+  assert.equal(await timeSoon(frame), 0);
+  assert.equal(await page.evaluate(() => document.activeElement?.tagName), "BODY");
+  await page.locator("iframe").scrollIntoViewIfNeeded();
+  await frame.locator("h1", { hasText: /leads/ }).waitFor();
+  await frame.click("#write");
+  assert.equal(await page.evaluate(() => history.length), entries);
+  assert.ok(await frame.evaluate(() => document.documentElement.scrollHeight <= innerHeight));
+  const ground = (): Promise<string> =>
+    frame.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  const dark = await ground();
+  await page.evaluate(() => document.documentElement.style.setProperty("color-scheme", "light"));
+  assert.notEqual(await ground(), dark);
+  const [tab] = await Promise.all([page.context().waitForEvent("page"), frame.click(".share")]);
+  await tab.waitForURL(/\/#raft@1.*ask/);
+  await tab.close();
+});
+
+test("a beginner elects a leader, loses it, loses the majority, and recovers", async (t) => {
+  const page = await opened(t, "");
+  await page.selectOption("#speed", "0.3");
   // The seed is random: after a split vote, the first leader has a later term.
   const [first, , , term] = (await headline(page, /leads term \d/)).split(/\W+/);
   await page.click("#write");
@@ -59,11 +119,10 @@ test("a beginner elects a leader, loses it, loses the majority, and recovers", a
   await headline(page, /leads term/);
   await page.click("#write");
   await done(page, 5);
-  assert.deepEqual(served.problems, []);
 });
 
 test("time goes back, and an action there starts another future", async (t) => {
-  const { page } = await opened(t, START.replace("until=0", "until=1500,do=300.crash.n2"));
+  const page = await opened(t, START.replace("until=0", "until=1500,do=300.crash.n2"));
   await headline(page, /leads term 2/);
   await page.locator("#time").fill("250");
   await headline(page, /n2 leads term 1/);
@@ -77,7 +136,7 @@ test("time goes back, and an action there starts another future", async (t) => {
 });
 
 test("everything works by keyboard, and a link shows the same moment", async (t) => {
-  const { served, page } = await opened(t, START.replace("until=0", "until=300"));
+  const page = await opened(t, START.replace("until=0", "until=300"));
   for (const key of ["w", "2", "c", "3", "p", "1", "d", "."]) await page.keyboard.press(key);
   const logs = await page.locator(".logs").innerText();
   const events = await page.locator(".events").innerText();
@@ -88,11 +147,10 @@ test("everything works by keyboard, and a link shows the same moment", async (t)
   await page.waitForSelector("main");
   assert.equal(await page.locator(".logs").innerText(), logs);
   assert.equal(await page.locator(".events").innerText(), events);
-  assert.deepEqual(served.problems, []);
 });
 
 test("a lesson asks, shows what happens, and leads to the next one", async (t) => {
-  const { served, page } = await opened(t, "#lessons");
+  const page = await opened(t, "#lessons");
   await page.click("text=An election");
   await page.click("text=All nodes become candidates at once");
   await page.locator(".wrong", { hasText: "No." }).waitFor();
@@ -111,80 +169,66 @@ test("a lesson asks, shows what happens, and leads to the next one", async (t) =
   await page.click("text=Play on from here");
   await headline(page, /n4 leads term 1/);
   await page.click("#play");
-  assert.deepEqual(served.problems, []);
 });
 
 test("three protocols lose their leaders at the same time, and a link shows the same counts", async (t) => {
-  const { served, page } = await opened(t, "#side-by-side/logs,seed=7,until=1000");
+  const page = await opened(t, "#side-by-side/logs,seed=7,until=1000");
   await page.click("#ask");
   await page.locator("#time").fill("1000");
   await page.click("#crash");
   const counts = page.locator(".tallies");
   assert.doesNotMatch(await counts.innerText(), /[1-9]\d{3} ms$/m);
   await page.keyboard.press("ArrowRight");
-  assert.equal(await page.locator(".node.down").count(), 3);
+  assert.equal(await page.locator(".cluster .good").count(), 0);
   const before = await counts.innerText();
   await page.reload();
   await page.waitForSelector("main");
   assert.equal(await counts.innerText(), before);
   await page.selectOption("#group", "commit");
   await page.locator("text=blocked").waitFor();
-  assert.deepEqual(served.problems, []);
-});
-
-test("a hundred gossiping nodes and a chain are shown", async (t) => {
-  const { served, page } = await opened(t, "#gossip@1,nodes=100,seed=1,scenario=manual,until=0");
-  assert.equal(await page.locator("[data-node]").count(), 100);
-  await page.click("[data-node=n9]");
-  await page.click("#act-c");
-  await headline(page, /99 of 99 nodes have an outdated list/);
-  await page.selectOption("#protocol", "proof-of-authority");
-  await headline(page, /No block yet/);
-  await page.locator("#time").fill("1000");
-  await page.selectOption("#speed", "1");
-  await page.click("#play");
-  await headline(page, /One chain with \d+ block/);
-  assert.deepEqual(served.problems, []);
 });
 
 test("the states of a model are explored, up to a violation", async (t) => {
-  const { served, page } = await opened(t, "#explore");
+  const page = await opened(t, "#explore");
   await page.click("text=Raft with three nodes");
   await page.click("text=/n2.*election/");
   await page.locator("h2", { hasText: "The state after step 1" }).waitFor();
   await page.goto(page.url().replace(/#.*/, "#explore/three-phase"));
   await page.click("#search");
   await headline(page, /An invariant is violated/);
-  assert.deepEqual(served.problems, []);
 });
 
 test("a violation is explained by the steps that led to it", async (t) => {
-  const { served, page } = await opened(t, "#run");
+  const page = await opened(t, "#run");
   await page.click("text=A follower acknowledges an entry");
   await headline(page, /raft-R16 is violated/);
   assert.match(await page.locator("h2").first().innerText(), /^15 of 32 steps/);
-  await page.locator("h2", { hasText: "without the bug: every invariant holds" }).waitFor();
+  await page.click("text=Without the bug");
+  await page.locator("h2", { hasText: "Without the bug, every invariant holds" }).waitFor();
+  assert.equal(await page.locator(".moment .violated").count(), 0);
+  await page.click("text=With the bug");
   await page.click(".causes button:has-text('n2 receives from n1: append')");
   assert.match(await page.locator("[aria-label=Step]").innerText(), /~> n1: appended t1 up to 1/);
+  assert.equal(await page.innerText(".moment time"), "174 ms");
   await page.click("#shrink");
   await page.locator("h2", { hasText: /^12 of/ }).waitFor();
   assert.match(await page.evaluate(() => location.hash), /^#run\/raft@1.*scenario=list/);
-  assert.deepEqual(served.problems, []);
 });
 
 test("going back to a smaller cluster deselects a missing node", async (t) => {
-  const { served, page } = await opened(t, START);
+  const page = await opened(t, START);
   await page.selectOption("#nodes", "7");
   await page.click("[data-node=n7]");
   await page.goBack();
   await page.locator("[data-node=n7]").waitFor({ state: "detached" });
   await page.click("[data-node=n1]");
   await page.locator("[aria-label='Faults of n1']").waitFor();
-  assert.deepEqual(served.problems, []);
 });
 
 test("an invalid address is explained", async (t) => {
-  const { page } = await opened(t, "#raft@1,nodes=99");
+  const page = await opened(t, "#run/mesh@1,seed=1", { reducedMotion: "reduce" });
+  assert.match(await page.innerText("[role=alert]"), /no picture of mesh/);
+  await page.goto(new URL("#raft@1,nodes=99", page.url()).href);
   await headline(page, /no run/);
   assert.match(await page.locator("main").innerText(), /nodes is 99, but must be a whole number/);
   await page.click("text=Start a new run");

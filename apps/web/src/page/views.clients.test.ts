@@ -1,0 +1,145 @@
+/** Every protocol and every lesson in a browser: light on a laptop, and dark on a phone. */
+
+import assert from "node:assert/strict";
+import { after, afterEach, test } from "node:test";
+
+import { encodeRun, play, runOfSeed, type Subject } from "@quorate/lab";
+
+import { GROUPS } from "../beside/contest.ts";
+import { newRun, Session } from "../play/session.ts";
+import { loadDisplay, loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
+import type { Lesson } from "../protocols/lesson.ts";
+import { ServedPage } from "./browser.fixture.ts";
+import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
+
+const served = new ServedPage();
+after(() => served.close());
+afterEach(() => assert.deepEqual(served.problems.splice(0), []));
+const page = await served.open("#lessons", { reducedMotion: "reduce" });
+
+/** Goes to an address, and waits until the page has this element. */
+async function visit(address: string, selector: string): Promise<void> {
+  await page.goto(new URL(`#${address}`, page.url()).href);
+  await page.waitForSelector(selector);
+}
+
+async function assertOnBothScreens(): Promise<void> {
+  for (const screen of [LAPTOP, PHONE]) {
+    await showOn(page, screen);
+    await assertFits(page);
+    await assertAccessible(page);
+  }
+}
+
+/** The first failing seed of the first planted bug that has an early one. */
+function failingSeed(subject: Subject): { readonly line: string; readonly verdict: string } {
+  for (let seed = 1; seed <= 20; seed++) {
+    for (const { name: bug, scenarios, settings = {} } of subject.bugs) {
+      const run = runOfSeed(subject, seed, {
+        bug,
+        scenario: scenarios[0] ?? "swarm",
+        given: settings,
+      });
+      const { finding } = play(subject, run);
+      if (finding === undefined) continue;
+      return { line: encodeRun(run, subject), verdict: `${finding.invariant} is violated` };
+    }
+  }
+  return assert.fail(`no planted bug of ${subject.name} is found`);
+}
+
+async function answerByKeys({ steps }: Lesson): Promise<void> {
+  for (const [i, { right }] of steps.entries()) {
+    await assertFits(page);
+    await page.keyboard.press(String(right + 1));
+    await page.waitForSelector(".question:has(p > .right) #next:focus");
+    await assertFits(page);
+    if (i === steps.length - 1) await assertAccessible(page);
+    await page.keyboard.press("Enter");
+  }
+}
+
+/** All answers are wrong ones, which leave the most text on the screen. */
+async function answerByClicks({ steps }: Lesson): Promise<void> {
+  for (const [i, { right }] of steps.entries()) {
+    await assertFits(page);
+    await page.click(`.answer >> nth=${right === 0 ? 1 : 0}`);
+    await page.waitForSelector(".question p > .wrong");
+    await assertFits(page);
+    if (i === steps.length - 1) await assertAccessible(page);
+    await page.click("#next");
+  }
+}
+
+for (const protocol of PROTOCOLS) {
+  const { name } = protocol;
+  const display = (await loadDisplay(name))!;
+  const lessons = await loadLessons(protocol);
+  const picture = `[aria-label="Picture: ${display.title}"] > *`;
+
+  test(`${name}: the picture and its actions fit both screens, and lead to the lessons`, async () => {
+    const session = new Session(display, newRun(display, 1));
+    display.opening?.(session);
+    session.seek(session.nowMs + 4_000 * (display.speed ?? 0.1));
+    await visit(session.line, `.play ${picture}`);
+    if ((await page.locator(".node-acts").count()) === 0) await page.keyboard.press("1");
+    await assertOnBothScreens();
+    await page.click("#to-lessons");
+    await page.waitForSelector(`#lessons-${name}:focus`);
+  });
+
+  test(`${name}: a failing seed opens in the picture, at the violation`, async () => {
+    const { line, verdict } = failingSeed(display.subject);
+    await visit(`run/${line}`, `.explained ${picture}`);
+    assert.equal(await page.innerText("h1"), verdict);
+    assert.equal(await page.innerText(".moment .violated"), verdict);
+    await assertOnBothScreens();
+    await page.locator("#time").press("Home");
+    assert.equal(await page.locator(".moment .violated").count(), 0);
+  });
+
+  test(`${name}: each lesson is played to its end by the keyboard alone`, async () => {
+    await showOn(page, LAPTOP);
+    await visit(`lessons/${name}`, `#lessons-${name}:focus`);
+    await page.keyboard.press("Tab"); // The link to the cluster precedes the first lesson.
+    for (const lesson of lessons) {
+      await page.keyboard.press("Tab");
+      await page.keyboard.press("Enter");
+      await page.locator("h1:focus", { hasText: lesson.title }).waitFor();
+      await answerByKeys(lesson);
+      assert.equal(await page.innerText("[aria-label=Summary]:focus .asked"), lesson.conclusion);
+      await assertFits(page);
+    }
+  });
+
+  test(`${name}: each lesson is played to its end by clicks`, async () => {
+    await showOn(page, PHONE);
+    await visit(`lessons/${name}`, `#lessons-${name}`);
+    for (const [i, lesson] of lessons.entries()) {
+      await page.click(i === 0 ? `#lessons-${name} li a` : "#next-lesson");
+      await page.locator("h1", { hasText: lesson.title }).waitFor();
+      await answerByClicks(lesson);
+      assert.equal(await page.innerText("[aria-label=Summary] .asked"), lesson.conclusion);
+      await assertFits(page);
+    }
+  });
+}
+
+const OTHER_VIEWS = [
+  ["lessons", ".chapters"],
+  ["run", "#line"],
+  ["explore", "a[href='#explore/zab']"],
+  ["explore/paxos/0.0", ".explore"],
+  ["raft@1,nodes=99", ".problem"],
+  ...GROUPS.map(({ name }) => [
+    `side-by-side/${name},until=700,do=500.ask`,
+    `option[value=${name}]:checked >> ..`,
+  ]),
+] as const;
+
+for (const [address, selector] of OTHER_VIEWS) {
+  test(`#${address} fits both screens`, async () => {
+    await visit(address, selector);
+    await assertOnBothScreens();
+  });
+}

@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { display } from "../protocols/raft/display.ts";
+import { reconnecting, toggling } from "./cuts.ts";
+import { newRun, Session } from "./session.ts";
+
+/** The leader n2 is isolated, and so is n5. */
+function isolated(): Session {
+  const session = new Session(display, newRun(display, 7));
+  session.seek(400);
+  session.act(
+    { type: "partition", way: "both", side: ["n2"] },
+    { type: "partition", way: "both", side: ["n5"] },
+  );
+  return session;
+}
+
+/** The nodes that the messages of n2 reach from now on. They must be those that the page shows. */
+function reached(session: Session): readonly string[] {
+  const sinceMs = session.nowMs;
+  session.seek(sinceMs + 200);
+  const { frame } = session;
+  const flights = frame.flights(sinceMs).filter(({ from }) => from === "n2");
+  for (const { to, arrivesMs } of flights)
+    assert.equal(arrivesMs === undefined, frame.isCut("n2", to), to);
+  return [
+    ...new Set(flights.flatMap(({ to, arrivesMs }) => (arrivesMs === undefined ? [] : [to]))),
+  ].toSorted();
+}
+
+test("a node that is reconnected reaches all nodes that are not isolated themselves", () => {
+  const session = isolated();
+  session.act(...reconnecting(session.frame.cuts, "n2"));
+  assert.deepEqual(reached(session), ["n1", "n3", "n4"]);
+});
+
+test("one link of an isolated node is repaired, and cut again", () => {
+  const session = isolated();
+  const toggle = (): void =>
+    session.act(...toggling(session.frame.cuts, session.recording.nodes, "n2", "n3"));
+  toggle();
+  assert.deepEqual(reached(session), ["n3"]);
+  toggle();
+  assert.deepEqual(reached(session), []);
+});
+
+test("the end of the faults ends cuts, pauses and stalls within the core", () => {
+  const session = isolated();
+  session.act({ type: "pause", node: "n1" }, { type: "stall", node: "n1" });
+  session.act({ type: "calm", outside: "deaf", core: ["n1", "n2", "n3"] });
+  const { isPaused, isStalled } = session.frame.node("n1");
+  assert.deepEqual([isPaused, isStalled], [false, false]);
+  assert.deepEqual(reached(session), ["n1", "n3"]);
+});
