@@ -5,3 +5,17 @@ export type { ViewResponses } from "./status/things.ts";
 
 /** The directory of the page: `index.html` and the files that it loads. */
 export const SITE: URL = new URL("./site/", import.meta.url);
+
+/** The subjects of the lab that the page has a picture of. */
+export const PICTURED: readonly string[] = [
+  "raft",
+  "paxos",
+  "zab",
+  "two-phase",
+  "three-phase",
+  "gossip",
+  "crdt",
+  "proof-of-authority",
+  "proof-of-stake",
+  "proof-of-work",
+];
