@@ -17,6 +17,8 @@ export interface Group {
   /** The node that receives the operations. */
   readonly leader: string;
   readonly operation: string;
+  /** What is done in a new contest, if nothing would move otherwise. */
+  readonly opening?: Action;
   /** What is measured as an interruption, and the headlines that are one. */
   readonly interruption: string;
   readonly isInterrupted: (tone: Headline["tone"]) => boolean;
@@ -38,6 +40,7 @@ export const GROUPS: readonly Group[] = [
     protocols: ["two-phase", "three-phase"],
     leader: "coordinator",
     operation: "Transaction",
+    opening: "ask",
     interruption: "blocked",
     isInterrupted: (tone) => tone === "bad",
   },
@@ -124,7 +127,7 @@ export class Contest {
   }
 
   get furthestMs(): number {
-    return this.sessions[0]!.furthestMs;
+    return Math.min(this.sessions[0]!.furthestMs, this.endMs);
   }
 
   /** The times of the common actions. */
@@ -133,7 +136,9 @@ export class Contest {
   }
 
   seek(ms: number): void {
-    for (const session of this.sessions) session.seek(Math.min(ms, this.endMs));
+    for (const session of this.sessions) session.seek(ms);
+    // A violation in one protocol stops all of them.
+    if (this.endMs < ms) for (const session of this.sessions) session.seek(this.endMs);
   }
 
   /** Shows the next moment at which something happens in one of the protocols. */

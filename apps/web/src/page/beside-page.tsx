@@ -37,7 +37,11 @@ export class Beside {
       return render(<Problem text={error.message} start={`#${PREFIX}`} />, this.root);
     }
     this.player.load(this.contest);
-    if (!line.includes("until=")) this.player.autoplay();
+    if (!/until=|do=/.test(line)) {
+      const { opening } = this.contest.group;
+      if (opening !== undefined) this.contest.perform(opening);
+      this.player.autoplay();
+    }
     this.draw();
   }
 

@@ -64,7 +64,7 @@ interface GoalsProps {
 }
 
 export function Goals({ display, reached }: GoalsProps): ComponentChildren {
-  const { goals, purpose, subject, title: protocol } = display;
+  const { goals, purpose, subject } = display;
   const current = goals[reached];
   const last = goals[reached - 1];
   return (
@@ -100,7 +100,9 @@ export function Goals({ display, reached }: GoalsProps): ComponentChildren {
           )}
         </p>
       </div>
-      <a id="to-lessons" href={`#lessons/${subject.name}`}>{`Lessons: ${protocol}`}</a>
+      <a id="to-lessons" href={`#lessons/${subject.name}`}>
+        Lessons on this protocol
+      </a>
     </section>
   );
 }

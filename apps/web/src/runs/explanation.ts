@@ -30,7 +30,7 @@ export interface Explanation {
   readonly correct: CorrectRun | undefined;
 }
 
-export interface CorrectRun {
+interface CorrectRun {
   /** Whether every invariant holds without the bug. */
   readonly isFixed: boolean;
   /** The first different step of each run. It is undefined if the run without the bug ends before. */
