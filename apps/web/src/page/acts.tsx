@@ -42,10 +42,7 @@ export function Acts(props: ActsProps): ComponentChildren {
         <Deeds deeds={deedsOf(frame, display, selected)} onDeed={onDeed} />
       </div>
       {selected === undefined ? (
-        <p class="hint">
-          Select a node to crash, pause or isolate it.
-          {display.stage === undefined && " Click a link to cut it."}
-        </p>
+        <p class="hint">Select a node to crash, pause or isolate it.</p>
       ) : (
         <NodeActs {...props} selected={selected} />
       )}
@@ -128,8 +125,6 @@ export function deedsOf(
 export function actsOf(frame: Frame, node: NodeId): readonly Deed[] {
   const { view, isPaused, isStalled } = frame.node(node);
   const isUp = view !== undefined;
-  const others = frame.nodes.filter(({ id }) => id !== node);
-  const isIsolated = others.every(({ id }) => frame.isCut(node, id) && frame.isCut(id, node));
   return [
     isUp
       ? { label: "Crash", key: "c", actions: [{ type: "crash", node }] }
@@ -140,7 +135,7 @@ export function actsOf(frame: Frame, node: NodeId): readonly Deed[] {
     isStalled
       ? { label: "Release disk", key: "d", actions: [{ type: "release", node }] }
       : { label: "Stall disk", key: "d", actions: [{ type: "stall", node }] },
-    isIsolated
+    frame.isIsolated(node)
       ? {
           label: "Reconnect",
           key: "i",

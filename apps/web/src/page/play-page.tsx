@@ -63,10 +63,10 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
       </div>
       <div class="side">
         <Goals display={display} reached={session.goalsReached} />
-        {Panel && <Panel frame={frame} onSelect={onSelect} />}
+        {Panel && <Panel frame={frame} />}
         <Events frame={frame} onSeek={(ms) => player.seek(ms)} />
       </div>
-      {display.lanes !== false && frame.nodes.length <= FEW_NODES && (
+      {display.lanes === true && frame.nodes.length <= FEW_NODES && (
         <section class="card below" aria-label="Messages over time">
           <h2>{`Messages of the last ${SPAN_MS} ms`}</h2>
           <Lanes

@@ -12,6 +12,14 @@ import type { Lesson } from "../protocols/lesson.ts";
 import { ServedPage } from "./browser.fixture.ts";
 import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
 
+// Loaded before the first test, since the runner ends when it has no test left.
+const SHOWN = await Promise.all(
+  PROTOCOLS.map(async (protocol) => {
+    const { name } = protocol;
+    return { name, display: (await loadDisplay(name))!, lessons: await loadLessons(protocol) };
+  }),
+);
+
 const served = new ServedPage();
 after(() => served.close());
 afterEach(() => assert.deepEqual(served.problems.splice(0), []));
@@ -71,10 +79,7 @@ async function answerByClicks({ steps }: Lesson): Promise<void> {
   }
 }
 
-for (const protocol of PROTOCOLS) {
-  const { name } = protocol;
-  const display = (await loadDisplay(name))!;
-  const lessons = await loadLessons(protocol);
+for (const { name, display, lessons } of SHOWN) {
   const picture = `[aria-label="Picture: ${display.title}"] > *`;
 
   test(`${name}: the picture and its actions fit both screens, and lead to the lessons`, async () => {

@@ -83,6 +83,21 @@ export class Frame<V = unknown> {
     return this.cuts.some((cut) => blocks(cut, from, to));
   }
 
+  /** Whether the node has links, and all of them are cut in both directions. */
+  isIsolated(id: NodeId): boolean {
+    const isCut = (other: NodeId): boolean => this.isCut(id, other) && this.isCut(other, id);
+    return this.hasCuts && this.nodes.every((other) => other.id === id || isCut(other.id));
+  }
+
+  /** The worst fault of a node in a word; empty if it has none. */
+  faultOf(id: NodeId): string {
+    const { view, isPaused, isStalled } = this.node(id);
+    if (view === undefined) return "down";
+    if (isPaused) return "paused";
+    if (isStalled) return "stalled";
+    return this.isIsolated(id) ? "isolated" : "";
+  }
+
   /** The running nodes that exchange messages with `id` in both directions, and itself. */
   reachedBy(id: NodeId): readonly FrameNode<V>[] {
     return this.running.filter((node) => !this.isCut(id, node.id) && !this.isCut(node.id, id));

@@ -21,7 +21,7 @@ export const PROTOCOLS: readonly Protocol[] = [
     name: "raft",
     title: "Raft",
     family: "raft",
-    styles: [],
+    styles: ["raft"],
     display: () => import("./raft/display.ts"),
     lessons: () => import("./raft/lessons.ts"),
   },

@@ -64,7 +64,6 @@ export interface Goal<V> {
 
 export interface PanelProps<V> {
   readonly frame: Frame<V>;
-  readonly onSelect?: (node: NodeId) => void;
 }
 
 /** A drawing of the cluster. */
@@ -89,10 +88,10 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly purpose: string;
   /** The numbers of nodes that the page offers. Default: 3 to 7. */
   readonly sizes?: readonly number[];
-  /** The protocol's picture: in play, in lessons and for a failing seed. Default: a ring with all links. */
-  readonly stage?: (this: void, props: StageProps) => ComponentChildren;
-  /** `false` omits the space-time diagram below the first screen. */
-  readonly lanes?: false;
+  /** The protocol's picture: in play, in lessons and for a failing seed. */
+  readonly stage: (this: void, props: StageProps) => ComponentChildren;
+  /** Whether a space-time diagram of the messages follows the first screen. */
+  readonly lanes?: boolean;
   /** Virtual milliseconds per millisecond. Default: 0.1. */
   readonly speed?: number;
   /** Settings of a new run that differ from the defaults of the subject. */

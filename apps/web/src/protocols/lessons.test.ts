@@ -7,9 +7,10 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 
+import { PICTURED } from "../index.ts";
 import { placeAt } from "../page/address.ts";
-import { Session } from "../play/session.ts";
-import { loadLessons, PROTOCOLS } from "./catalogue.ts";
+import { newRun, Session } from "../play/session.ts";
+import { loadDisplay, loadLessons, PROTOCOLS } from "./catalogue.ts";
 import type { Lesson } from "./lesson.ts";
 
 function momentText(session: Session, sinceMs: number): string {
@@ -62,9 +63,32 @@ for (const [family, protocol] of new Map(PROTOCOLS.map((each) => [each.family, e
   });
 }
 
+test("the commands have the names of all protocols of the page", () => {
+  assert.deepEqual(
+    PICTURED,
+    PROTOCOLS.map(({ name }) => name),
+  );
+});
+
+for (const protocol of PROTOCOLS) {
+  test(`${protocol.name} has two lessons or more, and a new run of it moves`, async () => {
+    assert.ok((await loadLessons(protocol)).length >= 2);
+    const display = (await loadDisplay(protocol.name))!;
+    const session = new Session(display, newRun(display, 1));
+    display.opening?.(session);
+    const openedMs = session.nowMs;
+    const hasMoved = (): boolean => session.frame.flights(openedMs - 1).length > 0;
+    for (let ms = 0; ms < 3_000 && !hasMoved(); ms += 100)
+      session.seek(openedMs + ms * (display.speed ?? 0.1));
+    assert.ok(hasMoved(), "no message within three seconds on the screen");
+  });
+}
+
 test("every lesson has its own name, steps in order, and different answers", async () => {
   const lessons = (await Promise.all(PROTOCOLS.map(loadLessons))).flat();
-  assert.equal(new Set(lessons.map(({ name }) => name)).size, lessons.length);
+  // Protocols and lessons share their addresses.
+  const names = [...PROTOCOLS, ...lessons].map(({ name }) => name);
+  assert.deepEqual([...new Set(names)], names);
   for (const { name, steps, endMs } of lessons) {
     const times = [...steps.map(({ atMs }) => atMs), endMs];
     assert.deepEqual(

@@ -19,7 +19,7 @@ export function NodeLabel({
   selected,
   onSelect,
 }: NodeLabelProps): ComponentChildren {
-  const fault = faultOf(frame, id);
+  const fault = frame.faultOf(id);
   const shared = {
     class: `node-label${fault === "" ? "" : " faulty"}`,
     "data-node": id,
@@ -29,13 +29,4 @@ export function NodeLabel({
   return (
     <button type="button" aria-pressed={id === selected} onClick={() => onSelect(id)} {...shared} />
   );
-}
-
-function faultOf(frame: StageProps["frame"], id: NodeId): string {
-  const { view, isPaused, isStalled } = frame.node(id);
-  if (view === undefined) return "down";
-  if (isPaused) return "paused";
-  if (isStalled) return "stalled";
-  const isCut = (other: NodeId): boolean => other === id || frame.isCut(id, other);
-  return frame.hasCuts && frame.nodes.every((other) => isCut(other.id)) ? "isolated" : "";
 }

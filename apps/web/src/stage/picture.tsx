@@ -4,13 +4,12 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import type { StageProps } from "../protocols/display.ts";
-import { Ring } from "./ring.tsx";
 import { Legend } from "./shapes.tsx";
 
 type Size = Pick<StageProps, "width" | "height">;
 
 export function Picture(props: Omit<StageProps, keyof Size>): ComponentChildren {
-  const { stage: Stage = Ring, title, kinds } = props.display;
+  const { stage: Stage, title, kinds } = props.display;
   const box = useRef<HTMLDivElement>(null);
   const [size, setSize] = useState<Size>();
   useLayoutEffect(() => {

@@ -20,7 +20,6 @@ type Own = "subject" | "title" | "purpose" | "settings" | "goals" | "headline";
 export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
   return {
     stage: chainPicture(words),
-    lanes: false,
     speed: 1,
     timer: undefined,
     kinds: [],

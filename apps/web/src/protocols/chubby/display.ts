@@ -51,7 +51,6 @@ export const display: Display<CellView> = {
   settings: { fileServer: 1 },
   sizes: [],
   speed: 0.5,
-  lanes: false,
   stage: TimeLine,
 
   timer: undefined,

@@ -59,7 +59,6 @@ export const display: Display<Copy> = {
   sizes: [2, 3, 4],
   settings: { nodes: 3 },
   stage: Picture,
-  lanes: false,
   timer: undefined,
   kinds: [],
   operations: [],

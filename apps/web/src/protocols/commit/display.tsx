@@ -67,7 +67,6 @@ export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
     settings,
     goals,
     stage: (props) => <Sequence {...props} phases={phases} />,
-    lanes: false,
     timer: undefined,
     kinds: [],
     operations: [TRANSACTION, UP_TO_THE_VOTES],

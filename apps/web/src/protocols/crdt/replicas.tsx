@@ -45,7 +45,7 @@ function Card<V extends Versioned>(props: CardProps<V>): ComponentChildren {
   const { frame, node, selected, onSelect, onAct } = props;
   const { id, view } = node;
   const isolate = actsOf(frame, id).find(({ key }) => key === "i")!;
-  const fault = faultOf(frame, node);
+  const fault = frame.faultOf(id);
   return (
     <div class={fault === "" ? "replica" : "replica faulty"} role="group" aria-label={id}>
       <div class="top">
@@ -88,14 +88,6 @@ function Vector(props: { frame: Frame<Versioned>; name: string; view: Versioned 
     return <span key={id} class={lags ? "lags" : ""}>{`${id}:${count}`}</span>;
   });
   return [name, ...counters];
-}
-
-function faultOf(frame: Frame, { id, view, isPaused, isStalled }: FrameNode<unknown>): string {
-  if (view === undefined) return "down";
-  if (isPaused) return "paused";
-  if (isStalled) return "disk stalled";
-  const others = frame.nodes.filter((other) => other.id !== id);
-  return others.length > 0 && others.every((other) => frame.isCut(id, other.id)) ? "isolated" : "";
 }
 
 /** An arc for each link. Coordinates are per cent of the box, whose height depends on the cards. */

@@ -53,7 +53,6 @@ export const display: Display<TextView> = {
   sizes: [2, 3, 4],
   settings: { nodes: 3 },
   stage: TextPicture,
-  lanes: false,
   timer: undefined,
   kinds: [
     ["data", "update"],

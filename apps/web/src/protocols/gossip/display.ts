@@ -29,7 +29,6 @@ export const display: Display<GossipView> = {
     "A thousand servers each keep a list of those that run, without a leader. Each sends its news to a few others at a time.",
   sizes: [5, 100, 1_000],
   stage: GossipPicture,
-  lanes: false,
   speed: 0.3,
   settings: { nodes: 1_000, joined: 1 },
   timer: undefined,

@@ -4,7 +4,13 @@ import type { Configuration, Entry, ObservedLog, OrderedLog } from "@quorate/con
 import type { NodeId } from "@quorate/kernel";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
-import type { Item } from "../../stage/index-table.tsx";
+
+interface Item {
+  readonly index: number;
+  readonly text: string;
+  /** Its term. */
+  readonly sub: number;
+}
 
 export interface LogView {
   readonly role: "leader" | "candidate" | "follower" | "learner";

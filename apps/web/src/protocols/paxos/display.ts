@@ -44,6 +44,7 @@ export const display: Display<PaxosView> = {
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: TIMEOUT_MS, text: "timeout for the leader" },
   stage: PaxosPicture,
+  lanes: true,
   kinds: [
     ["vote", "prepare"],
     ["data", "accept"],

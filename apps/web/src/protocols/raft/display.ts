@@ -10,7 +10,8 @@ import { logClients } from "../log/clients.ts";
 import { type AnyLog, type LogView, viewOf } from "../log/view.ts";
 import { GOALS } from "./goals.ts";
 import { headlineOf } from "./headline.ts";
-import { LogPanel } from "./panel.tsx";
+import { LogTable } from "./logs.tsx";
+import { Ring } from "./ring.tsx";
 
 type Message = RaftVocabulary["Message"];
 
@@ -52,7 +53,9 @@ export const display: Display<LogView> = {
   isReply: (message) => REPLIES.has((message as Message).type),
   sentence: (node, note) => sentence(node, note as RaftVocabulary["Note"]),
   headline: headlineOf,
-  panel: LogPanel,
+  stage: Ring,
+  lanes: true,
+  panel: LogTable,
 };
 
 function faceOf({ role, term }: LogView): Face {

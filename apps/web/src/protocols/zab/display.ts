@@ -50,6 +50,7 @@ export const display: Display<ZabView> = {
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: 1000, text: "time until it looks for a leader" },
   stage: ZabPicture,
+  lanes: true,
   kinds: [
     ["vote", "election"],
     ["other", "new epoch"],

@@ -21,7 +21,6 @@ export const display: Display<ServerView> = {
   sizes: [3, 5],
   settings: { recipes: 1 },
   speed: 1,
-  lanes: false,
   timer: undefined,
   stage: ZooKeeperPicture,
   goals: GOALS,

@@ -1,13 +1,15 @@
-/** The nodes on a ring, the links between them, and the messages on their way. */
+/** The nodes on a ring with their logs, the links between them, and the messages on their way. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
-import type { FrameNode, Travelling } from "../play/frame.ts";
-import type { Display, StageProps } from "../protocols/display.ts";
-import { arc, between, placesOf, type Point } from "./geometry.ts";
-import { buttonOf } from "./button.ts";
-import { Cross, Shape } from "./shapes.tsx";
+import type { FrameNode, Travelling } from "../../play/frame.ts";
+import type { Display, StageProps } from "../display.ts";
+import { arc, between, placesOf, type Point } from "../../stage/geometry.ts";
+import { buttonOf } from "../../stage/button.ts";
+import { Cross, Shape } from "../../stage/shapes.tsx";
+import type { LogView } from "../log/view.ts";
+import { BOX, LogEnd } from "./logs.tsx";
 
 export function Ring({
   frame,
@@ -19,8 +21,8 @@ export function Ring({
   height,
 }: StageProps): ComponentChildren {
   const { nodes } = frame;
-  const radius = Math.max(24, Math.min(36, Math.min(width, height) / (nodes.length + 6)));
-  const margins = { top: radius + 11, side: radius + 22, bottom: radius + 25 };
+  const radius = Math.max(23, Math.min(36, Math.min(width, height) / (nodes.length + 8)));
+  const margins = { top: radius + 11, side: radius + 22, bottom: radius + 25 + BOX };
   const points = placesOf(nodes.length, width, height, margins);
   const places = new Map(nodes.map(({ id }, i) => [id, points[i]!]));
   const gap = radius + 8;
@@ -59,6 +61,13 @@ export function Ring({
           {...(onSelect && { onSelect })}
         />
       ))}
+      {nodes.map((node) => {
+        const { x, y } = places.get(node.id)!;
+        // A stage gets the frames of its own display.
+        return (
+          <LogEnd key={node.id} node={node as FrameNode<LogView>} at={{ x, y: y + radius + 25 }} />
+        );
+      })}
       {frame.travelling.map((each, i) => (
         <Message
           key={i}
@@ -119,9 +128,8 @@ function Node(props: NodeProps): ComponentChildren {
     >
       {isSelected && <circle class="halo" cx={at.x} cy={at.y} r={radius + 10} />}
       <circle class="body" cx={at.x} cy={at.y} r={radius} />
-      {tone === "leading" && <circle class="crown" cx={at.x} cy={at.y} r={radius - 3} />}
       <Timer node={node} display={display} at={at} radius={radius + 5} nowMs={nowMs} />
-      <text class="name" x={at.x} y={at.y + (face === undefined || face.detail === "" ? 5 : -1)}>
+      <text class="name" x={at.x} y={at.y + (face === undefined ? 5 : -1)}>
         {id}
       </text>
       {face !== undefined && (

@@ -1,0 +1,109 @@
+/** The logs of the nodes: the end of each below its node, and all of them in a table. */
+
+import type { ComponentChildren } from "preact";
+
+import type { FrameNode } from "../../play/frame.ts";
+import type { Point } from "../../stage/geometry.ts";
+import type { PanelProps } from "../display.ts";
+import type { LogView } from "../log/view.ts";
+
+type Node = FrameNode<LogView>;
+
+/** How far an entry is: each stage has a border and a colour. */
+const STAGES = { sent: "received", stored: "on disk", committed: "committed" } as const;
+/** Number of columns of the table, and of boxes below a node. */
+const COLUMNS = 7;
+const BOXES = 5;
+/** The side of a box in pixels. */
+export const BOX = 16;
+
+function stageOf({ view, unsyncedFrom }: Node, index: number): keyof typeof STAGES {
+  if (index <= view!.commitIndex) return "committed";
+  return index >= unsyncedFrom ? "sent" : "stored";
+}
+
+/** A box with its term for each entry, as in the paper's figures. @param at - The middle of the upper edge. */
+export function LogEnd({
+  node,
+  at,
+}: {
+  readonly node: Node;
+  readonly at: Point;
+}): ComponentChildren {
+  const items = node.view?.items.slice(-BOXES) ?? [];
+  return items.map(({ index, text, sub }, i) => {
+    const x = at.x + (i - items.length / 2) * BOX;
+    const stage = stageOf(node, index);
+    return (
+      <g key={index} class={`box ${stage}`}>
+        <title>{`Entry ${index} of term ${sub}, ${text}: ${STAGES[stage]}`}</title>
+        <rect x={x + 1} y={at.y} width={BOX - 2} height={BOX - 2} rx={2} />
+        <text x={x + BOX / 2} y={at.y + BOX - 5}>
+          {sub}
+        </text>
+      </g>
+    );
+  });
+}
+
+/** The same index is in the same column. */
+export function LogTable({ frame }: PanelProps<LogView>): ComponentChildren {
+  const last = Math.max(COLUMNS, ...frame.nodes.map(({ view }) => view?.lastIndex ?? 0));
+  const indices = Array.from({ length: COLUMNS }, (_, i) => last - COLUMNS + 1 + i);
+  return (
+    <section class="card logs" aria-label="Logs">
+      <h2>
+        Logs
+        <span class="legend">
+          {Object.entries(STAGES).map(([stage, text]) => (
+            <span key={stage} class={`entry ${stage}`}>
+              {text}
+            </span>
+          ))}
+        </span>
+      </h2>
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">
+              <span class="unseen">Node</span>
+            </th>
+            {indices.map((index) => (
+              <th key={index} scope="col">
+                {index}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {frame.nodes.map((node) => (
+            <tr key={node.id}>
+              <th scope="row">{node.id}</th>
+              {node.view === undefined ? (
+                <td class="down" colSpan={COLUMNS}>
+                  down: what its disk holds is kept
+                </td>
+              ) : (
+                indices.map((index) => <Cell key={index} node={node} index={index} />)
+              )}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function Cell({ node, index }: { readonly node: Node; readonly index: number }): ComponentChildren {
+  const item = node.view!.items.find((each) => each.index === index);
+  if (item === undefined) return <td />;
+  const stage = stageOf(node, index);
+  return (
+    <td>
+      <span class={`entry ${stage}`} title={`${item.text}, term ${item.sub}: ${STAGES[stage]}`}>
+        {item.text}
+        <sub>{item.sub}</sub>
+      </span>
+    </td>
+  );
+}
