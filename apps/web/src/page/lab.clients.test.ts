@@ -153,7 +153,7 @@ test("a lesson asks, shows what happens, and leads to the next one", async (t) =
   const page = await opened(t, "#lessons");
   await page.click("text=An election");
   await page.click("text=All nodes become candidates at once");
-  await page.locator(".wrong", { hasText: "No." }).waitFor();
+  await page.locator(".wrong", { hasText: "Wrong." }).waitFor();
   await page.click("#next");
   await page.locator(".question:focus", { hasText: "Question 2" }).waitFor();
   await page.keyboard.press("2");

@@ -88,7 +88,7 @@ function Question({
           <>
             <p>
               <b class={chosen === current.right ? "right" : "wrong"}>
-                {chosen === current.right ? "Right. " : "No. "}
+                {chosen === current.right ? "Right. " : "Wrong. "}
               </b>
               {current.because}
             </p>

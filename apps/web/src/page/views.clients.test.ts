@@ -10,7 +10,10 @@ import { newRun, Session } from "../play/session.ts";
 import { loadDisplay, loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
 import type { Lesson } from "../protocols/lesson.ts";
 import { ServedPage } from "./browser.fixture.ts";
+import { EXAMPLES } from "./run-examples.ts";
 import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
+
+const EARLY_MS = 3_000;
 
 // Loaded before the first test, since the runner ends when it has no test left.
 const SHOWN = await Promise.all(
@@ -31,15 +34,15 @@ async function visit(address: string, selector: string): Promise<void> {
   await page.waitForSelector(selector);
 }
 
-async function assertOnBothScreens(): Promise<void> {
+async function assertOnBothScreens(part?: string): Promise<void> {
   for (const screen of [LAPTOP, PHONE]) {
     await showOn(page, screen);
     await assertFits(page);
-    await assertAccessible(page);
+    await assertAccessible(page, part);
   }
 }
 
-/** The first failing seed of the first planted bug that has an early one. */
+/** A seed with a planted bug that fails early. */
 function failingSeed(subject: Subject): { readonly line: string; readonly verdict: string } {
   for (let seed = 1; seed <= 20; seed++) {
     for (const { name: bug, scenarios, settings = {} } of subject.bugs) {
@@ -48,7 +51,7 @@ function failingSeed(subject: Subject): { readonly line: string; readonly verdic
         scenario: scenarios[0] ?? "swarm",
         given: settings,
       });
-      const { finding } = play(subject, run);
+      const { finding } = play(subject, { ...run, until: EARLY_MS });
       if (finding === undefined) continue;
       return { line: encodeRun(run, subject), verdict: `${finding.invariant} is violated` };
     }
@@ -56,25 +59,25 @@ function failingSeed(subject: Subject): { readonly line: string; readonly verdic
   return assert.fail(`no planted bug of ${subject.name} is found`);
 }
 
-async function answerByKeys({ steps }: Lesson): Promise<void> {
+async function answerByKeys({ steps }: Lesson, withAxe: boolean): Promise<void> {
   for (const [i, { right }] of steps.entries()) {
     await assertFits(page);
     await page.keyboard.press(String(right + 1));
     await page.waitForSelector(".question:has(p > .right) #next:focus");
     await assertFits(page);
-    if (i === steps.length - 1) await assertAccessible(page);
+    if (withAxe && i === steps.length - 1) await assertAccessible(page);
     await page.keyboard.press("Enter");
   }
 }
 
 /** All answers are wrong ones, which leave the most text on the screen. */
-async function answerByClicks({ steps }: Lesson): Promise<void> {
+async function answerByClicks({ steps }: Lesson, withAxe: boolean): Promise<void> {
   for (const [i, { right }] of steps.entries()) {
     await assertFits(page);
     await page.click(`.answer >> nth=${right === 0 ? 1 : 0}`);
     await page.waitForSelector(".question p > .wrong");
     await assertFits(page);
-    if (i === steps.length - 1) await assertAccessible(page);
+    if (withAxe && i === steps.length - 1) await assertAccessible(page);
     await page.click("#next");
   }
 }
@@ -98,7 +101,7 @@ for (const { name, display, lessons } of SHOWN) {
     await visit(`run/${line}`, `.explained ${picture}`);
     assert.equal(await page.innerText("h1"), verdict);
     assert.equal(await page.innerText(".moment .violated"), verdict);
-    await assertOnBothScreens();
+    await assertOnBothScreens(".first");
     await page.locator("#time").press("Home");
     assert.equal(await page.locator(".moment .violated").count(), 0);
   });
@@ -107,11 +110,12 @@ for (const { name, display, lessons } of SHOWN) {
     await showOn(page, LAPTOP);
     await visit(`lessons/${name}`, `#lessons-${name}:focus`);
     await page.keyboard.press("Tab"); // The link to the cluster precedes the first lesson.
-    for (const lesson of lessons) {
+    for (const [i, lesson] of lessons.entries()) {
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");
       await page.locator("h1:focus", { hasText: lesson.title }).waitFor();
-      await answerByKeys(lesson);
+      // axe takes long, so the lessons of a protocol alternate between the two screens.
+      await answerByKeys(lesson, i % 2 === 0);
       assert.equal(await page.innerText("[aria-label=Summary]:focus .asked"), lesson.conclusion);
       await assertFits(page);
     }
@@ -123,7 +127,7 @@ for (const { name, display, lessons } of SHOWN) {
     for (const [i, lesson] of lessons.entries()) {
       await page.click(i === 0 ? `#lessons-${name} li a` : "#next-lesson");
       await page.locator("h1", { hasText: lesson.title }).waitFor();
-      await answerByClicks(lesson);
+      await answerByClicks(lesson, i % 2 === 1);
       assert.equal(await page.innerText("[aria-label=Summary] .asked"), lesson.conclusion);
       await assertFits(page);
     }
@@ -133,6 +137,7 @@ for (const { name, display, lessons } of SHOWN) {
 const OTHER_VIEWS = [
   ["lessons", ".chapters"],
   ["run", "#line"],
+  [`run/${EXAMPLES[0]![1]}`, ".causes"],
   ["explore", "a[href='#explore/zab']"],
   ["explore/paxos/0.0", ".explore"],
   ["raft@1,nodes=99", ".problem"],

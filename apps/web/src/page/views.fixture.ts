@@ -46,17 +46,17 @@ export async function assertFits(page: Page): Promise<void> {
   assert.deepEqual(faults, [], `${placeOf(page)}: ${faults.join("; ")}`);
 }
 
-/** axe finds no serious or critical violation. */
-export async function assertAccessible(page: Page): Promise<void> {
+/** axe finds no serious or critical violation in the page, or in a part of it. */
+export async function assertAccessible(page: Page, part: string = "html"): Promise<void> {
   if (await page.evaluate(() => !("axe" in window))) await page.evaluate(axe.source);
-  const faults = await page.evaluate(async () => {
+  const faults = await page.evaluate(async (selector) => {
     // Its source was just evaluated in the page.
     const loaded = (window as unknown as { readonly axe: typeof axe }).axe;
-    const { violations } = await loaded.run({ resultTypes: ["violations"] });
+    const { violations } = await loaded.run(selector, { resultTypes: ["violations"] });
     return violations
       .filter(({ impact }) => impact === "serious" || impact === "critical")
       .map(({ id, nodes }) => `${id}: ${nodes[0]!.html}`);
-  });
+  }, part);
   assert.deepEqual(faults, [], `${placeOf(page)}: ${faults.join("; ")}`);
 }
 
