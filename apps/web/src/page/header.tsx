@@ -44,9 +44,14 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
         New run
       </button>
       {IS_EMBEDDED ? (
-        <a class="share" href={`#${line}`}>
-          Open in the lab
-        </a>
+        <>
+          <a class="share" href={`#lessons/${run.subject}`}>
+            Lessons
+          </a>
+          <a id="open" href={`#${line}`}>
+            Open in the lab
+          </a>
+        </>
       ) : (
         <Share line={line} />
       )}

@@ -90,7 +90,7 @@ test("in a frame, the page runs only in sight, follows the colours around, and l
   const dark = await ground();
   await page.evaluate(() => document.documentElement.style.setProperty("color-scheme", "light"));
   assert.notEqual(await ground(), dark);
-  const [tab] = await Promise.all([page.context().waitForEvent("page"), frame.click(".share")]);
+  const [tab] = await Promise.all([page.context().waitForEvent("page"), frame.click("#open")]);
   await tab.waitForURL(/\/#raft@1.*ask/);
   await tab.close();
 });

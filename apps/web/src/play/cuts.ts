@@ -56,9 +56,9 @@ export function toggling(
   ];
   const concerns = (cut: Cut): boolean => blocks(cut, a, b) || blocks(cut, b, a);
   const causes = cuts.filter(concerns);
-  if (causes.length === 0) return link.map((way) => ({ type: "sever", ...way }));
+  if (causes.length === 0) return link.map(({ from, to }) => ({ type: "sever", from, to }));
   if (causes.every(({ type }) => type === "sever")) {
-    return link.map((way) => ({ type: "mend", ...way }));
+    return link.map(({ from, to }) => ({ type: "mend", from, to }));
   }
   // The other links of a partition are cut again one by one.
   const single = nodes

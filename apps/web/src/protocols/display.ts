@@ -9,7 +9,6 @@ import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../play/frame.ts";
 import type { Recordable } from "../play/recordable.ts";
-import type { Session } from "../play/session.ts";
 
 /** What a message is for. Each kind has a shape and a colour. */
 export type MessageKind = "vote" | "data" | "heartbeat" | "other";
@@ -50,6 +49,15 @@ export interface Deed {
   readonly actions: readonly Action[];
   /** Time advances to the first moment at which this holds, before the actions are performed. */
   isDue?(frame: Frame): boolean;
+}
+
+/** A new run, as far as a display may act on it: see `Session`. */
+interface Opening {
+  readonly recording: { readonly nodes: readonly NodeId[] };
+  seek(ms: number): void;
+  act(...actions: readonly Action[]): void;
+  operate(operation: Operation, node: NodeId): void;
+  ask(node: NodeId, words: readonly string[]): void;
 }
 
 /** A task for a beginner. */
@@ -101,7 +109,7 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
   /** What is done at the start of a new run, if nothing would move otherwise. */
-  opening?(session: Session): void;
+  opening?(session: Opening): void;
   /** Further buttons, after those of the operations. */
   deeds?(frame: Frame<V>, selected: NodeId | undefined): readonly Deed[];
   face(view: V): Face;

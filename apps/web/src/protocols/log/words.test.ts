@@ -54,7 +54,7 @@ async function shown(line: string, endMs: number) {
     const { frame } = session;
     const { text, explanation } = display.headline(frame);
     others.push(text, explanation);
-    pictures.push(...textsOf(display.stage!({ frame, display, width: 700, height: 400 })));
+    pictures.push(...textsOf(display.stage({ frame, display, width: 700, height: 400 })));
   }
   return {
     pictures,

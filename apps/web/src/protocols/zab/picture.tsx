@@ -23,7 +23,7 @@ const HISTORIES: RowsOf<ZabView> = {
   ],
   tagAt: ({ items }, place) => {
     const { sub, index } = items[place]!;
-    return { text: zxidText(sub, index), tint: Number(sub) };
+    return { text: zxidText(sub, index), tint: sub };
   },
   stages: { volatile: "not on disk yet", durable: "on disk", decided: "committed" },
 };
