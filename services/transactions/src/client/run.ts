@@ -16,6 +16,7 @@ import { explained, TransactionAborted } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
+import { checkOptions } from "./options.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import { Transaction } from "./transaction.ts";
 import { Waits } from "./waits.ts";
@@ -83,9 +84,11 @@ export class Run<T> {
     contention: Contention,
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
-    if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-      throw new RangeError(`timeoutMs is ${timeoutMs}, but must be between 1 and an hour`);
+    checkOptions(options, ["timeoutMs", "key", "decidedBy", "isolation"]);
+    if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+      throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a number between 1 and an hour`);
     }
+    if (typeof key !== "string") throw new TypeError("key must be a string");
     this.work = work;
     this.coordination = coordination;
     this.contender = new Contender(contention, isolation);

@@ -188,6 +188,14 @@ test("a time limit beyond an hour is refused at once", async () => {
   await assert.rejects(work, /between 1 and an hour/);
 });
 
+test("a misspelled option, or one of another type, is refused before the work", async () => {
+  await assert.rejects(transfer(1, { idempotencyKey: "a" }), /idempotencyKey is none of the opt/);
+  await assert.rejects(transfer(1, { timeoutMs: "5000" }), /must be a number/);
+  await assert.rejects(transfer(1, { key: 7 }), /key must be a string/);
+  const options = { endpoints: [manager.endpoint], participant: {} };
+  assert.throws(() => new Transactions(options), /participant is none of the options/);
+});
+
 test("the error names a participant that is not registered", async () => {
   const work = transactions.run((tx) => tx.http("carol").add(1));
   await assert.rejects(work, /there is no participant carol/);

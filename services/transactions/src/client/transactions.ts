@@ -14,6 +14,7 @@ import {
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
+import { checkOptions } from "./options.ts";
 import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
 import type { Transaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
@@ -50,7 +51,7 @@ export class Transactions {
   /**
    * Starts recovery at the `participants`, which runs until {@link close}.
    *
-   * @throws Error for an invalid name or address, or with neither a database nor `endpoints`
+   * @throws Error for an invalid option, name or address, or with neither a database nor `endpoints`
    * @example
    * const transactions = new Transactions({
    *   participants: { shop: "postgres://app:secret@db1/shop", stock: "mysql://app:secret@db2/stock" },
@@ -58,6 +59,7 @@ export class Transactions {
    */
   constructor(options: TransactionsOptions) {
     const { participants = {}, endpoints, tls, connections = 20, onRecovery = () => {} } = options;
+    checkOptions(options, ["participants", "endpoints", "tls", "connections", "onRecovery"]);
     const own = candidatesOf(participants);
     if (
       endpoints === undefined &&
