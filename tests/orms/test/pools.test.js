@@ -184,6 +184,30 @@ test("streams read the rows of their run", async () => {
   assert.deepEqual((await run(() => stock.query(sql).stream().toArray())).value, []);
 });
 
+test("a deadlock across databases ends if the older transaction waits in a stream", async () => {
+  await Promise.all([orders.query(insert(1)), stock.promise().query(insert(1))]);
+  const lock = "SELECT id FROM items FOR UPDATE";
+  const locks = {
+    orders: async () => (await orders.connect()).query(new QueryStream(lock)).toArray(),
+    stock: () => stock.promise().query(lock),
+  };
+  const held = { orders: Promise.withResolvers(), stock: Promise.withResolvers() };
+  // The test would reach its deadline before the lock timeout.
+  const locking = (first, second) =>
+    transactions.run(
+      async () => {
+        await locks[first]();
+        held[first].resolve();
+        await held[second].promise;
+        await locks[second]();
+      },
+      { timeoutMs: 3_600_000 },
+    );
+  const older = locking("stock", "orders");
+  await held.stock.promise;
+  await Promise.all([older, locking("orders", "stock")]);
+});
+
 test("a whole transaction in one query joins the run, and half of one is refused", async () => {
   await run(async () => {
     await orders.query(`BEGIN; ${insert(1)}; COMMIT;`);

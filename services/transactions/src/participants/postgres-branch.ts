@@ -39,6 +39,8 @@ export class PostgresBranch implements DatabaseBranch {
   /** Whether a result has shown a write. */
   private hasWritten = false;
   private mayHoldLocks = false;
+  /** Whether a cursor is open. The driver sends no statement until the application has read or closed it. */
+  private hasCursor = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
   private readonly branch: string;
@@ -79,11 +81,8 @@ export class PostgresBranch implements DatabaseBranch {
     }
     // In the extended protocol the server refuses several statements, so the check above is complete.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
-    // A named statement cannot change its text.
-    const labelled =
-      this.label === "" ? checked : { ...checked, name: "", text: this.label + text };
     const result = await client.query<Row>(
-      labelled,
+      { ...checked, ...this.labelled(text) },
       values === undefined ? undefined : [...values],
     );
     // For several statements the driver returns an array, which its types do not declare.
@@ -111,13 +110,16 @@ export class PostgresBranch implements DatabaseBranch {
    * For the pools: starts a cursor or stream.
    * @internal
    */
-  submit(query: pg.Submittable, text: string): void {
+  submit(query: pg.Submittable & { readonly cursor?: object }, text: string): void {
     const client = this.connection();
     if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
     if (mayEndTransaction(text))
       throw this.explain(new Error("a cursor must not end the transaction"));
+    // A stream has its text in its cursor.
+    Object.assign(query.cursor ?? query, this.labelled(text));
     this.mayHoldLocks = true;
-    client.query(query);
+    this.hasCursor = true;
+    client.once("drain", () => (this.hasCursor = false)).query(query);
   }
 
   async prepare(): Promise<void> {
@@ -186,6 +188,8 @@ export class PostgresBranch implements DatabaseBranch {
 
   async settle(outcome: Outcome): Promise<void> {
     const client = this.connection();
+    // The server rolls back when the connection ends.
+    if (this.hasCursor && outcome === "aborted") return this.abandon();
     try {
       if (this.isPrepared) await afterRollback(client, endOf(outcome, this.branch));
       else await client.query(outcome === "committed" ? "COMMIT" : "ROLLBACK");
@@ -200,6 +204,11 @@ export class PostgresBranch implements DatabaseBranch {
   abandon(): void {
     this.client?.release(true);
     this.client = undefined;
+  }
+
+  /** The options that give a statement the label, if there is one. A named statement cannot change its text. */
+  private labelled(text: string): object {
+    return this.label === "" ? {} : { name: "", text: this.label + text };
   }
 
   private explained<T>(call: Promise<T>): Promise<T> {

@@ -489,3 +489,10 @@ test("a wrong password is refused at the registration", async () => {
   const registration = { name: "broken", type: "postgres", url } as const;
   assert.match(await manager.register(registration, "wrong"), /broken: the password is wrong/);
 });
+
+test("a rollback does not wait for a cursor that the application has left open", async () => {
+  const branch = await participant.begin(manager.newTx(), limits);
+  const cursor = { submit() {}, handleError() {} };
+  branch.submit(cursor, "SELECT 1");
+  await branch.settle("aborted");
+});
