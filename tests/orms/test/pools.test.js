@@ -220,6 +220,14 @@ test("a whole transaction in one query joins the run, and half of one is refused
   assert.deepEqual(await ids("orders"), [1]);
 });
 
+test("a branch in MariaDB takes one value or an object, as its driver does", async () => {
+  await run(async (tx) => {
+    await tx.mariadb("stock").query("INSERT INTO items (id) VALUES (?)", "12");
+    await tx.mariadb("stock").query("INSERT INTO items SET ?", { id: 34 });
+  });
+  assert.deepEqual(await ids("stock"), [12, 34]);
+});
+
 test("a library that takes a branch or a pool for something else gets a clear error", async () => {
   await assert.rejects(
     run((tx) => new PrismaPg(tx.postgres("orders")).connect()),

@@ -68,20 +68,21 @@ export class MariaDbBranch implements DatabaseBranch {
   /**
    * Resolves to rows and columns, as the driver does.
    * @param query - The text, or the driver's options with the text.
+   * @param values - As for the driver: a list, one value, or an object.
    * @throws the driver's error
    * @example
    * await tx.mariadb("stock").query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]);
    */
   query<Result extends QueryResult>(
     query: string | QueryOptions,
-    values?: readonly unknown[],
+    values?: unknown,
   ): Promise<[Result, unknown]> {
     const options = typeof query === "string" ? { sql: query } : query;
     const modes = this.isEmpty ? SET_TRANSACTION.exec(options.sql)?.[1] : undefined;
     if (modes !== undefined) return this.restart(modes);
-    const copy = values === undefined ? undefined : [...values];
+    // The driver checks the values.
     return this.lend(options.sql, (connection, sql) =>
-      connection.query<Result>({ ...options, sql }, copy),
+      connection.query<Result>({ ...options, sql }, values as never),
     );
   }
 
