@@ -118,6 +118,7 @@ export class DocumentContent {
     query: object,
     update?: Uint8Array,
   ): Promise<Reply["body"] | undefined> {
+    if (typeof name !== "string") throw new TypeError("the name of a document must be a string");
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
     const reply = await this.send(name, new URLSearchParams(given), update);
     if (reply.status === 200) return reply.body;

@@ -3,6 +3,7 @@
 import { Failover, NodeFailure } from "@quorate/calls";
 
 import { DocumentContent, refusalIn, type Reply, type Send } from "./content.ts";
+import { serviceUrl } from "./service-url.ts";
 
 export interface DocumentClientOptions {
   /** Addresses of nodes, such as `http://10.0.0.1:7000`. If one fails, the next is used. */
@@ -34,10 +35,7 @@ function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientO
     // The types of browsers exclude shared memory.
     const body = (update ?? null) as Uint8Array<ArrayBuffer> | null;
     const attempt = (endpoint: string, leftMs: number): Promise<Reply> => {
-      const origin = endpoint.includes("://")
-        ? endpoint.replace(/^ws/, "http")
-        : `http://${endpoint}`;
-      const url = `${origin.replace(/\/+$/, "")}/documents/${encodeURIComponent(name)}?${query.toString()}`;
+      const url = `${serviceUrl(endpoint)}/${encodeURIComponent(name)}?${query.toString()}`;
       // A node that hangs must leave time for the others.
       const signal = AbortSignal.timeout(Math.ceil(Math.min(leftMs, timeoutMs / endpoints.length)));
       return fetchReply(

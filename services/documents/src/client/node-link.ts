@@ -2,6 +2,8 @@
 
 import { Failover, NodeFailure, pause } from "@quorate/calls";
 
+import { serviceUrl } from "./service-url.ts";
+
 /** The part of a browser's WebSocket that is used. */
 export interface Socket {
   binaryType: string;
@@ -101,9 +103,7 @@ export class NodeLink {
     const { query, onOpen, onMessage } = this.links;
     let openedMs = 0;
     let hasServed = false;
-    const url = /^\w+:\/\//.test(endpoint) ? endpoint.replace(/^http/, "ws") : `ws://${endpoint}`;
-    const address = `${url.replace(/\/+$/, "")}/documents${query}`;
-    const socket = new WebSocket(address);
+    const socket = new WebSocket(serviceUrl(endpoint).replace(/^http/, "ws") + query);
     socket.binaryType = "arraybuffer";
     this.socket = socket;
     this.watch(CONNECT_MS);

@@ -145,3 +145,12 @@ test("a storage that fails is reported, and the cluster has the edits", limits, 
   doc.root("text", SharedText).insert(0, "text");
   await until(() => notes.isStored && notes.problem === "the storage has failed: the disk is full");
 });
+
+test("a client takes the address that providers get, and explains a bare Y.Doc", async (t) => {
+  const { url, documents } = await startDocuments(t);
+  const doc = new Y.Doc();
+  assert.throws(() => share(t, { endpoints: [url], doc: doc as never }), /yjsReplica/);
+  share(t, { endpoints: [url], doc: yjsReplica(Y, doc) });
+  doc.getText("text").insert(0, "x");
+  await until(() => documents.documents.has("notes"));
+});

@@ -80,6 +80,9 @@ export class SharedDocument {
    */
   constructor(options: SharedDocumentOptions) {
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
+    if (typeof doc.encode !== "function") {
+      throw new TypeError("doc is no replica: pass a Y.Doc as yjsReplica(Y, doc)");
+    }
     this.options = options;
     this.prefix = addressOf(name);
     this.exchange = new Exchange(doc, (message) => this.send(message));

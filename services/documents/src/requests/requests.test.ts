@@ -106,6 +106,14 @@ test("a wrong request is explained, and changes nothing", async (t) => {
   assert.equal(documents.size, 0);
 });
 
+test("a client takes the address that providers get, and no name that is not a string", async (t) => {
+  const { as, url } = await start(t);
+  const client = new DocumentClient({ endpoints: [url], token: "ann" });
+  await client.apply("a", typed(new Y.Doc(), "x"));
+  assert.equal(await as("ann").text("a"), "x");
+  await assert.rejects(client.apply(undefined as never, typed(new Y.Doc(), "x")), TypeError);
+});
+
 test("a request that waits for a hook ends when the node stops", async (t) => {
   let isCalled = false;
   const { server, stop } = await start(t, { load: () => new Promise(() => (isCalled = true)) });
