@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, get, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -53,6 +53,13 @@ test("documents are served at a path of the application's server, with its hooks
   assert.equal(await content.text("letter"), "My Dear Bob");
   await documents.restore("letter", version.timeMs);
   assert.equal(await documents.content().text("letter"), "Dear Bob");
+
+  await documents.delete("letter");
+  await until(() => text.toString() === "" && changes.at(-1)!.isDeleted);
+  assert.equal(await content.text("letter"), undefined);
+
+  const express = Object.assign(new EventEmitter(), { listen() {} });
+  assert.throws(() => documents.mount(express as never), /app\.listen/);
 
   users.clear();
   await documents.revoke("ann");

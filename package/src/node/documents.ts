@@ -53,6 +53,10 @@ export class Documents {
    * documents.mount(app.listen(3000));
    */
   mount(server: Pick<Server, "on" | "off" | "listenerCount">, path: string = "/documents"): void {
+    // An application of Express or Koa takes listeners too, but gets no connections.
+    if (!("on" in server && "close" in server)) {
+      throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
+    }
     if (!path.startsWith("/")) throw new RangeError(`a path begins with a slash, unlike ${path}`);
     const start = path.replace(/\/+$/, "");
     const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
@@ -118,6 +122,17 @@ export class Documents {
    */
   async restore(name: string, timeMs: number): Promise<void> {
     valueOf(await this.server.administration.restore(name, timeMs));
+  }
+
+  /**
+   * Empties a document in all copies, and removes its versions.
+   * @throws QuorateError, also if the cluster has no such document
+   * @example
+   * await documents.delete("notes");
+   */
+  async delete(name: string): Promise<void> {
+    checkTexts({ name });
+    valueOf(await this.server.administration.delete(name));
   }
 
   /**
