@@ -152,6 +152,7 @@ test("a transaction that is checked while a block arrives can be executed", asyn
   const block = await extend(client, chain.genesis, first);
   const pool = new TransactionPool({
     head: () => chain.head,
+    gasLimit: () => client.gasLimit,
     accountOf: async (address) => {
       const account = await client.stateAfter(chain.head).account(address);
       if (chain.head === chain.genesis) await pool.onHead(await chain.adopt(block.hash));

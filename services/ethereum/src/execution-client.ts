@@ -98,6 +98,7 @@ export class ExecutionClient {
     this.proposal = () => proposalAfter(chain.head);
     this.pool = new TransactionPool({
       head: () => chain.head,
+      gasLimit: () => this.gasLimit,
       accountOf: (address) => this.headAccount(address),
     });
     this.executor = new Executor({
@@ -143,6 +144,16 @@ export class ExecutionClient {
     const { rules, chain, slices } = this;
     const ancestorOf = chain.ancestorOf.bind(chain);
     return { rules, nodes, ancestorOf, limitMs: CALL_MS, pause: () => slices.next() };
+  }
+
+  /** That of the next block. */
+  get baseFee(): bigint {
+    return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head);
+  }
+
+  /** That of the next block. */
+  get gasLimit(): bigint {
+    return this.proposal().gasLimit ?? this.chain.head.block.header.gasLimit;
   }
 
   stateAfter(block: ExecutedBlock): StateView {
@@ -264,7 +275,7 @@ export class ExecutionClient {
 
   /** Transactions for the next block, the most profitable first. */
   candidates(): readonly TypedTransaction[] {
-    return this.pool.executable(nextBaseFee(this.chain.head));
+    return this.pool.executable(this.baseFee);
   }
 
   async close(): Promise<void> {

@@ -11,7 +11,7 @@ import type { VM } from "@ethereumjs/vm";
 import { OneAtATime } from "@quorate/kernel";
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
-import { nextBaseFee, type Proposal } from "../chain/executor.ts";
+import type { Proposal } from "../chain/executor.ts";
 import { feeCapOf, hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { UNPAYABLE } from "../pool/drop.ts";
@@ -76,7 +76,7 @@ export class DevelopmentChain {
 
   /** Puts a transaction into the pool and, by default, into a block. @throws Rejection */
   async send(tx: TypedTransaction): Promise<Hex> {
-    const baseFee = this.choices.baseFeePerGas ?? nextBaseFee(this.client.chain.head);
+    const { baseFee } = this.client;
     if (this.automine && feeCapOf(tx) < baseFee) {
       const fees = `maxFeePerGas: ${feeCapOf(tx)}, baseFee: ${baseFee}`;
       throw new Rejection(`max fee per gas less than block base fee: ${fees}`);
@@ -106,7 +106,7 @@ export class DevelopmentChain {
           });
         }
         if (i > 0) space(this.client.chain.head);
-        await this.propose(this.candidates());
+        await this.propose(this.client.candidates());
       }
     });
   }
@@ -234,7 +234,7 @@ export class DevelopmentChain {
   /** A block for each transaction that can be executed. */
   private async mineEach(): Promise<void> {
     for (;;) {
-      const [tx] = this.candidates();
+      const [tx] = this.client.candidates();
       if (tx === undefined) return;
       const { block } = await this.propose([tx]);
       // An earlier transaction has spent what this one needs.
@@ -255,12 +255,6 @@ export class DevelopmentChain {
   private onBlock({ timestamp }: Proposal): void {
     this.clock.onBlock(timestamp);
     this.choices = { ...this.choices, baseFeePerGas: undefined, random: undefined };
-  }
-
-  /** The next block may have another base fee than usual. */
-  private candidates(): readonly TypedTransaction[] {
-    const { chain, pool } = this.client;
-    return pool.executable(this.choices.baseFeePerGas ?? nextBaseFee(chain.head));
   }
 
   private proposal(parent: ExecutedBlock = this.client.chain.head): Proposal {

@@ -5,11 +5,15 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
+import { hashOf, type Hex } from "../execution/transactions.ts";
+import { hex } from "../rpc/format.ts";
 import { DEVELOPMENT_KEYS, keysByAddress } from "./accounts.ts";
 import { ConsoleLog } from "./console-log.ts";
 import { DevelopmentChain } from "./development-chain.ts";
 import { developmentMethods } from "./methods.ts";
 import { Wallet } from "./wallet.ts";
+
+const PAYMENT = { from: alice.address, to: bob.address };
 
 test("a changed balance is that of the pending, safe and finalized block", async (t) => {
   const { url } = await startNode(t);
@@ -37,6 +41,35 @@ test("a snapshot that was deleted cannot be restored, also after later ones", as
   assert.equal((await call(url, "evm_revert", second)).result, false);
 });
 
+test("the node completes a transaction with the base fee that a test has chosen", async (t) => {
+  const { url } = await startNode(t);
+  const baseFee = 10n ** 12n;
+  await call(url, "anvil_setNextBlockBaseFeePerGas", hex(baseFee));
+  assert.ok(BigInt(String((await call(url, "eth_gasPrice")).result)) > baseFee);
+  assert.equal((await call(url, "eth_sendTransaction", PAYMENT)).error, undefined);
+});
+
+test("the pool follows the gas limit that a test has chosen for the next block", async (t) => {
+  const { url } = await startNode(t);
+  const send = () => call(url, "eth_sendTransaction", { ...PAYMENT, gas: hex(200_000) });
+  await call(url, "evm_setBlockGasLimit", hex(100_000));
+  assert.equal((await send()).error?.message, "exceeds block gas limit");
+  await call(url, "evm_mine");
+  await call(url, "evm_setBlockGasLimit", hex(200_000));
+  assert.equal((await send()).error, undefined);
+});
+
+test("waiting transactions follow the nonce that a test has set", async (t) => {
+  const { url, node } = await startNode(t);
+  const send = async (nonce: number) =>
+    (await call(url, "eth_sendTransaction", { ...PAYMENT, nonce: hex(nonce) })).result;
+  const [earlier, next] = [await send(1), await send(2)];
+  await call(url, "anvil_setNonce", alice.address, "0x2");
+  await call(url, "evm_mine");
+  assert.deepEqual(node.client.chain.head.block.transactions.map(hashOf), [next]);
+  assert.equal(node.client.pool.dropped(earlier as Hex)?.reason, "removed");
+});
+
 test("transactions that an account sends at the same time get different nonces", async (t) => {
   const { client } = (await startNode(t)).node;
   const chain = new DevelopmentChain(client, (error) => assert.ifError(error));
@@ -48,8 +81,7 @@ test("transactions that an account sends at the same time get different nonces",
     new Wallet(keysByAddress(DEVELOPMENT_KEYS)),
     new ConsoleLog(() => {}),
   );
-  const transaction = { from: alice.address, to: bob.address };
   // In one turn of the event loop, as a WebSocket delivers them.
-  await Promise.all([1, 2, 3].map(() => methods["eth_sendTransaction"]!([transaction])));
+  await Promise.all([1, 2, 3].map(() => methods["eth_sendTransaction"]!([PAYMENT])));
   assert.equal(numberOf(client.chain.head), 3);
 });

@@ -6,7 +6,6 @@
 import { bytesToHex, hexToBytes } from "@ethereumjs/util";
 
 import { numberOf } from "../chain/executed-block.ts";
-import { nextBaseFee } from "../chain/executor.ts";
 import { type AccountOverride, applyOverrides } from "../execution/overrides.ts";
 import { invalidParams, refused } from "../rpc/errors.ts";
 import { hex, word } from "../rpc/format.ts";
@@ -84,7 +83,11 @@ function accountMethods({ client }: RpcNode, chain: DevelopmentChain): Methods {
   };
   return {
     setBalance: set(([balance]) => ({ balance: quantity(balance, "balance") })),
-    setNonce: set(([nonce]) => ({ nonce: quantity(nonce, "nonce") })),
+    setNonce: done(async ([account, value]) => {
+      const [sender, nonce] = [address(account, "address"), quantity(value, "nonce")];
+      await edit({ address: sender, nonce });
+      client.pool.setNonce(sender, nonce);
+    }),
     setCode: set(([code]) => ({ code: bytes(code, "code") })),
     setStorageAt: set(([slot, value]) => ({
       stateDiff: [{ key: wordOf(slot, "slot"), value: bytes(value, "value", 32) }],
@@ -195,8 +198,8 @@ function descriptionMethods({ client, version }: RpcNode, chain: DevelopmentChai
     }),
     nodeInfo: () => {
       const { head } = client.chain;
-      const baseFee = chain.choices.baseFeePerGas ?? nextBaseFee(head);
-      const gasLimit = hex(chain.choices.gasLimit ?? head.block.header.gasLimit);
+      const { baseFee } = client;
+      const gasLimit = hex(client.gasLimit);
       const gasPrice = hex(baseFee + suggestedTip(client));
       return {
         currentBlockNumber: hex(numberOf(head)),

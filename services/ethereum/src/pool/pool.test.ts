@@ -14,6 +14,7 @@ async function poolOf(limit: number): Promise<TransactionPool> {
   return new TransactionPool({
     limit,
     head: () => head,
+    gasLimit: () => client.gasLimit,
     accountOf: (address) => client.stateAfter(head).account(address),
   });
 }

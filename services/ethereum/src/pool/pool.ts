@@ -29,6 +29,8 @@ export interface PoolOptions {
   /** The account of a sender after the current head. */
   readonly accountOf: (address: Address) => Promise<Account>;
   readonly head: () => ExecutedBlock;
+  /** That of the next block. */
+  readonly gasLimit: () => bigint;
   /** Slots of {@link SLOT_BYTES} that all transactions together may take. */
   readonly limit?: number;
 }
@@ -104,7 +106,7 @@ export class TransactionPool {
   async add(tx: TypedTransaction): Promise<Hex> {
     const hash = hashOf(tx);
     if (this.byHash.has(hash)) throw new Rejection("already known");
-    checkTransaction(tx, this.options.head().block.header.gasLimit);
+    checkTransaction(tx, this.options.gasLimit());
     const sender = tx.getSenderAddress();
     const account = await this.currentAccount(sender);
     // Another call may have added it meanwhile.
@@ -219,6 +221,15 @@ export class TransactionPool {
     const tx = this.byHash.get(hash);
     if (tx !== undefined) this.remove(tx, why);
     return tx !== undefined;
+  }
+
+  /** Follows a nonce that has changed without a block. Only for development chains. */
+  setNonce(sender: Address, next: bigint): void {
+    const queue = this.queues.get(sender.toString());
+    if (queue === undefined) return;
+    queue.next = next;
+    this.changes++;
+    for (const [nonce, tx] of queue.byNonce) if (nonce < next) this.remove(tx, REMOVED);
   }
 
   clear(): void {

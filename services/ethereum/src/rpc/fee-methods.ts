@@ -19,9 +19,9 @@ export function feeMethods({ client }: RpcNode): Methods {
   const { chain, rules } = client;
   const nextBlobFee = ({ block }: ExecutedBlock) => block.header.calcNextBlobGasPrice(rules);
   return {
-    eth_gasPrice: () => hex(nextBaseFee(chain.head) + suggestedTip(client)),
+    eth_gasPrice: () => hex(client.baseFee + suggestedTip(client)),
     eth_maxPriorityFeePerGas: () => hex(suggestedTip(client)),
-    eth_baseFee: () => hex(nextBaseFee(chain.head)),
+    eth_baseFee: () => hex(client.baseFee),
     eth_blobBaseFee: () => hex(nextBlobFee(chain.head)),
     eth_feeHistory: async (params) => {
       const count = Number(quantity(required(params, 0), "block count"));

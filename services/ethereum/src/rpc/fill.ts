@@ -2,7 +2,6 @@
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 
-import { nextBaseFee } from "../chain/executor.ts";
 import { type Message, transactionOf } from "../execution/message.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { asRpcError, lowest } from "./calls.ts";
@@ -35,7 +34,7 @@ export async function complete(
 function feesOf(client: ExecutionClient, message: Message): Partial<Message> {
   const { type, gasPrice, maxFeePerGas, maxPriorityFeePerGas, authorizationList } = message;
   const tip = maxPriorityFeePerGas ?? gasPrice ?? suggestedTip(client);
-  const cap = maxFeePerGas ?? gasPrice ?? nextBaseFee(client.chain.head) + tip;
+  const cap = maxFeePerGas ?? gasPrice ?? client.baseFee + tip;
   const hasOnePrice = type === undefined ? gasPrice !== undefined : type < 2n;
   if (hasOnePrice && authorizationList === undefined) return { gasPrice: cap };
   return { gasPrice: undefined, maxFeePerGas: cap, maxPriorityFeePerGas: lowest(tip, cap) };

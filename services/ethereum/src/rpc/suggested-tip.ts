@@ -3,7 +3,6 @@
 import { tipOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import type { ExecutedBlock } from "../chain/executed-block.ts";
-import { nextBaseFee } from "../chain/executor.ts";
 
 const GWEI = 1_000_000_000n;
 /** So many transactions fit into every block. */
@@ -21,9 +20,8 @@ export function suggestedTip(client: ExecutionClient): bigint {
 }
 
 function tipForNextBlock(client: ExecutionClient): bigint {
-  const { chain } = client;
-  const baseFee = nextBaseFee(chain.head);
-  let left = chain.head.block.header.gasLimit;
+  const { baseFee } = client;
+  let left = client.gasLimit;
   for (const tx of client.candidates()) {
     left -= tx.gasLimit;
     if (left > 0n) continue;

@@ -2,7 +2,6 @@
 
 import { createAddressFromPrivateKey } from "@ethereumjs/util";
 
-import { nextBaseFee } from "../chain/executor.ts";
 import { type Hex, withSender } from "../execution/transactions.ts";
 import { complete } from "../rpc/fill.ts";
 import type { RpcNode } from "../rpc/method.ts";
@@ -30,7 +29,7 @@ export class OwnStake {
     const tip = suggestedTip(client);
     // The base fee may double before a block has the transaction.
     const fees = {
-      maxFeePerGas: 2n * nextBaseFee(client.chain.head) + tip,
+      maxFeePerGas: 2n * client.baseFee + tip,
       maxPriorityFeePerGas: tip,
     };
     const message = { ...changing(change), from: this.address, value, ...fees };
