@@ -9,9 +9,10 @@ import knex from "knex";
 import pg from "pg";
 import QueryStream from "pg-query-stream";
 import { mysqlPool } from "quorate/mysql2";
-import { pgPool } from "quorate/pg";
+import { pgDriver, pgPool } from "quorate/pg";
+import { Transactions } from "quorate/transactions";
 
-import { ids, open } from "./databases.js";
+import { ids, open, ORDERS_URL } from "./databases.js";
 
 const FAILURE = new Error("the application has failed");
 const transactions = open();
@@ -169,6 +170,17 @@ test("the options and settings of a pool of mysql2 hold in the branch", async ()
     () => mysqlPool(transactions, "stock", { multipleStatements: true }),
     /add \?multipleStatements=true/,
   );
+});
+
+test("a pool with TLS is refused unless the address gives TLS to the branches, too", async () => {
+  const ssl = { rejectUnauthorized: true };
+  assert.throws(() => pgPool(transactions, "orders", { ssl }), /add \?sslmode=/);
+  const { Client } = pgDriver(transactions, "orders");
+  assert.throws(() => new Client({ ssl }), /add \?sslmode=/);
+  assert.throws(() => mysqlPool(transactions, "stock", { ssl }), /add \?ssl=/);
+  const orders = `${ORDERS_URL}?sslmode=verify-full`;
+  const secure = new Transactions({ participants: { orders } });
+  await Promise.all([pgPool(secure, "orders", { ssl }).end(), secure.close()]);
 });
 
 test("streams read the rows of their run", async () => {

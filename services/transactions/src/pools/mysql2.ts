@@ -6,12 +6,12 @@ import { promisify } from "node:util";
 import mysql from "mysql2";
 
 import type { Transactions } from "../client/transactions.ts";
-import { ParticipantError, withPassword } from "../participants/participant.ts";
+import { withPassword } from "../participants/participant.ts";
 import { Borrower, type Lender, SharedLender } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
 import { VirtualConnection } from "./mysql2-connection.ts";
 import { type Config, type Core, isInTransaction, Router } from "./mysql2-router.ts";
-import { type Database, databaseOf } from "./session.ts";
+import { type Database, databaseOf, missingParameter } from "./session.ts";
 
 /** The members of the module `mysql2` that differ. It has all others too. */
 export interface MysqlDriver {
@@ -103,7 +103,8 @@ export function mysqlDriver(
   return { ...mysql, createPool, createConnection };
 }
 
-function plainPool({ name, url, password }: Database, options: mysql.PoolOptions): mysql.Pool {
+function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
+  const { url, password } = database;
   const uri = withPassword(url, password());
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
   const pool = mysql.createPool({ ...Object.fromEntries(own), uri });
@@ -112,10 +113,10 @@ function plainPool({ name, url, password }: Database, options: mysql.PoolOptions
   const branches = configOf(mysql.createPool({ uri }));
   for (const [flag, parameter] of LOGIN_FLAGS) {
     if (((Number(config["clientFlags"]) ^ Number(branches["clientFlags"])) & flag) === 0) continue;
-    throw new ParticipantError(
-      name,
-      `branches need the same options as the pool: add ?${parameter} to the address`,
-    );
+    throw missingParameter(database, parameter);
+  }
+  if (config["ssl"] && !branches["ssl"]) {
+    throw missingParameter(database, 'ssl={"verifyIdentity":true}');
   }
   // The driver accepts no function for the password.
   if (password() !== undefined) Object.defineProperty(config, "password", { get: password });

@@ -11,7 +11,7 @@ import { ParticipantError, withPassword } from "../participants/participant.ts";
 import { Borrower, type Lender, SharedLender } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
-import { type Database, databaseOf } from "./session.ts";
+import { type Database, databaseOf, missingParameter } from "./session.ts";
 
 /** The members of the module `pg` that differ. It has all others too. */
 export interface PgDriver {
@@ -37,7 +37,7 @@ const TWO_COPIES =
  * `ROLLBACK` become savepoints. Outside it is an ordinary pool. Close it with `end`.
  *
  * @param options - Those of `pg.Pool`. The address is that of the participant.
- * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`
+ * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
  * await transactions.run(() => pool.query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]));
@@ -109,6 +109,7 @@ class RoutedPool extends pg.Pool {
   private readonly checkouts = new Checkouts<RoutedClient>();
 
   constructor(database: Database, options: pg.PoolConfig) {
+    checkTls(database, options);
     class Client extends RoutedClient {
       constructor(config: pg.ClientConfig = {}) {
         if ("checkouts" in config) throw new ParticipantError(database.name, TWO_COPIES);
@@ -155,6 +156,7 @@ class RoutedPool extends pg.Pool {
 }
 
 function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolClient> {
+  checkTls(database, options);
   class Client extends pg.Client {
     constructor(config: pg.ClientConfig = {}) {
       super(withAddress(database, config));
@@ -170,6 +172,14 @@ function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolCli
     isInTransaction: (client) => client.getTransactionStatus() !== "I",
     end: () => pool.end(),
   };
+}
+
+/** Queries within `run` must not be sent in the clear if others are encrypted. */
+function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
+  // This client never connects.
+  if (ssl && !new pg.Client(database.url).ssl) {
+    throw missingParameter(database, "sslmode=verify-full");
+  }
 }
 
 function withAddress({ url, password }: Database, config: pg.ClientConfig): pg.ClientConfig {

@@ -47,6 +47,14 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
   return { transactions, name, type, url, password: followSecret(name, secret) };
 }
 
+/** Branches connect with the address alone. @param parameter - Gives the address an option that the pool has. */
+export function missingParameter({ name }: Database, parameter: string): ParticipantError {
+  return new ParticipantError(
+    name,
+    `branches need the same options as the pool: add ?${parameter} to the address`,
+  );
+}
+
 export class Session {
   readonly settings: Settings = new Settings();
   private readonly database: Database;
