@@ -240,6 +240,17 @@ test("a branch in MariaDB takes one value or an object, as its driver does", asy
   assert.deepEqual(await ids("stock"), [12, 34]);
 });
 
+test("a branch in PostgreSQL takes a query whose text is a getter, as those of SQL templates are", async () => {
+  class Template {
+    values = [1];
+    get text() {
+      return "INSERT INTO items (id) VALUES ($1)";
+    }
+  }
+  await run((tx) => tx.postgres("orders").query(new Template()));
+  assert.deepEqual(await ids("orders"), [1]);
+});
+
 test("a library that takes a branch or a pool for something else gets a clear error", async () => {
   await assert.rejects(
     run((tx) => new PrismaPg(tx.postgres("orders")).connect()),

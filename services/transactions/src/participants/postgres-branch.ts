@@ -82,7 +82,7 @@ export class PostgresBranch implements DatabaseBranch {
     // In the extended protocol the server refuses several statements, so the check above is complete.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
     const result = await client.query<Row>(
-      { ...checked, ...this.labelled(text) },
+      { ...checked, text, ...this.labelled(text) },
       values === undefined ? undefined : [...values],
     );
     // For several statements the driver returns an array, which its types do not declare.
