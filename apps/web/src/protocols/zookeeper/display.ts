@@ -58,7 +58,14 @@ function headlineOf(frame: Frame<ServerView>): Headline {
     };
   }
   const clients = clientsOf(frame);
-  const holder = clients.find(({ lock, isExpired }) => lock === "held" && !isExpired);
+  const [holder, rival] = clients.filter(({ lock, isExpired }) => lock === "held" && !isExpired);
+  if (rival !== undefined) {
+    return {
+      text: `Clients ${holder!.name} and ${rival.name} both hold the lock`,
+      explanation: "Only the client with the lowest number below /lock may hold it.",
+      tone: "bad",
+    };
+  }
   const expired = clients.find(({ isExpired }) => isExpired);
   if (expired !== undefined) return afterExpiry(expired, holder);
   if (!running.some(({ view }) => view!.role === "leader")) {
