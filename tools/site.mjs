@@ -21,11 +21,13 @@ const SOURCES = [
   "services/zookeeper/src",
 ];
 
+/** `setup.mjs` imports this file before it changes the working directory. */
+const ROOT = new URL("..", import.meta.url);
 const FAMILIES = "apps/web/src/protocols";
 /** The style sheet of a family of protocols is served under the name of its folder. */
-const STYLES = readdirSync(FAMILIES)
+const STYLES = readdirSync(new URL(FAMILIES, ROOT))
   .map((folder) => [folder, `${FAMILIES}/${folder}/style.css`])
-  .filter(([, file]) => existsSync(file));
+  .filter(([, file]) => existsSync(new URL(file, ROOT)));
 
 /** The options for esbuild. */
 export const SITE_BUILD = {
