@@ -30,7 +30,9 @@ test("commands under a lock", async (t) => {
           const isBusy = async () =>
             assert.equal((await q.tryLock("job", () => {})).isAcquired, false);
           await isBusy();
-          assert.match((await ask("lock", "ls", ...at)).stdout, /job +exclusive/);
+          const { stdout } = await ask("lock", "ls", ...at);
+          assert.match(stdout, /job +exclusive/);
+          assert.equal(stdout.includes(` ${holder.child.pid}"`), service !== "chubby", stdout);
           assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);
           assert.equal((await ask("lock", "break", "job", ...at)).status, 0);
           await holder.line((line) => line === "stopping");

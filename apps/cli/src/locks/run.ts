@@ -37,7 +37,10 @@ export async function run(
   flags: HoldFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  return new Candidate(await findLock(name, flags), command, flags, terminal).run(false);
+  const lock = await findLock(name, flags);
+  // In Chubby a value replaces the contents of the file.
+  const value = lock.protocol === "chubby" ? "" : processName();
+  return new Candidate(lock, command, { ...flags, value }, terminal).run(false);
 }
 
 /** Runs a command each time that this process becomes the leader, until the command ends by itself. */
@@ -49,13 +52,17 @@ export async function elect(
 ): Promise<ExitStatus> {
   const lock = await findLock(name, flags);
   if (command.length > 0) {
-    const value = flags.value ?? `${os.hostname()} ${process.pid}`;
+    const value = flags.value ?? processName();
     return new Candidate(lock, command, { ...flags, value }, terminal).run(true);
   }
   const leader = (await statusOf(lock))?.holders[0];
   if (leader === undefined) terminal.warn(`quorate: ${lock.name} has no leader`);
   else terminal.write(`${leader.value}\n`);
   return leader === undefined ? EXIT.failed : EXIT.fine;
+}
+
+function processName(): string {
+  return `${os.hostname()} ${process.pid}`;
 }
 
 class Candidate {
