@@ -76,6 +76,8 @@ const LAYERS = {
     "protocols/gossip",
     "lab",
     "specs",
+    // The status page has the types of its views.
+    "runtime/service",
     // The lab shows its simulation (without-node.mjs).
     "services/zookeeper",
   ],

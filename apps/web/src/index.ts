@@ -1,7 +1,6 @@
 /** The built page as files, for programs that serve or copy them. Imports nothing of the page itself. */
 
 export type { ClusterStatus, MemberHistory } from "./status/reports.ts";
-export type { ViewResponses } from "./status/things.ts";
 
 /** The directory of the page: `index.html` and the files that it loads. */
 export const SITE: URL = new URL("./site/", import.meta.url);

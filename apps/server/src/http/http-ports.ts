@@ -51,7 +51,9 @@ export class HttpPorts {
   async listen(): Promise<Readonly<Record<string, Address>>> {
     const { settings, tls, operations } = this.options;
     const { host, portOf, listeners } = settings;
-    const port = this.create(operations, this.hostTls ?? tls);
+    // With the settings of an original, the ports for clients have addresses and certificates of their own.
+    const areViewsOpen = listeners === undefined;
+    const port = this.create({ operations, areViewsOpen }, this.hostTls ?? tls);
     const bound: Record<string, Address> = {};
     for (const listener of listeners?.http ?? [{ host, port: portOf(HTTP) }]) {
       const address = await port.listen(listener);
@@ -63,7 +65,7 @@ export class HttpPorts {
   /** Opens the socket in the data directory, which the node must have locked. @throws ListenError */
   async listenForOperators(): Promise<Address> {
     const { settings, operations } = this.options;
-    const port = this.create(() => operations().map(opened), undefined);
+    const port = this.create({ operations: () => operations().map(opened), areViewsOpen: true });
     const address = await port.listen(operatorSocket(settings.dataDir));
     fs.chmodSync(socketPath(address)!, 0o600);
     return address;
@@ -86,18 +88,19 @@ export class HttpPorts {
     await Promise.all(this.ports.map((port) => port.close()));
   }
 
-  private create(operations: RoutesOptions["operations"], tls: PortTls | undefined): HttpPort {
-    const { settings, services, hostNames, warnings } = this.options;
+  private create(
+    rights: Pick<RoutesOptions, "operations" | "areViewsOpen">,
+    tls?: PortTls,
+  ): HttpPort {
+    const { services, hostNames, warnings } = this.options;
     const views = () => [...services.values()].flatMap((each) => each.views ?? []);
-    // With the settings of an original, the ports for clients have addresses and certificates of their own.
-    const isClientPort = settings.listeners === undefined;
     const ofServices = () =>
       [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
     const upgrades = () =>
       [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
-      handler: routes({ ...this.options, operations, ofServices, views, isClientPort }),
+      handler: routes({ ...this.options, ...rights, ofServices, views }),
       onUpgrade: upgradeRouter({ upgrades, hostNames }),
       limits: { connections: CONNECTIONS },
       warnings,

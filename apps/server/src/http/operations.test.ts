@@ -58,7 +58,7 @@ async function serve(
     serviceChanges: () => ofLaterServices.length,
     ofServices: () => [],
     views: () => [],
-    isClientPort: true,
+    areViewsOpen: true,
     operations: () => [...table, own, ...ofLaterServices],
     rules: operatorRules({ clientTls: tls, operators, operatorTokenFile: "" }, assert.fail),
     hostNames: () => [],

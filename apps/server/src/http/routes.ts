@@ -25,8 +25,8 @@ export interface RoutesOptions {
   readonly serviceChanges: () => number;
   readonly operations: () => readonly Operation[];
   readonly views: () => readonly View[];
-  /** Whether the port admits the same clients as the ports of the services. Otherwise views are for operators. */
-  readonly isClientPort: boolean;
+  /** False if the port admits clients that the ports of the services may not. Views then also need an operator. */
+  readonly areViewsOpen: boolean;
   readonly rules: OperatorRules;
   /** Names under which browsers may reach the port, besides addresses. */
   readonly hostNames: () => readonly string[];
@@ -35,7 +35,7 @@ export interface RoutesOptions {
 }
 
 /** The options that are the same at all ports. */
-export type NodeRoutes = Omit<RoutesOptions, "ofServices" | "views" | "isClientPort">;
+export type NodeRoutes = Omit<RoutesOptions, "ofServices" | "views" | "areViewsOpen">;
 
 export function routes(options: RoutesOptions): HttpHandler {
   const { reporter, view, registry, operations, rules, hostNames } = options;
@@ -70,7 +70,7 @@ export function routes(options: RoutesOptions): HttpHandler {
 }
 
 function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])[] {
-  const { reporter, views, isClientPort: isOpen, rules } = options;
+  const { reporter, views, areViewsOpen: isOpen, rules } = options;
   return views().map(({ path, run: answer }) => {
     // The HTTP port opens before the services have read their users from the disk.
     const run: View["run"] = async (body, client) =>

@@ -4,28 +4,20 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
-import type { IncomingMessage } from "node:http";
+import { type IncomingMessage, request as plainRequest } from "node:http";
 import https from "node:https";
 import path from "node:path";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 
-import type { Changes, Details, Listing, LockListing } from "@quorate/service/things";
+import { socketPath } from "@quorate/net";
 import { headersOf, OPERATOR_TOKEN, post, SECRET } from "@quorate/testkit/access";
 import { Authority } from "@quorate/testkit/authority";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
-import type { ViewResponses } from "@quorate/web";
 
+import { operatorSocket } from "../listeners.ts";
 import { RunningNode } from "../running-node.ts";
 import { nodeSettings } from "../settings/node-settings.ts";
-
-// The page may import nothing of a node, so the compiler checks here that it reads what the views send.
-void ((sent: {
-  list: Listing;
-  details: Details;
-  watch: Changes;
-  locks: LockListing;
-}): ViewResponses => sent);
 
 const PERMISSION = { key: btoa(SECRET) };
 /** Creates the key `SECRET`, which `ann` may read. */
@@ -62,7 +54,7 @@ async function start(
   atEnd(t, () => node.stop());
   const { http = "", etcd = "" } = await node.start();
   await node.ready();
-  return { http, etcd };
+  return { http, etcd, dataDir: place.dataDir };
 }
 
 test("a page of another origin can neither request a view nor read one", async (t) => {
@@ -94,7 +86,7 @@ test("a page of another origin can neither request a view nor read one", async (
 
 test("with the listeners of an original, views are for operators, and the status names no lock", async (t) => {
   const any = [{ host: "127.0.0.1", port: 0 }];
-  const { http, etcd } = await start(
+  const { http, etcd, dataDir } = await start(
     t,
     {},
     { listeners: { peer: any, http: any, sharesPeerPort: false } },
@@ -107,6 +99,16 @@ test("with the listeners of an original, views are for operators, and the status
   const locks = await post(`${http}/views/etcd/locks`, {}, headersOf("operator"));
   assert.ok((await locks.text()).includes(SECRET));
   assert.ok(!(await (await fetch(`http://${http}/cluster`)).text()).includes(SECRET));
+
+  const atSocket = plainRequest({
+    socketPath: socketPath(operatorSocket(dataDir)),
+    path: "/views/etcd/locks",
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    agent: false,
+  });
+  const [response] = (await once(atSocket.end("{}"), "response")) as [IncomingMessage];
+  assert.match(await text(response), new RegExp(SECRET));
 });
 
 test("a watch follows the permissions of its user, and ends with the user", async (t) => {

@@ -1,5 +1,6 @@
 /** The keys of an etcd store by prefix, or the znodes of ZooKeeper by parent: a page of them, the chosen one, and their changes. */
 
+import type { Entry } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
@@ -7,12 +8,11 @@ import { linkTo, type Place } from "./address.ts";
 import { Watch } from "./changes.tsx";
 import { useHeaders } from "./credentials.ts";
 import { Chosen, Previewed } from "./details.tsx";
-import { count, counted, size } from "./format.ts";
+import { counted, size } from "./format.ts";
 import { Pager, usePages } from "./pager.tsx";
 import { useView } from "./requests.ts";
 import { Access } from "./sign-in.tsx";
 import { isEtcd } from "./summary.ts";
-import type { Entry } from "./things.ts";
 
 export function Browser({ place }: { readonly place: Place }): ComponentChildren {
   const { tab: group } = place;
@@ -139,7 +139,7 @@ function Row({
         </a>
         {children > 0 && (
           <span class="tag">
-            {isEtcd(tab) ? `${count(children)} keys` : counted(children, "child", "children")}
+            {isEtcd(tab) ? counted(children, "key") : counted(children, "child", "children")}
           </span>
         )}
         {owner !== undefined && (

@@ -1,5 +1,6 @@
 /** A watch of a prefix or a subtree. It starts on request, since it takes one of the browser's few connections to the node. */
 
+import type { Change, Changes } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
@@ -7,11 +8,8 @@ import { linkTo } from "./address.ts";
 import { useHeaders } from "./credentials.ts";
 import { Previewed } from "./details.tsx";
 import { post } from "./requests.ts";
-import type { Change, ViewResponses } from "./things.ts";
 
 const KEPT = 100;
-
-type Changes = ViewResponses["watch"];
 
 /** A change, or a note about the watch. */
 interface Line {

@@ -1,5 +1,6 @@
 /** One key or znode: its value as text, JSON or a hex dump, and its metadata. */
 
+import type { Preview } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
@@ -8,7 +9,6 @@ import { useHeaders } from "./credentials.ts";
 import { size } from "./format.ts";
 import { type Answer, post, useView } from "./requests.ts";
 import { Refused } from "./sign-in.tsx";
-import type { Preview } from "./things.ts";
 import { shownValue } from "./value-text.ts";
 
 /** Of a larger value, the page shows only the beginning. */

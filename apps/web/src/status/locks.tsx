@@ -1,5 +1,6 @@
 /** The held locks and the elections of each service, with their holders and waiters. */
 
+import type { Lock, Participant } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
@@ -9,7 +10,6 @@ import { Pager, usePages } from "./pager.tsx";
 import { useView } from "./requests.ts";
 import { Access } from "./sign-in.tsx";
 import { isStore } from "./summary.ts";
-import type { Lock, Participant } from "./things.ts";
 
 /** In the card of a service. */
 const BRIEF = 3;

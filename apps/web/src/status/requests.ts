@@ -1,9 +1,9 @@
 /** Operations and views of the node that served the page. */
 
+import type { Details, Listing, LockListing } from "@quorate/service/things";
 import { useEffect, useState } from "preact/hooks";
 
 import { type RequestHeaders, useHeaders } from "./credentials.ts";
-import type { ViewResponses } from "./things.ts";
 
 export interface Refusal {
   readonly error: string;
@@ -14,6 +14,13 @@ export interface Refusal {
 export type Answer<T> =
   | { readonly value: T; readonly refusal?: undefined }
   | { readonly value?: undefined; readonly refusal: Refusal };
+
+/** By the name of the view. */
+interface ViewResponses {
+  readonly list: Listing;
+  readonly details: Details;
+  readonly locks: LockListing;
+}
 
 const TIMEOUT_MS = 15_000;
 
