@@ -34,7 +34,14 @@ export type {
   ServiceMachine,
   ServiceModule,
 } from "./service.ts";
-export { LISTED_PARTICIPANTS, lockPage, type LockQuery, PAGE } from "./views/lock-page.ts";
+export {
+  LISTED_PARTICIPANTS,
+  lockPage,
+  type LockQuery,
+  NAME_LENGTH,
+  PAGE,
+  withAncestors,
+} from "./views/lock-page.ts";
 export { LockQueues } from "./views/lock-queues.ts";
 export { previewOf } from "./views/preview.ts";
 export {

@@ -154,7 +154,7 @@ test("znodes are listed by their ACLs, and a login shows more", async () => {
     .getByText(/digest:ann:.*:cdrwa/)
     .waitFor();
   await button("Sign out").click();
-  await page.getByText("does not allow to read").waitFor();
+  await page.getByText("does not allow reading").waitFor();
   assert.equal(await page.getByText("of ann").count(), 0);
 });
 

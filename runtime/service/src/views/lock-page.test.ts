@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { lockPage, PAGE } from "./lock-page.ts";
+import { lockPage, PAGE, withAncestors } from "./lock-page.ts";
 import type { Lock } from "./things.ts";
 
 const held = (name: string): Lock => ({ name, mode: "shared", holders: [], waiters: [], more: 0 });
 
 /** A page of a million locks, and the number of those that were visited for it. */
-function pageOf(filter: string, from: number, lockOf: (name: string) => Lock | undefined = held) {
+function pageOf(filter: string, from: number, isVisible: (name: string) => boolean = () => true) {
   let visited = 0;
   function* names(): Iterable<string> {
     while (visited < 1_000_000) yield `lock-${visited++}`;
   }
-  const { locks, next } = lockPage(names(), { filter, from }, lockOf);
+  const { locks, next } = lockPage(names(), { filter, from }, isVisible, held);
   return { names: locks.map(({ name }) => name), next, visited };
 }
 
@@ -28,7 +28,19 @@ test("a search ends its page after 10,000 locks, and the next page continues it"
   assert.deepEqual(pageOf("-12345", 10_000).names, ["lock-12345"]);
 });
 
-test("a page does not show whether a hidden lock matches the filter", () => {
-  const hidden = (): undefined => undefined;
-  assert.deepEqual(pageOf("lock", 0, hidden), pageOf("other", 0, hidden));
+test("neither a page nor its work shows whether a hidden lock matches the filter", () => {
+  const [matching, other] = ["lock", "other"].map((filter) => {
+    let checks = 0;
+    return [pageOf(filter, 0, () => ++checks < 0), checks];
+  });
+  assert.deepEqual(matching, other);
+});
+
+test("a page of a tree checks each ancestor once, and leaves out names of more than 1,000 characters", () => {
+  const checked: string[] = [];
+  const isVisible = withAncestors((path) => checked.push(path) > 0 && path !== "/closed");
+  const names = ["/", "/a/b/1", "/a/b/2", "/closed/c/3", "/d".repeat(100_000)];
+  const { locks } = lockPage(names, { filter: "", from: 0 }, isVisible, held);
+  assert.deepEqual(locks, names.slice(0, 3).map(held));
+  assert.deepEqual(checked, ["/", "/", "/a", "/a/b", "/a/b/1", "/a/b/2", "/closed"]);
 });

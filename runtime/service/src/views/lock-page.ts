@@ -5,6 +5,8 @@ import type { Lock, LockListing } from "./things.ts";
 /** Entries of a page, and changes of one line of a watch. */
 export const PAGE = 50;
 export const LISTED_PARTICIPANTS = 20;
+/** Limits the work for one name, which may have a megabyte. Locks with longer names are not listed, and keys are cut. */
+export const NAME_LENGTH = 1000;
 /** A page ends after this many locks, also if the filter or the client's rights have left none of them. */
 const EXAMINED = 10_000;
 
@@ -15,11 +17,15 @@ export interface LockQuery {
   readonly from: number;
 }
 
-/** @param lockOf - Undefined if the client may not read the lock. */
+/**
+ * @param isVisible - Whether the client may read a lock. It is called before the filter is applied, so that the duration of
+ *   a search does not depend on whether hidden names match.
+ */
 export function lockPage(
   names: Iterable<string>,
   { filter, from }: LockQuery,
-  lockOf: (name: string) => Lock | undefined,
+  isVisible: (name: string) => boolean,
+  lockOf: (name: string) => Lock,
 ): LockListing {
   const locks: Lock[] = [];
   let next: string | undefined;
@@ -30,8 +36,19 @@ export function lockPage(
       next = String(position);
       break;
     }
-    const lock = name.includes(filter) ? lockOf(name) : undefined;
-    if (lock !== undefined) locks.push(lock);
+    if (name.length > NAME_LENGTH || !isVisible(name)) continue;
+    if (name.includes(filter)) locks.push(lockOf(name));
   }
   return { locks: locks.toSorted((a, b) => (a.name < b.name ? -1 : 1)), next };
+}
+
+/** The `isVisible` of one page, for locks in a tree. A client can find a name only by listing all its ancestors. */
+export function withAncestors(mayRead: (path: string) => boolean): (path: string) => boolean {
+  const ancestors = new Map([["", mayRead("/")]]);
+  const isVisible = (path: string): boolean => {
+    const parent = path.slice(0, path.lastIndexOf("/"));
+    if (!ancestors.has(parent)) ancestors.set(parent, isVisible(parent));
+    return ancestors.get(parent)! && mayRead(path);
+  };
+  return isVisible;
 }

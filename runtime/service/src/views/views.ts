@@ -45,6 +45,8 @@ export interface Watch<Reader> {
 
 /** Between two lines of a watch. Empty lines are sent, too: a write shows that the client has left. */
 const WATCH_MS = 500;
+/** Of one store. Each watch of keys examines all changes, and those of znodes take memory from the clients' watches. */
+const WATCHES = 100;
 
 const text = v.optional(v.string(), "");
 const digits = v.pipe(text, v.regex(/^\d{0,15}$/), v.transform(Number));
@@ -75,6 +77,19 @@ export function lockView<Reader>(group: string, source: LockSource<Reader>): Vie
 }
 
 export function storeViews<Reader>(group: string, source: StoreSource<Reader>): readonly View[] {
+  const watches = new Set<Watch<Reader>>();
+  const begin = (reader: Reader, path: string): Watch<Reader> | Refused => {
+    if (watches.size === WATCHES) {
+      return refused(
+        503,
+        "unavailable",
+        `status pages have ${WATCHES} watches at this node already`,
+      );
+    }
+    const watch = source.watch(reader, path);
+    if (!isRefused(watch)) watches.add(watch);
+    return watch;
+  };
   return [
     lockView(group, source),
     view(group, "list", v.strictObject({ path: v.string(), from: text }), (body, client) =>
@@ -93,8 +108,9 @@ export function storeViews<Reader>(group: string, source: StoreSource<Reader>): 
       });
     }),
     view(group, "watch", atPath, async ({ path }, client) => {
-      const watch = await read(source, client, (reader) => source.watch(reader, path));
-      return isRefused(watch) ? watch : { type: "stream", body: linesOf(source, client, watch) };
+      const watch = await read(source, client, (reader) => begin(reader, path));
+      if (isRefused(watch)) return watch;
+      return { type: "stream", body: linesOf(source, client, watch, () => watches.delete(watch)) };
     }),
   ];
 }
@@ -104,6 +120,7 @@ async function* linesOf<Reader>(
   source: LockSource<Reader>,
   client: ViewClient,
   watch: Watch<Reader>,
+  onEnd: () => void,
 ): AsyncIterable<Uint8Array> {
   try {
     for (;;) {
@@ -114,6 +131,7 @@ async function* linesOf<Reader>(
     }
   } finally {
     watch.close?.();
+    onEnd();
   }
 }
 

@@ -1,19 +1,28 @@
 /** The locks of a cell, for the status page. */
 
 import { type Cell, isAllowed } from "@quorate/locks";
-import { LISTED_PARTICIPANTS, lockPage, type LockQuery, previewOf } from "@quorate/service";
+import {
+  LISTED_PARTICIPANTS,
+  lockPage,
+  type LockQuery,
+  previewOf,
+  withAncestors,
+} from "@quorate/service";
 import type { LockListing, Participant } from "@quorate/service/things";
 
-/** The locks of the files that the principals may read. An exclusive holder writes its name to the file (Burrows 2006, §2.6). */
+/** The locks of the files that the principals may list and read. An exclusive holder writes its name to the file (Burrows 2006, §2.6). */
 export function heldLocks(
   cell: Cell,
   principals: readonly string[],
   query: LockQuery,
 ): LockListing {
   const { files, handles, sessions } = cell;
-  return lockPage(handles.lockedPaths(), query, (name) => {
-    const file = files.get(name);
-    if (file === undefined || !isAllowed(files, file, "read", principals)) return undefined;
+  const isVisible = withAncestors((path) => {
+    const file = files.get(path);
+    return file !== undefined && isAllowed(files, file, "read", principals);
+  });
+  return lockPage(handles.lockedPaths(), query, isVisible, (name) => {
+    const file = files.get(name)!;
     const { first, length } = handles.queueOf(name, LISTED_PARTICIPANTS);
     const { mode } = first[0]!;
     const { text = "" } = previewOf(file.contents.length, () => file.contents);

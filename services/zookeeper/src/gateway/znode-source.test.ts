@@ -78,6 +78,10 @@ test("a client sees the names of children by the ACL of the parent, and all else
   client.do(create("/open/lock-", { flags, acl: OF_ANN, data: "web-1" }));
   client.do(create("/closed", { acl: OF_ANN }));
   client.do(create("/closed/lock-", { flags, data: "web-2" }));
+  // Their ACLs are open, but only ann can list their names.
+  client.do(create("/closed/a"));
+  client.do(create("/closed/a/b"));
+  client.do(create("/closed/a/b/lock-", { flags, data: "web-3" }));
   const path = "/open/lock-0000000000";
   for (const login of [undefined, "digest ann:wrong"]) {
     const reader = granted(readerOf(login));
@@ -92,6 +96,7 @@ test("a client sees the names of children by the ACL of the parent, and all else
   }
   assert.deepEqual(locks("digest ann:a b"), [
     "/closed, exclusive, web-2, ",
+    "/closed/a/b, exclusive, web-3, ",
     "/open, exclusive, web-1, ",
   ]);
 });

@@ -15,6 +15,7 @@ import {
   type StoreSource,
   type ViewClient,
   type Watch,
+  withAncestors,
 } from "@quorate/service";
 import type { Change, Details, Entry, Listing, LockListing } from "@quorate/service/things";
 
@@ -152,8 +153,8 @@ export class ZnodeSource implements StoreSource<Reader> {
 
   locks(reader: Reader, query: LockQuery): LockListing {
     const { locks } = this.tree;
-    return lockPage(locks.names(), query, (path) => {
-      if (isRefused(this.find(reader, path))) return undefined;
+    const isVisible = withAncestors((path) => !isRefused(this.find(reader, path)));
+    return lockPage(locks.names(), query, isVisible, (path) => {
       const participantOf = (name: string) => {
         const { value, owner = name } = this.entryAt(reader, childOf(path, name));
         return { name: value?.text ?? "", owner };
@@ -167,7 +168,7 @@ export class ZnodeSource implements StoreSource<Reader> {
     const row = this.tree.find(path);
     if (row === undefined) return refused(404, "notFound", "the znode does not exist");
     if (isAllowed(this.tree.aclAt(row), Permission.read, reader)) return row;
-    return refused(403, "permission", "the ACL of the znode does not allow to read it");
+    return refused(403, "permission", "the ACL of the znode does not allow reading");
   }
 
   private entryAt(reader: Reader, path: string): Entry {

@@ -4,10 +4,14 @@ import { isUtf8 } from "node:buffer";
 
 import type { Binary } from "../../wire/binary.ts";
 
+const ESCAPES = Array.from({ length: 256 }, (_, byte) =>
+  byte === 0x5c ? "\\\\" : `\\x${byte.toString(16).padStart(2, "0")}`,
+);
+
 export function textOf(key: Binary): string {
   const bytes = Buffer.from(key, "latin1");
-  if (!isUtf8(bytes)) return key.replaceAll(/[^ -~]|\\/g, escaped);
-  return bytes.toString().replaceAll(/[\p{C}\\]/gu, (character) => escaped(utf8Of(character)));
+  if (!isUtf8(bytes)) return key.replaceAll(/[^ -[\]-~]+/g, escaped);
+  return bytes.toString().replaceAll(/[\p{C}\\]+/gu, (characters) => escaped(utf8Of(characters)));
 }
 
 /** The reverse of {@link textOf}. Other backslashes stand for themselves. */
@@ -22,6 +26,7 @@ function utf8Of(text: string): Binary {
 }
 
 function escaped(bytes: Binary): string {
-  if (bytes === "\\") return "\\\\";
-  return Buffer.from(bytes, "latin1").toString("hex").replaceAll(/../g, "\\x$&");
+  let text = "";
+  for (let at = 0; at < bytes.length; at++) text += ESCAPES[bytes.charCodeAt(at)];
+  return text;
 }

@@ -173,6 +173,18 @@ test("the work of a page does not grow with the keys, be they deleted, folded or
   assert.ok(many < 2 * few, `${few} and ${many} keys were visited`);
 });
 
+test("lists and changes contain only the beginning of a long key, and a list leads to its end", () => {
+  const [long, last] = [`a${"\x80".repeat(5000)}`, "\xff".repeat(3000)];
+  const all = [...numbered("", PAGE), long.slice(0, 1000), `${long}/1`, `${long}2`, "b", last];
+  const keys = visible(storeWith(all));
+  const { next = "" } = keys.list("", "");
+  const paths = [...keys.list("", keyOf(next)).entries, ...keys.changes("", PAGE + 1).changes];
+  for (const path of [next, ...paths.map((each) => each.path)]) {
+    assert.ok(keyOf(path).length < 1010);
+  }
+  assert.deepEqual(browsed(keys, ""), all);
+});
+
 test("changes have their kind and value, and a compaction among them is reported", () => {
   const store = storeWith(["k"]);
   run(store, put("k", "w"), put("other"), remove("k"));

@@ -1,6 +1,6 @@
 /** The present keys that one user may read, for the status page. Each method takes one step, whatever the number of keys. */
 
-import { lockPage, type LockQuery, PAGE, previewOf } from "@quorate/service";
+import { lockPage, type LockQuery, NAME_LENGTH, PAGE, previewOf } from "@quorate/service";
 import type {
   Change,
   Changes,
@@ -45,20 +45,25 @@ export class VisibleKeys {
     return this.access?.read(key, rangeEnd) === undefined;
   }
 
-  /** The page of the keys with a prefix that begins at the key `from`. */
+  /** The page of the keys with a prefix that begins at the key `from`. The beginning of a long key is listed as a prefix. */
   list(prefix: Binary, from: Binary): Listing {
     const spans = this.spansOf(prefix);
     const entries: Entry[] = [];
+    const longest = prefix.length + NAME_LENGTH;
+    const startOf = (put: Place): Binary => keyAt(put).slice(0, longest);
     let put = this.first(spans, from);
     while (put !== undefined && entries.length < PAGE) {
-      const key = keyAt(put);
-      const folder = key.slice(0, key.indexOf("/", prefix.length + 1) + 1);
-      const children = folder === "" ? 0 : this.count(this.spansOf(folder));
-      const isFolded = children > UNFOLDED;
-      entries.push(isFolded ? { path: textOf(folder), children } : this.entryAt(put));
-      put = this.first(spans, isFolded ? prefixEnd(folder) : `${key}\0`);
+      const key = startOf(put);
+      const folded = this.folderOf(key, prefix) ?? (key.length === longest ? key : undefined);
+      const entry =
+        folded === undefined
+          ? { path: textOf(key), ...this.contentAt(put) }
+          : { path: textOf(folded), children: this.count(this.spansOf(folded)) };
+      entries.push(entry);
+      const after = folded === undefined ? `${key}\0` : endOf(prefixEnd(folded));
+      put = after === undefined ? undefined : this.first(spans, after);
     }
-    return { entries, total: this.count(spans), isSorted: true, next: put && textOf(keyAt(put)) };
+    return { entries, total: this.count(spans), isSorted: true, next: put && textOf(startOf(put)) };
   }
 
   /** Undefined if the key does not exist, or is not visible. */
@@ -91,7 +96,9 @@ export class VisibleKeys {
       if (++examined > EXAMINED) return { changes, isIncomplete: true };
       if (!isWithin(place, prefix, end) || !this.mayRead(keyAt(place))) continue;
       if (changes.length === PAGE) return { changes, isIncomplete: true };
-      const { path, revision, value } = this.entryAt(place);
+      const [key, longest] = [keyAt(place), prefix.length + NAME_LENGTH];
+      const path = textOf(key.slice(0, longest)) + (key.length > longest ? "…" : "");
+      const { revision, value } = this.contentAt(place);
       const version = place.segment.versionAt(place.slot);
       if (version === 0) changes.push({ type: "deleted", path, revision });
       else changes.push({ type: version === 1 ? "created" : "changed", path, revision, value });
@@ -103,14 +110,20 @@ export class VisibleKeys {
   locks(query: LockQuery): LockListing {
     const { locks } = this.keyspace.leases;
     const participantOf = (key: Binary) => {
-      const { value, owner = "" } = this.entryAt(this.keyspace.living(key)!);
+      const { value, owner = "" } = this.contentAt(this.keyspace.living(key)!);
       return { name: value.text ?? "", owner };
     };
-    return lockPage(locks.names(), query, (name) => {
-      if (!this.mayRead(`${name}/`, prefixEnd(`${name}/`))) return undefined;
+    const isVisible = (name: Binary): boolean => this.mayRead(`${name}/`, prefixEnd(`${name}/`));
+    return lockPage(locks.names(), query, isVisible, (name) => {
       const lock = locks.describe(name, (key) => SHARED.test(key), participantOf);
       return { ...lock, name: textOf(name) };
     });
+  }
+
+  /** A key up to its next slash after the prefix, if many keys begin so. */
+  private folderOf(key: Binary, prefix: Binary): Binary | undefined {
+    const folder = key.slice(0, key.indexOf("/", prefix.length + 1) + 1);
+    return folder !== "" && this.count(this.spansOf(folder)) > UNFOLDED ? folder : undefined;
   }
 
   private spansOf(prefix: Binary): readonly Span[] {
@@ -134,11 +147,10 @@ export class VisibleKeys {
     return spans.reduce((sum, { start, end }) => sum + rank(end) - rank(start), 0);
   }
 
-  private entryAt(place: Place): Entry & { readonly revision: string; readonly value: Preview } {
+  private contentAt(place: Place): { value: Preview; revision: string; owner?: string } {
     const { segment, slot } = place;
     const lease = segment.leaseAt(slot);
     return {
-      path: textOf(keyAt(place)),
       value: previewOf(segment.valueLengthAt(slot), () => this.valueAt(place)),
       revision: String(segment.modAt(slot)),
       ...(lease !== "" && { owner: `lease ${lease}` }),
