@@ -5,7 +5,7 @@ import { after, afterEach, test, type TestContext } from "node:test";
 
 import type { BrowserContextOptions, Page } from "playwright-core";
 
-import { ServedPage } from "./browser.fixture.ts";
+import { advanceTo, ServedPage, visit } from "./browser.fixture.ts";
 
 /** The first screen has at most this size, compressed. */
 const FIRST_SCREEN_BYTES = 100_000;
@@ -36,18 +36,8 @@ function timeSoon(page: Pick<Page, "evaluate">): Promise<number> {
 }
 
 /** Waits until the headline matches. */
-async function headline(page: Page, text: RegExp): Promise<string> {
-  const element = page.locator("h1", { hasText: text });
-  await element.waitFor();
-  return element.innerText();
-}
-
-/** Waits until so many tasks are done. */
-async function done(page: Page, count: number): Promise<void> {
-  await page
-    .locator(".dots .done")
-    .nth(count - 1)
-    .waitFor();
+async function headline(page: Page, text: RegExp): Promise<void> {
+  await page.locator("h1", { hasText: text }).waitFor();
 }
 
 test("the first screen is small", async (t) => {
@@ -64,8 +54,7 @@ test("a new run moves by itself, unless the reader prefers reduced motion; a mom
   await page.selectOption("#protocol", "zab");
   await page.waitForURL(/#zab@/);
   assert.ok((await timeSoon(page)) < (await timeSoon(page)));
-  await page.goto(new URL(START.replace("until=0", "until=300"), page.url()).href);
-  await headline(page, /leads term 1/);
+  await visit(page, START.replace("until=0", "until=300"), "h1:has-text('leads term 1')");
   assert.equal(await timeSoon(page), 300);
   assert.equal(await timeSoon(await opened(t, "", { reducedMotion: "reduce" })), 0);
 });
@@ -96,29 +85,30 @@ test("in a frame, the page runs only in sight, follows the colours around, and l
 });
 
 test("a beginner elects a leader, loses it, loses the majority, and recovers", async (t) => {
-  const page = await opened(t, "");
-  await page.selectOption("#speed", "0.3");
-  // The seed is random: after a split vote, the first leader has a later term.
-  const [first, , , term] = (await headline(page, /leads term \d/)).split(/\W+/);
-  await page.click("#write");
-  await done(page, 2);
-  await page.click(`[data-node=${first}]`);
-  await page.click("#act-c");
-  const later = new RegExp(`leads term (?!${term}\\b)\\d`);
-  const [second] = (await headline(page, later)).split(" ");
-  assert.notEqual(second, first);
-  await done(page, 3);
-  for (const node of ["n1", "n2", "n3", "n4", "n5"].filter((each) => each !== first).slice(0, 2)) {
+  const page = await opened(t, START);
+  const until = (hasText: RegExp) => advanceTo(page.locator("h1", { hasText }));
+  const done = (tasks: number) => advanceTo(page.locator(".dots .done").nth(tasks - 1));
+  const crash = async (node: string): Promise<void> => {
     await page.click(`[data-node=${node}]`);
     await page.click("#act-c");
-  }
-  await headline(page, /No majority: only 2 of 5 nodes run/);
+  };
+  await page.selectOption("#speed", "0.3");
+  await done(1);
+  await until(/n2 leads term 1/);
   await page.click("#write");
-  await done(page, 4);
+  await done(2);
+  await crash("n2");
+  await until(/n[^2] leads term 2/);
+  await done(3);
+  await crash("n1");
+  await crash("n3");
+  await until(/No majority: only 2 of 5 nodes run/);
+  await page.click("#write");
+  await done(4);
   await page.click("#act-h");
-  await headline(page, /leads term/);
+  await until(/leads term/);
   await page.click("#write");
-  await done(page, 5);
+  await done(5);
 });
 
 test("time goes back, and an action there starts another future", async (t) => {
@@ -193,7 +183,7 @@ test("the states of a model are explored, up to a violation", async (t) => {
   await page.click("text=Raft with three nodes");
   await page.click("text=/n2.*election/");
   await page.locator("h2", { hasText: "The state after step 1" }).waitFor();
-  await page.goto(page.url().replace(/#.*/, "#explore/three-phase"));
+  await visit(page, "explore/three-phase", "h2:has-text('The first state')");
   await page.click("#search");
   await headline(page, /An invariant is violated/);
 });
@@ -216,7 +206,7 @@ test("a violation is explained by the steps that led to it", async (t) => {
 });
 
 test("going back to a smaller cluster deselects a missing node", async (t) => {
-  const page = await opened(t, START);
+  const page = await opened(t, START, { reducedMotion: "reduce" });
   await page.selectOption("#nodes", "7");
   await page.click("[data-node=n7]");
   await page.goBack();
@@ -228,8 +218,7 @@ test("going back to a smaller cluster deselects a missing node", async (t) => {
 test("an invalid address is explained", async (t) => {
   const page = await opened(t, "#run/mesh@1,seed=1", { reducedMotion: "reduce" });
   assert.match(await page.innerText("[role=alert]"), /no picture of mesh/);
-  await page.goto(new URL("#raft@1,nodes=99", page.url()).href);
-  await headline(page, /no run/);
+  await visit(page, "raft@1,nodes=99", "h1:has-text('no run')");
   assert.match(await page.locator("main").innerText(), /nodes is 99, but must be a whole number/);
   await page.click("text=Start a new run");
   await headline(page, /No leader/);

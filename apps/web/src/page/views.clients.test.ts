@@ -9,7 +9,7 @@ import { GROUPS } from "../beside/contest.ts";
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay, loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
 import type { Lesson } from "../protocols/lesson.ts";
-import { ServedPage } from "./browser.fixture.ts";
+import { ServedPage, visit } from "./browser.fixture.ts";
 import { EXAMPLES } from "./run-examples.ts";
 import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
 
@@ -27,12 +27,6 @@ const served = new ServedPage();
 after(() => served.close());
 afterEach(() => assert.deepEqual(served.problems.splice(0), []));
 const page = await served.open("#lessons", { reducedMotion: "reduce" });
-
-/** Goes to an address, and waits until the page has this element. */
-async function visit(address: string, selector: string): Promise<void> {
-  await page.goto(new URL(`#${address}`, page.url()).href);
-  await page.waitForSelector(selector);
-}
 
 async function assertOnBothScreens(part?: string): Promise<void> {
   for (const screen of [LAPTOP, PHONE]) {
@@ -89,7 +83,7 @@ for (const { name, display, lessons } of SHOWN) {
     const session = new Session(display, newRun(display, 1));
     display.opening?.(session);
     session.seek(session.nowMs + 4_000 * (display.speed ?? 0.1));
-    await visit(session.line, `.play ${picture}`);
+    await visit(page, session.line, `.play ${picture}`);
     if ((await page.locator(".node-acts").count()) === 0) await page.keyboard.press("1");
     await assertOnBothScreens();
     await page.click("#to-lessons");
@@ -98,7 +92,7 @@ for (const { name, display, lessons } of SHOWN) {
 
   test(`${name}: a failing seed opens in the picture, at the violation`, async () => {
     const { line, verdict } = failingSeed(display.subject);
-    await visit(`run/${line}`, `.explained ${picture}`);
+    await visit(page, `run/${line}`, `.explained ${picture}`);
     assert.equal(await page.innerText("h1"), verdict);
     assert.equal(await page.innerText(".moment .violated"), verdict);
     await assertOnBothScreens(".first");
@@ -108,7 +102,7 @@ for (const { name, display, lessons } of SHOWN) {
 
   test(`${name}: each lesson is played to its end by the keyboard alone`, async () => {
     await showOn(page, LAPTOP);
-    await visit(`lessons/${name}`, `#lessons-${name}:focus`);
+    await visit(page, `lessons/${name}`, `#lessons-${name}:focus`);
     await page.keyboard.press("Tab"); // The link to the cluster precedes the first lesson.
     for (const [i, lesson] of lessons.entries()) {
       await page.keyboard.press("Tab");
@@ -123,7 +117,7 @@ for (const { name, display, lessons } of SHOWN) {
 
   test(`${name}: each lesson is played to its end by clicks`, async () => {
     await showOn(page, PHONE);
-    await visit(`lessons/${name}`, `#lessons-${name}`);
+    await visit(page, `lessons/${name}`, `#lessons-${name}`);
     for (const [i, lesson] of lessons.entries()) {
       await page.click(i === 0 ? `#lessons-${name} li a` : "#next-lesson");
       await page.locator("h1", { hasText: lesson.title }).waitFor();
@@ -149,7 +143,7 @@ const OTHER_VIEWS = [
 
 for (const [address, selector] of OTHER_VIEWS) {
   test(`#${address} fits both screens`, async () => {
-    await visit(address, selector);
+    await visit(page, address, selector);
     await assertOnBothScreens();
   });
 }

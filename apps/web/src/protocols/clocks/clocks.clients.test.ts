@@ -3,20 +3,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ServedPage } from "../../page/browser.fixture.ts";
+import { advanceTo, pageFor } from "../../page/browser.fixture.ts";
 
 test("a reader marks events, and causes a write that timestamps lose and siblings keep", async (t) => {
-  const served = new ServedPage();
-  t.after(() => served.close());
-  const page = await served.open("#vector-clocks@1,nodes=2,seed=1,scenario=manual,until=0");
+  const page = await pageFor(t, "#vector-clocks@1,nodes=2,seed=1,scenario=manual,until=0");
   const press = (name: RegExp) => page.getByRole("button", { name }).click();
   const vectors = (relation: string) => page.locator(`.event.${relation} .stamp`).allInnerTexts();
   await press(/^Write at n1/);
   await press(/^Write at n2/);
   await press(/^Send n1 ?→n2/);
-  await page.click("#play");
-  await page.locator("h1", { hasText: "Timestamps lose pizza; siblings keep it" }).waitFor();
-  await page.click("#play");
+  await advanceTo(page.locator("h1", { hasText: "Timestamps lose pizza; siblings keep it" }));
   const [, byTimestamp, siblings] = await page.locator(".stores tr:last-child td").allInnerTexts();
   assert.match(byTimestamp!, /sushi.*pizza.*lost/s);
   assert.match(siblings!, /pizza.*sushi/s);
@@ -30,5 +26,4 @@ test("a reader marks events, and causes a write that timestamps lose and sibling
   assert.deepEqual(await vectors("past"), ["[1,0]"]);
   assert.deepEqual(await vectors("concurrent"), ["[0,1]"]);
   assert.equal(await page.innerText("#clock"), time);
-  assert.deepEqual(served.problems, []);
 });

@@ -1,16 +1,13 @@
 /** The sequence diagram in a browser, with real clicks. */
 
-import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ServedPage } from "../../page/browser.fixture.ts";
+import { pageFor, visit } from "../../page/browser.fixture.ts";
 
 const COMMITTED = "nodes=4,seed=2,scenario=manual,until=300,do=10.ask.n1.13";
 
 test("the reader blocks two-phase commit, and splits three-phase commit", async (t) => {
-  const served = new ServedPage();
-  t.after(() => served.close());
-  const page = await served.open(`#two-phase@1,${COMMITTED}`);
+  const page = await pageFor(t, `#two-phase@1,${COMMITTED}`);
   const press = (name: string) => page.getByRole("button", { name }).click();
   const shows = (name: string) => page.getByRole("img", { name }).first().waitFor();
   await press("Up to the votes");
@@ -19,15 +16,13 @@ test("the reader blocks two-phase commit, and splits three-phase commit", async 
   await page.locator("h1", { hasText: "n2, n3 and n4 are blocked" }).waitFor();
   await shows("n4: prepared, forced write");
 
-  await page.goto(page.url().replace(/#.*/, `#three-phase@1,quorum=0,${COMMITTED}`));
-  await page.locator(".key", { hasText: "pre-commit" }).waitFor();
+  await visit(page, `three-phase@1,quorum=0,${COMMITTED}`, ".key:has-text('pre-commit')");
   await press("Up to the votes");
   await press("n4 participant");
   await page.click("#act-i");
   await page.selectOption("#speed", "1");
-  await page.click("#play");
+  await page.click("#play"); // The run ends at the violation.
   await page.locator("h1", { hasText: "commit-AC1 is violated" }).waitFor();
   await shows("n2: committed");
   await shows("n4: aborted");
-  assert.deepEqual(served.problems, []);
 });

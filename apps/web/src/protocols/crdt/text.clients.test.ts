@@ -3,12 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ServedPage } from "../../page/browser.fixture.ts";
+import { advanceTo, pageFor } from "../../page/browser.fixture.ts";
 
 test("a reader types during a partition, sees the merge, and finds it again by the address", async (t) => {
-  const served = new ServedPage();
-  t.after(() => served.close());
-  const page = await served.open("#crdt-text@1,nodes=2,seed=1,scenario=manual,until=0");
+  const page = await pageFor(t, "#crdt-text@1,nodes=2,seed=1,scenario=manual,until=0");
   const [first, second] = [page.getByLabel("Text of n1"), page.getByLabel("Text of n2")];
   const texts = () => Promise.all([first.inputValue(), second.inputValue()]);
   await page.getByRole("button", { name: "Isolate n2" }).click();
@@ -22,13 +20,11 @@ test("a reader types during a partition, sees the merge, and finds it again by t
   assert.deepEqual(await page.locator(".items del").allInnerTexts(), ["e"]);
 
   await page.getByRole("button", { name: "Reconnect n2" }).click();
-  await page.click("#play");
   await second.focus();
-  await page.locator("h1", { hasText: "All replicas have the same text" }).waitFor();
+  await advanceTo(page.locator("h1", { hasText: "All replicas have the same text" }));
   // The caret has stayed between its characters.
   await page.keyboard.press("!");
-  await page.locator(".replica:first-child .items", { hasText: "!" }).waitFor();
-  await page.click("#play");
+  await advanceTo(page.locator(".replica:first-child .items", { hasText: "!" }));
   const merged = "1c h.,~é😀 2 te!a";
   assert.deepEqual(await texts(), [merged, merged]);
 
@@ -36,5 +32,4 @@ test("a reader types during a partition, sees the merge, and finds it again by t
   assert.deepEqual(await texts(), [merged, merged]);
   await page.locator("#time").fill("3");
   assert.deepEqual(await texts(), ["1c", ""]);
-  assert.deepEqual(served.problems, []);
 });
