@@ -66,7 +66,7 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
         {Panel && <Panel frame={frame} />}
         <Events frame={frame} onSeek={(ms) => player.seek(ms)} />
       </div>
-      {display.lanes === true && frame.nodes.length <= FEW_NODES && (
+      {display.face !== undefined && frame.nodes.length <= FEW_NODES && (
         <section class="card below" aria-label="Messages over time">
           <h2>{`Messages of the last ${SPAN_MS} ms`}</h2>
           <Lanes

@@ -129,7 +129,7 @@ test("replicas accept edits while they are apart, and converge", async () => {
   game.act({ type: "heal" });
   playUntil(game, (text) => text === "All replicas have the same value");
   for (const { view } of game.frame.nodes) {
-    assert.equal(game.display.face(view).detail, "2 visits");
+    assert.match(game.display.stateText(view), /, 2 visits$/);
   }
   assert.equal(game.goalsReached, 3);
 });

@@ -13,8 +13,15 @@ import type { Recordable } from "../play/recordable.ts";
 /** What a message is for. Each kind has a shape and a colour. */
 export type MessageKind = "vote" | "data" | "heartbeat" | "other";
 
+export interface Messages {
+  readonly legend: readonly (readonly [MessageKind, string])[];
+  kindOf(message: unknown): MessageKind;
+  /** Whether the message answers another one. */
+  isReply(message: unknown): boolean;
+}
+
 /** How a node looks. Each tone has a shape and a colour. */
-export type Tone = "leading" | "trying" | "following" | "idle";
+export type Tone = "leading" | "trying" | "following";
 
 export interface Face {
   readonly tone: Tone;
@@ -98,26 +105,22 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly sizes?: readonly number[];
   /** The protocol's picture: in play, in lessons and for a failing seed. */
   readonly stage: (this: void, props: StageProps) => ComponentChildren;
-  /** Whether a space-time diagram of the messages follows the first screen. */
-  readonly lanes?: boolean;
   /** Virtual milliseconds per millisecond. Default: 0.1. */
   readonly speed?: number;
   /** Settings of a new run that differ from the defaults of the subject. */
   readonly settings: Settings;
-  /** The kinds of messages for the legend. None if the picture has its own. */
-  readonly kinds: readonly (readonly [MessageKind, string])[];
+  /** For a picture with the page's shapes for messages. */
+  readonly messages?: Messages;
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
   /** What is done at the start of a new run, if nothing would move otherwise. */
   opening?(session: Opening): void;
   /** Further buttons, after those of the operations. */
   deeds?(frame: Frame<V>, selected: NodeId | undefined): readonly Deed[];
-  face(view: V): Face;
-  /** The state of a node in the transcripts of lessons. Default: the role and the detail of its face. */
-  stateText?(view: V): string;
-  kindOf(message: unknown): MessageKind;
-  /** Whether the message answers another one. */
-  isReply(message: unknown): boolean;
+  /** For the logs. With faces and `messages`, a space-time diagram follows the first screen. */
+  face?(view: V): Face;
+  /** The state of a node in the transcripts of lessons. */
+  stateText(view: V): string;
   /** Where a client sends its requests. @param selected - A running node that the reader has selected. */
   target(frame: Frame<V>, selected?: NodeId): NodeId | undefined;
   headline(frame: Frame<V>): Headline;

@@ -18,9 +18,7 @@ function momentText(session: Session, sinceMs: number): string {
   const { finding } = frame;
   const events = frame.happenings.filter(({ atMs }) => atMs > sinceMs);
   const states = frame.nodes.map(({ id, view }) => {
-    if (view === undefined) return [id, "down"] as const;
-    const { role, detail } = display.face(view);
-    return [id, display.stateText?.(view) ?? `${role}, ${detail}`] as const;
+    return [id, view === undefined ? "down" : display.stateText(view)] as const;
   });
   return [
     ...events.map(({ atMs, text }) => `    ${atMs} ms: ${text}`),

@@ -83,7 +83,7 @@ function Arrow({ flight, display, atMs, x, from, to }: ArrowProps): ComponentChi
   const endMs = arrivesMs ?? sentMs + 12;
   const part = Math.min(1, (atMs - sentMs) / Math.max(1, endMs - sentMs));
   const reach = isLost ? 0.45 * part : part;
-  const kind = `${display.kindOf(message)}${isLost ? " lost" : ""}`;
+  const kind = `${display.messages!.kindOf(message)}${isLost ? " lost" : ""}`;
   return (
     <line
       class={`arrow ${kind}`}

@@ -9,7 +9,7 @@ import { Legend } from "./shapes.tsx";
 type Size = Pick<StageProps, "width" | "height">;
 
 export function Picture(props: Omit<StageProps, keyof Size>): ComponentChildren {
-  const { stage: Stage, title, kinds } = props.display;
+  const { stage: Stage, title, messages } = props.display;
   const box = useRef<HTMLDivElement>(null);
   const [size, setSize] = useState<Size>();
   useLayoutEffect(() => {
@@ -29,7 +29,7 @@ export function Picture(props: Omit<StageProps, keyof Size>): ComponentChildren 
       <div class="picture" ref={box} role="group" aria-label={`Picture: ${title}`} tabIndex={0}>
         {size !== undefined && <Stage key={title} {...props} {...size} />}
       </div>
-      <Legend kinds={kinds} />
+      {messages && <Legend kinds={messages.legend} />}
     </>
   );
 }

@@ -20,7 +20,7 @@ export function rolesOf(
     const roles: Role[] = [];
     for (const { atMs, value } of recording.states.get(node)!.between(fromMs, toMs)) {
       const { view, isPaused } = value;
-      const tone = view === undefined ? "down" : isPaused ? "paused" : display.face(view).tone;
+      const tone = view === undefined ? "down" : isPaused ? "paused" : display.face!(view).tone;
       const before = roles.at(-1);
       if (before?.tone === tone) continue;
       if (before !== undefined) roles.splice(-1, 1, { ...before, untilMs: atMs });

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { Display, MessageKind } from "../protocols/display.ts";
+import type { Display, MessageKind, Messages } from "../protocols/display.ts";
 import type { Point } from "./geometry.ts";
 
 interface ShapeProps {
@@ -13,7 +13,7 @@ interface ShapeProps {
 }
 
 /** Diamonds for elections, squares for data, circles for heartbeats, triangles for others. Replies are hollow. */
-export function Shape({ kind, isReply, at: { x, y }, size }: ShapeProps): ComponentChildren {
+function Shape({ kind, isReply, at: { x, y }, size }: ShapeProps): ComponentChildren {
   const name = `shape ${kind}${isReply ? " reply" : ""}`;
   if (kind === "heartbeat") return <circle class={name} cx={x} cy={y} r={size * 0.7} />;
   if (kind === "data") {
@@ -37,14 +37,23 @@ export function Shape({ kind, isReply, at: { x, y }, size }: ShapeProps): Compon
   return <path class={name} d={path} />;
 }
 
+interface MessageProps extends Pick<ShapeProps, "at" | "size"> {
+  readonly display: Display;
+  readonly message: unknown;
+}
+
+export function MessageShape({ display, message, ...place }: MessageProps): ComponentChildren {
+  const messages = display.messages!;
+  return <Shape kind={messages.kindOf(message)} isReply={messages.isReply(message)} {...place} />;
+}
+
 export function Cross({ at: { x, y }, size }: Pick<ShapeProps, "at" | "size">): ComponentChildren {
   const path = `M${x - size} ${y - size}l${2 * size} ${2 * size}m0 ${-2 * size}l${-2 * size} ${2 * size}`;
   return <path class="cross" d={path} />;
 }
 
 /** @param kinds - The kinds of messages of a protocol. */
-export function Legend({ kinds }: { readonly kinds: Display["kinds"] }): ComponentChildren {
-  if (kinds.length === 0) return undefined;
+export function Legend({ kinds }: { readonly kinds: Messages["legend"] }): ComponentChildren {
   const at = { x: 9, y: 9 };
   return (
     <p class="legend">

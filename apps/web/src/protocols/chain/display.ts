@@ -22,7 +22,6 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
     stage: chainPicture(words),
     speed: 1,
     timer: undefined,
-    kinds: [],
     operations: [
       {
         label: "Transaction",
@@ -35,13 +34,8 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
     chronicle: () => new History(),
     view: (process, before) => viewOf(process as unknown as ChainProcess, before),
     writes: () => undefined,
-    face: ({ height, head, final }) => ({
-      tone: "following",
-      role: `block ${height} (${shortOf(head)})`,
-      detail: `final up to ${final}`,
-    }),
-    kindOf: () => "other",
-    isReply: () => false,
+    stateText: ({ height, head, final }) =>
+      `block ${height} (${shortOf(head)}), final up to ${final}`,
     request: (request) => ({ text: (request as { readonly transaction: string }).transaction }),
     response: () => ({ text: "it is in the chain", isServed: true }),
     sentence: (node, note) => sentence(node, note as EngineVocabulary["Note"], words),

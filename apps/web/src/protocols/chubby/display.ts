@@ -54,7 +54,6 @@ export const display: Display<CellView> = {
   stage: TimeLine,
 
   timer: undefined,
-  kinds: [],
   operations: [
     operation("Acquire", "a", "lock", "asks for the lock, and then writes to the file server"),
     operation("Release", "e", "unlock", "gives up the lock"),
@@ -65,15 +64,8 @@ export const display: Display<CellView> = {
   chronicle: () => new Leases(),
   view: (process, before) => viewOf(process as CellNode, before),
   writes: () => undefined,
-  face: ({ role, generation }) => ({
-    tone: role === "master" ? "leading" : "following",
-    role,
-    detail: generation === undefined ? "" : `sequencer ${generation}`,
-  }),
   stateText: ({ role, generation }) =>
     generation === undefined ? role : `${role}, sequencer ${generation}`,
-  kindOf: () => "other",
-  isReply: () => false,
   request: (request) => ({
     text: `${VERBS[(request as Request).type]} ${(request as Request).path}`,
   }),

@@ -60,7 +60,6 @@ export const display: Display<Copy> = {
   settings: { nodes: 3 },
   stage: Picture,
   timer: undefined,
-  kinds: [],
   operations: [],
   goals: GOALS,
   opening(session) {
@@ -78,13 +77,10 @@ export const display: Display<Copy> = {
   chronicle: () => new History(),
   view: (process) => (process as unknown as Server).copy,
   writes: () => undefined,
-  face: ({ latest, siblings }) => ({
-    tone: "following",
-    role: `by timestamp ${latest === undefined ? "nothing" : `${latest.value} (${latest.wallMs} ms)`}`,
-    detail: `siblings: ${listOf(siblings.values) || "none"}`,
-  }),
-  kindOf: () => "data",
-  isReply: () => false,
+  stateText: ({ latest, siblings }) => {
+    const kept = latest === undefined ? "nothing" : `${latest.value} (${latest.wallMs} ms)`;
+    return `by timestamp ${kept}, siblings: ${listOf(siblings.values) || "none"}`;
+  },
   request: (request) => ({ text: subject.format.request(request as ServerRequest) }),
   response: () => ({ text: "done", isServed: true }),
   sentence(node, note) {

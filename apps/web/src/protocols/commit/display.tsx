@@ -6,7 +6,7 @@ import type { Done, Site } from "@quorate/specs/two-phase";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
-import type { Display, Face, Goal, Headline, Operation } from "../display.ts";
+import type { Display, Goal, Headline, Operation } from "../display.ts";
 import { type Phases, Sequence } from "./sequence.tsx";
 import { nodesIn, shownTransaction, type Transaction, Transactions } from "./transactions.ts";
 import { type CommitView, type Doubt, viewOf } from "./view.ts";
@@ -68,16 +68,12 @@ export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
     goals,
     stage: (props) => <Sequence {...props} phases={phases} />,
     timer: undefined,
-    kinds: [],
     operations: [TRANSACTION, UP_TO_THE_VOTES],
     opening: (session) => session.operate(TRANSACTION, "n1"),
     chronicle: () => new Transactions(),
     view: (process, before) => viewOf((process as Site).part, before),
     writes: () => undefined,
-    face: faceOf,
     stateText: ({ text }) => text,
-    kindOf: () => "other",
-    isReply: () => false,
     request: (request) => ({
       text: `a transaction among ${(request as readonly NodeId[]).join(", ")}`,
     }),
@@ -91,12 +87,6 @@ export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
 function responseOf(response: Done | "overloaded") {
   const text = response === "overloaded" ? response : response.outcome;
   return { text, isServed: text === "committed" };
-}
-
-function faceOf({ undecided: [tx], doubts: [doubt] }: CommitView): Face {
-  if (tx !== undefined) return { tone: "leading", role: "coordinator", detail: tx };
-  if (doubt !== undefined) return { tone: "trying", role: "in doubt", detail: doubt.tx };
-  return { tone: "following", role: "idle", detail: "" };
 }
 
 function sentence(node: NodeId, note: CommitVocabulary["Note"]): Sentence {

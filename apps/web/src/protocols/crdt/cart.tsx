@@ -53,10 +53,14 @@ export const display: Display<CartView> = {
   settings: { nodes: 3 },
   stage: CartPicture,
   timer: undefined,
-  kinds: [
-    ["data", "delta"],
-    ["heartbeat", "version vector"],
-  ],
+  messages: {
+    legend: [
+      ["data", "delta"],
+      ["heartbeat", "version vector"],
+    ],
+    kindOf: (message) => (typeOf(message) === "digest" ? "heartbeat" : "data"),
+    isReply: (message) => (message as { readonly answer?: boolean }).answer === true,
+  },
   operations: [
     operation("Add", "a", "An item is added to the cart at the selected replica"),
     operation("Remove", "x", "An item is removed from the cart at the selected replica"),
@@ -65,9 +69,7 @@ export const display: Display<CartView> = {
   goals: GOALS,
   view: (process, before) => viewOf(process as unknown as ShopReplica, before),
   writes: () => undefined,
-  face: (view) => ({ tone: "following", role: cartText(view), detail: visitsText(view) }),
-  kindOf: (message) => (typeOf(message) === "digest" ? "heartbeat" : "data"),
-  isReply: (message) => (message as { readonly answer?: boolean }).answer === true,
+  stateText: (view) => `${cartText(view)}, ${visitsText(view)}`,
   request: (request) => ({ text: requestText(request as Request) }),
   response: (response) => {
     const isServed = typeOf(response) === "edited";

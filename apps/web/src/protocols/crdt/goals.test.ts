@@ -24,5 +24,6 @@ test("each task of the text is done by what it says, and not before", async () =
   assert.equal(reachedAfter(300), 3);
   session.act({ type: "heal" });
   assert.equal(reachedAfter(300), 4);
-  for (const { view } of session.frame.nodes) assert.equal(display.face(view).role, '"Jello!?"');
+  for (const { view } of session.frame.nodes)
+    assert.match(display.stateText(view), /^"Jello!\?", /);
 });

@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 
 import { actsOf } from "../../page/acts.tsx";
 import type { Frame, FrameNode } from "../../play/frame.ts";
-import { Cross, Shape } from "../../stage/shapes.tsx";
+import { Cross, MessageShape } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 
 /** The part of a view that all replicas have. */
@@ -131,12 +131,7 @@ function Links({ frame, display, onLink }: StageProps): ComponentChildren {
           class="on-wire"
           {...along(from, to, arrivesMs === undefined ? part / 2 : part)}
         >
-          <Shape
-            kind={display.kindOf(message)}
-            isReply={display.isReply(message)}
-            at={origin}
-            size={5}
-          />
+          <MessageShape display={display} message={message} at={origin} size={5} />
         </svg>
       ))}
     </svg>

@@ -54,10 +54,14 @@ export const display: Display<TextView> = {
   settings: { nodes: 3 },
   stage: TextPicture,
   timer: undefined,
-  kinds: [
-    ["data", "update"],
-    ["heartbeat", "state vector"],
-  ],
+  messages: {
+    legend: [
+      ["data", "update"],
+      ["heartbeat", "state vector"],
+    ],
+    kindOf: (message) => (typeOf(message) === "stateVector" ? "heartbeat" : "data"),
+    isReply: (message) => typeOf(message) === "missing",
+  },
   operations: [],
   goals: GOALS,
   opening(session) {
@@ -65,13 +69,10 @@ export const display: Display<TextView> = {
   },
   view: (process, before) => viewOf(process as unknown as TextReplica, before),
   writes: () => undefined,
-  face: ({ text, items }) => ({
-    tone: "following",
-    role: `"${text}"`,
-    detail: items.map((item) => `${idText(item)}${item.isDeleted ? " deleted" : ""}`).join(", "),
-  }),
-  kindOf: (message) => (typeOf(message) === "stateVector" ? "heartbeat" : "data"),
-  isReply: (message) => typeOf(message) === "missing",
+  stateText: ({ text, items }) => {
+    const ids = items.map((item) => `${idText(item)}${item.isDeleted ? " deleted" : ""}`);
+    return `"${text}", ${ids.join(", ")}`;
+  },
   request: (request) => ({ text: subject.format.request(request as Edit) }),
   response: () => ({ text: "done", isServed: true }),
   sentence(node, note) {

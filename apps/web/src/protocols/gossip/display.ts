@@ -32,7 +32,6 @@ export const display: Display<GossipView> = {
   speed: 0.3,
   settings: { nodes: 1_000, joined: 1 },
   timer: undefined,
-  kinds: [],
   operations: [EVENT],
   goals: GOALS,
   opening: (session) => {
@@ -44,10 +43,7 @@ export const display: Display<GossipView> = {
   // The picture shows only where a message goes. A push/pull has an entry for each member.
   keep: () => "message",
   writes: () => undefined,
-  face: (view) => ({ tone: "following", role: "member", detail: stateText(view) }),
   stateText,
-  kindOf: () => "other",
-  isReply: () => false,
   request: (request) => ({
     text: (request as Request).type === "setTags" ? "new tags" : "an event",
   }),

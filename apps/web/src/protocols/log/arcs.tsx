@@ -4,7 +4,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
 import type { Point } from "../../stage/geometry.ts";
-import { Cross, Shape } from "../../stage/shapes.tsx";
+import { Cross, MessageShape } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 import type { Layout } from "./layout.ts";
 
@@ -44,8 +44,7 @@ export function Arcs(props: StageProps & { readonly layout: Layout }): Component
       {frame.travelling.map(({ flight: { from, to, message, arrivesMs }, part }, i) => {
         // A lost message ends halfway.
         const at = along(from, to, arrivesMs === undefined ? part / 2 : part);
-        const [kind, isReply] = [display.kindOf(message), display.isReply(message)];
-        return <Shape key={i} kind={kind} isReply={isReply} at={at} size={5} />;
+        return <MessageShape key={i} display={display} message={message} at={at} size={5} />;
       })}
     </g>
   );

@@ -119,7 +119,7 @@ interface NodeProps {
 function Node({ node, frame, display, layout, selected, onSelect }: NodeProps): ComponentChildren {
   const { id, view, isPaused, isStalled, timer } = node;
   const { nodeX: x, nodeWidth: width, boxHeight: height, hasTwoLines } = layout;
-  const face = view === undefined || isPaused ? undefined : display.face(view);
+  const face = view === undefined || isPaused ? undefined : display.face!(view);
   const role = isPaused ? "paused" : (face?.role ?? "down");
   const leftMs = face === undefined || timer === undefined ? 0 : timer.dueMs - frame.atMs;
   const left = Math.min(1, leftMs / display.timer!.maxMs);

@@ -44,13 +44,16 @@ export const display: Display<PaxosView> = {
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: TIMEOUT_MS, text: "timeout for the leader" },
   stage: PaxosPicture,
-  lanes: true,
-  kinds: [
-    ["vote", "prepare"],
-    ["data", "accept"],
-    ["other", "rejection"],
-    ["heartbeat", "heartbeat, poll"],
-  ],
+  messages: {
+    legend: [
+      ["vote", "prepare"],
+      ["data", "accept"],
+      ["other", "rejection"],
+      ["heartbeat", "heartbeat, poll"],
+    ],
+    kindOf: (message) => KINDS[(message as Message).type] ?? "other",
+    isReply: (message) => REPLIES.has((message as Message).type),
+  },
   goals: GOALS,
   deeds: (frame) => [duel(frame)],
   view: (process, before) => paxosView(process as unknown as MultiPaxos, before),
@@ -62,8 +65,6 @@ export const display: Display<PaxosView> = {
     const { role, detail } = faceOf(view);
     return `${role}, ${detail} [${slots.join(" ")}] chosen ${view.commitIndex}`;
   },
-  kindOf: (message) => KINDS[(message as Message).type] ?? "other",
-  isReply: (message) => REPLIES.has((message as Message).type),
   sentence: (node, note) => sentence(node, note as MultiPaxosVocabulary["Note"]),
   headline: headlineOf,
 };

@@ -37,11 +37,15 @@ export const display: Display<LogView> = {
     "These nodes are servers that keep the same data, so that it survives the loss of some of them. One of them leads: it accepts the writes, and sends them to the others.",
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: ELECTION_MS, text: "election timer" },
-  kinds: [
-    ["vote", "election"],
-    ["data", "log entries"],
-    ["heartbeat", "heartbeat"],
-  ],
+  messages: {
+    legend: [
+      ["vote", "election"],
+      ["data", "log entries"],
+      ["heartbeat", "heartbeat"],
+    ],
+    kindOf: (message) => KINDS[(message as Message).type] ?? "other",
+    isReply: (message) => REPLIES.has((message as Message).type),
+  },
   goals: GOALS,
   view: (process, before) => viewOf(process as unknown as AnyLog, before),
   face: faceOf,
@@ -49,12 +53,9 @@ export const display: Display<LogView> = {
     const held = items.map(({ text, sub }) => `${text}@${sub}`).join(" ");
     return `${role} ${term} [${held}] committed ${commitIndex}`;
   },
-  kindOf: (message) => KINDS[(message as Message).type] ?? "other",
-  isReply: (message) => REPLIES.has((message as Message).type),
   sentence: (node, note) => sentence(node, note as RaftVocabulary["Note"]),
   headline: headlineOf,
   stage: Ring,
-  lanes: true,
   panel: LogTable,
 };
 

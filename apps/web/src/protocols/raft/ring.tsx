@@ -7,7 +7,7 @@ import type { FrameNode, Travelling } from "../../play/frame.ts";
 import type { Display, StageProps } from "../display.ts";
 import { arc, between, placesOf, type Point } from "../../stage/geometry.ts";
 import { buttonOf } from "../../stage/button.ts";
-import { Cross, Shape } from "../../stage/shapes.tsx";
+import { Cross, MessageShape } from "../../stage/shapes.tsx";
 import type { LogView } from "../log/view.ts";
 import { BOX, LogEnd } from "./logs.tsx";
 
@@ -117,7 +117,7 @@ interface NodeProps {
 function Node(props: NodeProps): ComponentChildren {
   const { node, display, at, radius, nowMs, isSelected, onSelect } = props;
   const { id, view, isPaused, isStalled } = node;
-  const face = view === undefined ? undefined : display.face(view);
+  const face = view === undefined ? undefined : display.face!(view);
   const role = isPaused ? "paused" : (face?.role ?? "down");
   const tone = isPaused ? "paused" : (face?.tone ?? "down");
   return (
@@ -175,12 +175,7 @@ function Message({ travelling, display, ends, gap }: MessageProps): ComponentChi
       {isLost && part > 0.7 ? (
         <Cross at={at} size={5} />
       ) : (
-        <Shape
-          kind={display.kindOf(flight.message)}
-          isReply={display.isReply(flight.message)}
-          at={at}
-          size={6}
-        />
+        <MessageShape display={display} message={flight.message} at={at} size={6} />
       )}
     </g>
   );

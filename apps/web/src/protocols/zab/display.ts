@@ -50,13 +50,16 @@ export const display: Display<ZabView> = {
   settings: { nodes: 5 },
   timer: { name: "election", maxMs: 1000, text: "time until it looks for a leader" },
   stage: ZabPicture,
-  lanes: true,
-  kinds: [
-    ["vote", "election"],
-    ["other", "new epoch"],
-    ["data", "proposal"],
-    ["heartbeat", "ping"],
-  ],
+  messages: {
+    legend: [
+      ["vote", "election"],
+      ["other", "new epoch"],
+      ["data", "proposal"],
+      ["heartbeat", "ping"],
+    ],
+    kindOf: (message) => KINDS[(message as Message).type] ?? "other",
+    isReply: (message) => REPLIES.has((message as Message).type),
+  },
   goals: GOALS,
   view: (process, before) => zabView(process as unknown as Zab, before),
   face: faceOf,
@@ -64,8 +67,6 @@ export const display: Display<ZabView> = {
     const history = items.map(({ index, text, sub }) => `${text}${zxidText(sub, index)}`).join(" ");
     return `${state}, ${phase}, accepted ${acceptedEpoch}, current ${term} [${history}] committed ${commitIndex}`;
   },
-  kindOf: (message) => KINDS[(message as Message).type] ?? "other",
-  isReply: (message) => REPLIES.has((message as Message).type),
   sentence: (node, note) => sentence(node, note as Note),
   headline: headlineOf,
 };

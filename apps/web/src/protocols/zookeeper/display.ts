@@ -9,7 +9,6 @@ import { GOALS } from "./goals.ts";
 import { ZooKeeperPicture } from "./picture.tsx";
 import { hex, type ServerView, serverView, shownServer } from "./view.ts";
 
-const TONES = { leader: "leading", follower: "following", looking: "trying" } as const;
 /** By then the first sessions are open. */
 const OPENING_MS = 450;
 
@@ -30,7 +29,6 @@ export const display: Display<ServerView> = {
   },
   chronicle: (tell) => new Chronicle(tell),
   view: (process, before) => serverView(serverOf(process), before),
-  face: ({ role, zxid }) => ({ tone: TONES[role], role, detail: `zxid ${hex(zxid)}` }),
   stateText: ({ role, zxid, znodes, watches }) => {
     const watched = watches.map(({ session, path }) => `, ${hex(session)} watches ${path}`);
     return `${role} ${hex(zxid)} [${znodes.map(({ path }) => path).join(" ")}]${watched.join("")}`;
@@ -38,9 +36,6 @@ export const display: Display<ServerView> = {
   headline: headlineOf,
   // Clients have connections of their own, and Zab's display shows the messages between servers.
   operations: [],
-  kinds: [],
-  kindOf: () => "other",
-  isReply: () => false,
   writes: () => undefined,
   request: () => ({ text: "" }),
   response: () => ({ text: "", isServed: false }),
