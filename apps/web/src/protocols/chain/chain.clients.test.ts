@@ -18,7 +18,7 @@ test("clicks cause a double spend, and slashing", async (t) => {
   await visit(
     page,
     "proof-of-stake@1,nodes=4,seed=1,scenario=manual,until=1900",
-    "[data-role=validator]",
+    ".peer.validator",
   );
   await press("n2 validator");
   await press("Make n2 sign twice");

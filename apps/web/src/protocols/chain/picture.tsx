@@ -3,6 +3,7 @@
 import { type ComponentChildren, Fragment } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
+import { NodeButton } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 import { Tree } from "./tree.tsx";
 import type { ChainView } from "./view.ts";
@@ -53,17 +54,10 @@ function Node(props: PictureProps & { readonly node: FrameNode<ChainView> }): Co
   const { frame, words, node, selected, onSelect } = props;
   const { id, view, isPaused } = node;
   const role = view === undefined ? "down" : isPaused ? "paused" : words.roleOf(node, frame);
-  const Element = onSelect === undefined ? "span" : "button";
-  const button = { type: "button", "aria-pressed": id === selected } as const;
   return (
-    <Element
-      class="peer"
-      data-node={id}
-      data-role={role}
-      {...(onSelect && { ...button, onClick: () => onSelect(id) })}
-    >
+    <NodeButton class={`peer ${role}`} id={id} selected={selected} onSelect={onSelect}>
       <b>{id}</b> {role}
-    </Element>
+    </NodeButton>
   );
 }
 

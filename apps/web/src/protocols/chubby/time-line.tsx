@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../../play/frame.ts";
-import { NodeLabel } from "../../stage/node-label.tsx";
+import { NodeLabel } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 import { type Axis, Bar } from "./bar.tsx";
 import { stateAt } from "./grace.ts";

@@ -4,6 +4,7 @@ import { type Copy, isSame, VALUES, type Write } from "@quorate/specs/vector-clo
 import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
+import { NodeButton } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 
 type StoresProps = Pick<StageProps, "selected" | "onSelect" | "onAsk"> & {
@@ -27,18 +28,9 @@ export function Stores(props: StoresProps): ComponentChildren {
         {frame.nodes.map((node) => (
           <tr key={node.id}>
             <th scope="row">
-              {onSelect === undefined ? (
-                node.id
-              ) : (
-                <button
-                  type="button"
-                  data-node={node.id}
-                  aria-pressed={node.id === selected}
-                  onClick={() => onSelect(node.id)}
-                >
-                  {node.id}
-                </button>
-              )}
+              <NodeButton id={node.id} selected={selected} onSelect={onSelect}>
+                {node.id}
+              </NodeButton>
             </th>
             {onAsk !== undefined && <Requests frame={frame} node={node} onAsk={onAsk} />}
             {node.view === undefined ? (

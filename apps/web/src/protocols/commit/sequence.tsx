@@ -3,7 +3,7 @@
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
-import { NodeLabel } from "../../stage/node-label.tsx";
+import { NodeLabel } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 import { type Arrow, type Box, Layout } from "./layout.ts";
 import { type Phase, PHASES } from "./names.ts";

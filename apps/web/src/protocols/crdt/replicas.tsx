@@ -5,6 +5,7 @@ import type { ComponentChildren } from "preact";
 
 import { actsOf } from "../../page/acts.tsx";
 import type { Frame, FrameNode } from "../../play/frame.ts";
+import { NodeButton } from "../../stage/node-button.tsx";
 import { Cross, MessageShape } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 
@@ -49,19 +50,9 @@ function Card<V extends Versioned>(props: CardProps<V>): ComponentChildren {
   return (
     <div class={fault === "" ? "replica" : "replica faulty"} role="group" aria-label={id}>
       <div class="top">
-        {onSelect === undefined ? (
-          <b class={`name by-${id}`}>{id}</b>
-        ) : (
-          <button
-            type="button"
-            class={`name by-${id}`}
-            data-node={id}
-            aria-pressed={id === selected}
-            onClick={() => onSelect(id)}
-          >
-            {id}
-          </button>
-        )}
+        <NodeButton class={`name by-${id}`} id={id} selected={selected} onSelect={onSelect}>
+          {id}
+        </NodeButton>
         {props.value(node)}
         {onAct !== undefined && (
           <button type="button" class="isolate" onClick={() => onAct(...isolate.actions)}>

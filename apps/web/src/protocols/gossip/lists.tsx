@@ -4,6 +4,7 @@ import type { MemberRecord } from "@quorate/gossip";
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../../play/frame.ts";
+import { NodeButton } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 import { Icon, type Mark } from "./marks.tsx";
 import { type GossipView, recordOf } from "./view.ts";
@@ -40,13 +41,9 @@ export function Lists({ frame, selected, onSelect }: ListsProps): ComponentChild
           {nodes.map(({ id, view, isPaused }) => (
             <tr key={id}>
               <th scope="row">
-                {onSelect === undefined ? (
-                  id
-                ) : (
-                  <button type="button" aria-pressed={id === selected} onClick={() => onSelect(id)}>
-                    {id}
-                  </button>
-                )}
+                <NodeButton id={id} selected={selected} onSelect={onSelect}>
+                  {id}
+                </NodeButton>
                 {isPaused && <Marked mark="paused" text="paused" />}
               </th>
               {view === undefined ? (

@@ -8,7 +8,7 @@ import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
 import type { NodeState } from "../../play/recording.ts";
-import { buttonOf } from "../../stage/button.ts";
+import { buttonOf } from "../../stage/node-button.tsx";
 import type { Display, StageProps } from "../display.ts";
 import { Arcs } from "./arcs.tsx";
 import { type Layout, layoutOf } from "./layout.ts";

@@ -4,6 +4,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
+import { NodeButton } from "../../stage/node-button.tsx";
 import type { StageProps } from "../display.ts";
 import { clientsOf } from "./chronicle.ts";
 import { ClientCard, SessionCard } from "./sessions.tsx";
@@ -103,20 +104,13 @@ function ServerChip(
   const isNarrow = props.width / frame.nodes.length < MIN_CARD;
   const cuts = cutsText(frame, id);
   const faults = `${isStalled ? "stalled " : ""}${cuts}`;
-  const contents = (
-    <>
+  return (
+    <NodeButton class={`server ${role}`} id={id} selected={selected} onSelect={onSelect}>
       <span>
         <b>{id}</b> {isNarrow ? cuts.slice(0, 1) : role}
       </span>
       <small>{isNarrow ? role : faults || (view && `zxid ${hex(view.zxid)}`)}</small>
-    </>
-  );
-  const common = { class: `server ${role}`, "data-node": id };
-  if (onSelect === undefined) return <div {...common}>{contents}</div>;
-  return (
-    <button {...common} type="button" aria-pressed={id === selected} onClick={() => onSelect(id)}>
-      {contents}
-    </button>
+    </NodeButton>
   );
 }
 
