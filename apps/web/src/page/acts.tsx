@@ -79,7 +79,7 @@ function NodeActs({
         {frame.nodes
           .filter(({ id }) => id !== selected && frame.nodes.length <= FEW_NODES)
           .map(({ id }) => {
-            const isCut = frame.isCut(selected, id) || frame.isCut(id, selected);
+            const isCut = !frame.isLinked(selected, id);
             return (
               <button
                 key={id}

@@ -83,6 +83,11 @@ export class Frame<V = unknown> {
     return this.cuts.some((cut) => blocks(cut, from, to));
   }
 
+  /** Whether messages pass in both directions. */
+  isLinked(a: NodeId, b: NodeId): boolean {
+    return !this.isCut(a, b) && !this.isCut(b, a);
+  }
+
   /** Whether the node has links, and all of them are cut in both directions. */
   isIsolated(id: NodeId): boolean {
     const isCut = (other: NodeId): boolean => this.isCut(id, other) && this.isCut(other, id);
@@ -100,7 +105,7 @@ export class Frame<V = unknown> {
 
   /** The running nodes that exchange messages with `id` in both directions, and itself. */
   reachedBy(id: NodeId): readonly FrameNode<V>[] {
-    return this.running.filter((node) => !this.isCut(id, node.id) && !this.isCut(node.id, id));
+    return this.running.filter((node) => this.isLinked(id, node.id));
   }
 
   get travelling(): readonly Travelling[] {

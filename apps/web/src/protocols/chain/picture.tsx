@@ -65,9 +65,7 @@ function Node(props: PictureProps & { readonly node: FrameNode<ChainView> }): Co
 function sidesOf(frame: Frame<ChainView>): readonly (readonly FrameNode<ChainView>[])[] {
   const sides: FrameNode<ChainView>[][] = [];
   for (const node of frame.nodes) {
-    const same = sides.find(([first]) => {
-      return !frame.isCut(first!.id, node.id) && !frame.isCut(node.id, first!.id);
-    });
+    const same = sides.find(([first]) => frame.isLinked(first!.id, node.id));
     if (same === undefined) sides.push([node]);
     else same.push(node);
   }

@@ -93,7 +93,7 @@ function Links({ frame, display, onLink }: StageProps): ComponentChildren {
     y: `${yOf(from) + (yOf(to) - yOf(from)) * part}%`,
   });
   const links = ids.flatMap((a, i) => {
-    return ids.slice(i + 1).map((b) => ({ a, b, isCut: frame.isCut(a, b) || frame.isCut(b, a) }));
+    return ids.slice(i + 1).map((b) => ({ a, b, isCut: !frame.isLinked(a, b) }));
   });
   const origin = { x: 0, y: 0 };
   return (

@@ -68,7 +68,7 @@ function Row(
     <>
       {frame.nodes.map(({ id }) => {
         const record = recordOf(view, id);
-        const isCut = frame.isCut(self, id) || frame.isCut(id, self);
+        const isCut = !frame.isLinked(self, id);
         return (
           <td key={id} class={id === self ? "own" : isCut ? "cut" : ""}>
             {record && <Marked mark={MARKS[record.state]} text={record.state} />}

@@ -28,7 +28,7 @@ export function Arcs(props: StageProps & { readonly layout: Layout }): Component
       {links.map(([a, b]) => {
         const { rx, y, ry } = arcOf(a, b);
         const path = `M${layout.nodeX} ${y}a${rx} ${ry} 0 0 0 0 ${2 * ry}`;
-        const isCut = frame.isCut(a, b) || frame.isCut(b, a);
+        const isCut = !frame.isLinked(a, b);
         return (
           <g key={`${a}-${b}`} class={isCut ? "arc cut" : "arc"}>
             <path d={path} />

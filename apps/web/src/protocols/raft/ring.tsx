@@ -35,7 +35,7 @@ export function Ring({
     >
       {nodes.flatMap((a, i) =>
         nodes.slice(i + 1).map((b) => {
-          const isCut = frame.isCut(a.id, b.id) || frame.isCut(b.id, a.id);
+          const isCut = !frame.isLinked(a.id, b.id);
           const ends = [places.get(a.id)!, places.get(b.id)!] as const;
           const title = isCut ? `Repair ${a.id} – ${b.id}` : `Cut ${a.id} – ${b.id}`;
           return (

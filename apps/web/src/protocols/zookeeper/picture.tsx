@@ -118,7 +118,7 @@ function ServerChip(
 function cutsText(frame: Frame, id: NodeId): string {
   const ids = frame.nodes.map((node) => node.id);
   const unreached = (from: NodeId): readonly NodeId[] => {
-    return ids.filter((to) => to !== from && (frame.isCut(from, to) || frame.isCut(to, from)));
+    return ids.filter((to) => to !== from && !frame.isLinked(from, to));
   };
   const isIsolated = (node: NodeId): boolean =>
     ids.length > 1 && unreached(node).length === ids.length - 1;
