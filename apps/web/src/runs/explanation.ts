@@ -13,8 +13,15 @@ import {
 
 import { LONGEST_MS } from "../play/session.ts";
 
-/** A recording of more steps takes too much memory. */
 const MOST_STEPS = 2_000_000;
+
+/** Longer runs take too much memory. */
+interface Limits {
+  /** The most steps that are shown. */
+  readonly steps?: number;
+  /** The most events that are traced. Default: that of `Tracer`. */
+  readonly traced?: number;
+}
 
 export interface Explanation {
   /** Undefined if every invariant held. */
@@ -43,14 +50,14 @@ interface CorrectRun {
 }
 
 /** @throws RunError if the run is invalid or too long to be shown. */
-export function explain(subject: Subject, run: Run): Explanation {
+export function explain(subject: Subject, run: Run, limits: Limits = {}): Explanation {
   const { finding, steps, atMs: endMs } = play(subject, run);
-  if (endMs > LONGEST_MS || steps > MOST_STEPS) {
+  if (endMs > LONGEST_MS || steps > (limits.steps ?? MOST_STEPS)) {
     throw new RunError(
       `it has ${steps} steps in ${endMs} ms; quorate replay --shrink makes it shorter`,
     );
   }
-  const { events } = traced(subject, run);
+  const { events } = traced(subject, run, limits.traced);
   const invariant = subject.invariants().find(({ name }) => name === finding?.invariant);
   return {
     finding,
@@ -66,8 +73,9 @@ export function explain(subject: Subject, run: Run): Explanation {
 function traced(
   subject: Subject,
   run: Run,
+  most?: number,
 ): { finding?: Finding | undefined; events: readonly TraceEvent[] } {
-  const tracer = new Tracer(subject.format);
+  const tracer = new Tracer(subject.format, most);
   try {
     const { finding } = play(subject, run, { spectator: tracer });
     return { finding, events: tracer.finish() };
