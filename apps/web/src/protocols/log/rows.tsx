@@ -90,7 +90,7 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
           </g>
         ))}
       </svg>
-      <p class="stages">
+      <p class="key stages">
         {Object.entries(of.stages).map(([stage, text]) => (
           <span key={stage} class={stage}>
             {text}

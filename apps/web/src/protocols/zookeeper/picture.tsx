@@ -74,7 +74,7 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
           );
         })}
       </ol>
-      <p class="signs">
+      <p class="key signs">
         <span class="persistent">persistent</span>
         <span class="ephemeral">ephemeral</span>
         <span class="watch">watch</span>
