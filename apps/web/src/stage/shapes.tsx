@@ -3,7 +3,12 @@
 import type { ComponentChildren } from "preact";
 
 import type { Display, MessageKind, Messages } from "../protocols/display.ts";
-import type { Point } from "./geometry.ts";
+
+/** In pixels. */
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
 
 interface ShapeProps {
   readonly kind: MessageKind;

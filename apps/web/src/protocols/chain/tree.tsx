@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../../play/frame.ts";
-import type { Point } from "../../stage/geometry.ts";
+import type { Point } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 import { type Layout, layoutOf, type Placed } from "./layout.ts";
 import { type ChainView, shortOf } from "./view.ts";

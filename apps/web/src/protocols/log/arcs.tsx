@@ -3,8 +3,7 @@
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
 
-import type { Point } from "../../stage/geometry.ts";
-import { Cross, MessageShape } from "../../stage/shapes.tsx";
+import { Cross, MessageShape, type Point } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 import type { Layout } from "./layout.ts";
 

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 
 import type { FrameNode } from "../../play/frame.ts";
-import type { Point } from "../../stage/geometry.ts";
+import type { Point } from "../../stage/shapes.tsx";
 import type { PanelProps } from "../display.ts";
 import type { LogView } from "../log/view.ts";
 

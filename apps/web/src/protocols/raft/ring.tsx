@@ -5,9 +5,9 @@ import type { ComponentChildren } from "preact";
 
 import type { FrameNode, Travelling } from "../../play/frame.ts";
 import type { Display, StageProps } from "../display.ts";
-import { arc, between, placesOf, type Point } from "../../stage/geometry.ts";
+import { arc, between, placesOf } from "./geometry.ts";
 import { buttonOf } from "../../stage/node-button.tsx";
-import { Cross, MessageShape } from "../../stage/shapes.tsx";
+import { Cross, MessageShape, type Point } from "../../stage/shapes.tsx";
 import type { LogView } from "../log/view.ts";
 import { BOX, LogEnd } from "./logs.tsx";
 

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { Point } from "../../stage/geometry.ts";
+import type { Point } from "../../stage/shapes.tsx";
 import { tintOf } from "../log/tint.ts";
 import { hex, type Watch, type Znode } from "./view.ts";
 

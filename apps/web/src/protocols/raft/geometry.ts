@@ -1,9 +1,6 @@
 /** Places on the ring, in pixels. */
 
-export interface Point {
-  readonly x: number;
-  readonly y: number;
-}
+import type { Point } from "../../stage/shapes.tsx";
 
 /** The room that a node needs around its centre. */
 interface Margins {
