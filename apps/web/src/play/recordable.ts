@@ -14,9 +14,7 @@ export interface Sentence {
 export interface Recordable<V> {
   readonly subject: Subject;
   /** The timer that the page shows around a node, with its longest duration. */
-  readonly timer:
-    | { readonly name: string; readonly maxMs: number; readonly text: string }
-    | undefined;
+  readonly timer?: { readonly name: string; readonly maxMs: number; readonly text: string };
   /**
    * Creates an observer for a picture that needs more of a run than the views of its nodes.
    * @param tell - Adds an event that no note reports.
@@ -27,7 +25,7 @@ export interface Recordable<V> {
   /** What the recording keeps in place of a message, if the messages would take too much memory. */
   keep?(message: unknown): unknown;
   /** The first position in a log that a record changes. */
-  writes(record: unknown): number | undefined;
+  writes?(record: unknown): number | undefined;
   request(request: unknown): { readonly text: string };
   response(response: unknown): { readonly text: string; readonly isServed: boolean };
   /** The event that a note reports, or `undefined` if it is not worth a line. */

@@ -183,7 +183,7 @@ export class Recording<V = unknown> implements Spectator {
   }
 
   persisted(node: NodeId, record: unknown, position: number): void {
-    const index = this.display.writes(record);
+    const index = this.display.writes?.(record);
     if (index === undefined) return;
     const unsynced = this.unsynced.get(node) ?? [];
     unsynced.push({ position, index });

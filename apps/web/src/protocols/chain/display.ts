@@ -21,7 +21,6 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
   return {
     stage: chainPicture(words),
     speed: 1,
-    timer: undefined,
     operations: [
       {
         label: "Transaction",
@@ -33,7 +32,6 @@ export function chainDisplay(words: ChainWords): Omit<Display<ChainView>, Own> {
     opening: (session) => session.seek(OPENING_MS),
     chronicle: () => new History(),
     view: (process, before) => viewOf(process as unknown as ChainProcess, before),
-    writes: () => undefined,
     stateText: ({ height, head, final }) =>
       `block ${height} (${shortOf(head)}), final up to ${final}`,
     request: (request) => ({ text: (request as { readonly transaction: string }).transaction }),

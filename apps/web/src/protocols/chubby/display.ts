@@ -53,7 +53,6 @@ export const display: Display<CellView> = {
   speed: 0.5,
   stage: TimeLine,
 
-  timer: undefined,
   operations: [
     operation("Acquire", "a", "lock", "asks for the lock, and then writes to the file server"),
     operation("Release", "e", "unlock", "gives up the lock"),
@@ -63,7 +62,6 @@ export const display: Display<CellView> = {
   goals: GOALS,
   chronicle: () => new Leases(),
   view: (process, before) => viewOf(process as CellNode, before),
-  writes: () => undefined,
   stateText: ({ role, generation }) =>
     generation === undefined ? role : `${role}, sequencer ${generation}`,
   request: (request) => ({

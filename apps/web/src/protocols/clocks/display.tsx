@@ -59,7 +59,6 @@ export const display: Display<Copy> = {
   sizes: [2, 3, 4],
   settings: { nodes: 3 },
   stage: Picture,
-  timer: undefined,
   operations: [],
   goals: GOALS,
   opening(session) {
@@ -76,7 +75,6 @@ export const display: Display<Copy> = {
   ],
   chronicle: () => new History(),
   view: (process) => (process as unknown as Server).copy,
-  writes: () => undefined,
   stateText: ({ latest, siblings }) => {
     const kept = latest === undefined ? "nothing" : `${latest.value} (${latest.wallMs} ms)`;
     return `by timestamp ${kept}, siblings: ${listOf(siblings.values) || "none"}`;

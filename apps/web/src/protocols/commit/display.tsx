@@ -67,12 +67,10 @@ export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
     settings,
     goals,
     stage: (props) => <Sequence {...props} phases={phases} />,
-    timer: undefined,
     operations: [TRANSACTION, UP_TO_THE_VOTES],
     opening: (session) => session.operate(TRANSACTION, "n1"),
     chronicle: () => new Transactions(),
     view: (process, before) => viewOf((process as Site).part, before),
-    writes: () => undefined,
     stateText: ({ text }) => text,
     request: (request) => ({
       text: `a transaction among ${(request as readonly NodeId[]).join(", ")}`,

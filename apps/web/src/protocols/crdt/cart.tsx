@@ -52,7 +52,6 @@ export const display: Display<CartView> = {
   sizes: [2, 3, 4, 5],
   settings: { nodes: 3 },
   stage: CartPicture,
-  timer: undefined,
   messages: {
     legend: [
       ["data", "delta"],
@@ -68,7 +67,6 @@ export const display: Display<CartView> = {
   ],
   goals: GOALS,
   view: (process, before) => viewOf(process as unknown as ShopReplica, before),
-  writes: () => undefined,
   stateText: (view) => `${cartText(view)}, ${visitsText(view)}`,
   request: (request) => ({ text: requestText(request as Request) }),
   response: (response) => {

@@ -53,7 +53,6 @@ export const display: Display<TextView> = {
   sizes: [2, 3, 4],
   settings: { nodes: 3 },
   stage: TextPicture,
-  timer: undefined,
   messages: {
     legend: [
       ["data", "update"],
@@ -68,7 +67,6 @@ export const display: Display<TextView> = {
     session.ask("n1", wordsOf({ after: { client: 0, clock: 0 }, remove: 0, insert: "Hello" }));
   },
   view: (process, before) => viewOf(process as unknown as TextReplica, before),
-  writes: () => undefined,
   stateText: ({ text, items }) => {
     const ids = items.map((item) => `${idText(item)}${item.isDeleted ? " deleted" : ""}`);
     return `"${text}", ${ids.join(", ")}`;

@@ -31,7 +31,6 @@ export const display: Display<GossipView> = {
   stage: GossipPicture,
   speed: 0.3,
   settings: { nodes: 1_000, joined: 1 },
-  timer: undefined,
   operations: [EVENT],
   goals: GOALS,
   opening: (session) => {
@@ -42,7 +41,6 @@ export const display: Display<GossipView> = {
   view: (process, before) => viewOf(process as unknown as Serf, before),
   // The picture shows only where a message goes. A push/pull has an entry for each member.
   keep: () => "message",
-  writes: () => undefined,
   stateText,
   request: (request) => ({
     text: (request as Request).type === "setTags" ? "new tags" : "an event",

@@ -64,13 +64,20 @@ async function shown(line: string, endMs: number) {
 
 for (const { name, own, foreign, faults } of CASES) {
   test(`${name}: the picture has its own words, and no text has those of another protocol`, async () => {
-    const { purpose, kinds, timer, goals, operations } = (await loadDisplay(name))!;
+    const { purpose, messages, timer, goals, operations } = (await loadDisplay(name))!;
     const lessons = await loadLessons(PROTOCOLS.find((each) => each.name === name)!);
     const runs = [await shown(faults, 3000)];
     for (const { run, endMs } of lessons) runs.push(await shown(run, endMs));
     const pictures = runs.flatMap((each) => each.pictures).join("\n");
     for (const word of own) assert.ok(pictures.includes(word), word);
-    const fixed = [purpose, kinds.map(([, text]) => text), timer?.text, goals, operations, lessons];
+    const fixed = [
+      purpose,
+      messages?.legend.map(([, text]) => text),
+      timer?.text,
+      goals,
+      operations,
+      lessons,
+    ];
     const texts = [JSON.stringify(fixed), ...new Set(runs.flatMap(({ all }) => all))];
     for (const words of foreign) for (const text of texts) assert.doesNotMatch(text, words);
   });

@@ -20,7 +20,6 @@ export const display: Display<ServerView> = {
   sizes: [3, 5],
   settings: { recipes: 1 },
   speed: 1,
-  timer: undefined,
   stage: ZooKeeperPicture,
   goals: GOALS,
   opening: (session) => {
@@ -36,7 +35,6 @@ export const display: Display<ServerView> = {
   headline: headlineOf,
   // Clients have connections of their own, and Zab's display shows the messages between servers.
   operations: [],
-  writes: () => undefined,
   request: () => ({ text: "" }),
   response: () => ({ text: "", isServed: false }),
   sentence: () => undefined,
