@@ -90,7 +90,7 @@ export interface StageProps {
   readonly height: number;
   readonly selected?: NodeId | undefined;
   /** Without these functions, it is only a picture. */
-  readonly onSelect?: (node: NodeId) => void;
+  readonly onSelect?: ((node: NodeId) => void) | undefined;
   readonly onLink?: (from: NodeId, to: NodeId) => void;
   /** Sends a node the request that the words spell out: see `Workload.ask`. */
   readonly onAsk?: (node: NodeId, words: readonly string[]) => void;

@@ -9,7 +9,8 @@ test("clicks cause a double spend, and slashing", async (t) => {
   const block = (name: RegExp): Promise<void> => advanceTo(page.getByRole("listitem", { name }));
   await press("Double spend");
   await block(/on a chain, to shop/);
-  await advanceTo(page.getByText("The attackers' branch has more work"));
+  await advanceTo(page.locator(".dots .done", { hasText: "Secret branch" }));
+  assert.match(await page.innerText(".headline"), /The attackers' branch has more work/);
   await press("Publish branch");
   await block(/stale, to shop/);
   assert.equal(await page.innerText("h1"), "Double spend: the payment to the shop is gone");
