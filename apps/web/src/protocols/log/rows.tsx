@@ -113,7 +113,7 @@ interface NodeProps {
   readonly display: Display;
   readonly layout: Layout;
   readonly selected?: NodeId | undefined;
-  readonly onSelect?: (node: NodeId) => void;
+  readonly onSelect?: StageProps["onSelect"];
 }
 
 function Node({ node, frame, display, layout, selected, onSelect }: NodeProps): ComponentChildren {
