@@ -78,7 +78,7 @@ test("search finds a guide, and leads by keyboard to a call with its docstring",
 });
 
 test("each protocol of the lab runs within a page under Protocols", async (t) => {
-  const page = await open(t, "internals/protocols/raft.html", { reducedMotion: "reduce" });
+  const page = await open(t, "internals/protocols/raft.html");
   const shown = new Set();
   for (const { text, link } of sidebar().find((group) => group.text === "Protocols").items) {
     await page.locator(".VPSidebar").getByRole("link", { name: text, exact: true }).click();
@@ -101,11 +101,7 @@ for (const [colorScheme, width] of [
   ["dark", 390],
 ]) {
   test(`each kind of page fits ${width} px, and has no serious violation of axe when ${colorScheme}`, async (t) => {
-    const page = await open(t, "", {
-      colorScheme,
-      viewport: { width, height: 800 },
-      reducedMotion: "reduce",
-    });
+    const page = await open(t, "", { colorScheme, viewport: { width, height: 800 } });
     for (const name of [
       "",
       "start/which-protocol.html",
@@ -146,7 +142,9 @@ function checkLinks(files) {
 
 /** The test fails if the page has an error, misses a file, or sends a request outside the site. */
 async function open(t, name, options) {
-  const page = await browser.newPage({ viewport: { width: 1366, height: 800 }, ...options });
+  // Otherwise axe could measure a colour during a transition.
+  const usual = { viewport: { width: 1366, height: 800 }, reducedMotion: "reduce" };
+  const page = await browser.newPage({ ...usual, ...options });
   // The machine may be busy, and nothing here depends on the time.
   page.setDefaultTimeout(120_000);
   const problems = [];
