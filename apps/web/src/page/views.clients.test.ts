@@ -1,4 +1,4 @@
-/** Every protocol and every lesson in a browser: light on a laptop, and dark on a phone. */
+/** Every protocol and every other view in a browser: light on a laptop, and dark on a phone. */
 
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
@@ -7,8 +7,7 @@ import { encodeRun, play, runOfSeed, type Subject } from "@quorate/lab";
 
 import { GROUPS } from "../beside/contest.ts";
 import { newRun, Session } from "../play/session.ts";
-import { loadDisplay, loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
-import type { Lesson } from "../protocols/lesson.ts";
+import { loadDisplay, PROTOCOLS } from "../protocols/catalogue.ts";
 import { ServedPage, visit } from "./browser.fixture.ts";
 import { EXAMPLES } from "./run-examples.ts";
 import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
@@ -16,12 +15,7 @@ import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fix
 const EARLY_MS = 3_000;
 
 // Loaded before the first test, since the runner ends when it has no test left.
-const SHOWN = await Promise.all(
-  PROTOCOLS.map(async (protocol) => {
-    const { name } = protocol;
-    return { name, display: (await loadDisplay(name))!, lessons: await loadLessons(protocol) };
-  }),
-);
+const DISPLAYS = await Promise.all(PROTOCOLS.map(({ name }) => loadDisplay(name)));
 
 const served = new ServedPage();
 after(() => served.close());
@@ -53,30 +47,8 @@ function failingSeed(subject: Subject): { readonly line: string; readonly verdic
   return assert.fail(`no planted bug of ${subject.name} is found`);
 }
 
-async function answerByKeys({ steps }: Lesson, withAxe: boolean): Promise<void> {
-  for (const [i, { right }] of steps.entries()) {
-    await assertFits(page);
-    await page.keyboard.press(String(right + 1));
-    await page.waitForSelector(".question:has(p > .right) #next:focus");
-    await assertFits(page);
-    if (withAxe && i === steps.length - 1) await assertAccessible(page);
-    await page.keyboard.press("Enter");
-  }
-}
-
-/** All answers are wrong ones, which leave the most text on the screen. */
-async function answerByClicks({ steps }: Lesson, withAxe: boolean): Promise<void> {
-  for (const [i, { right }] of steps.entries()) {
-    await assertFits(page);
-    await page.click(`.answer >> nth=${right === 0 ? 1 : 0}`);
-    await page.waitForSelector(".question p > .wrong");
-    await assertFits(page);
-    if (withAxe && i === steps.length - 1) await assertAccessible(page);
-    await page.click("#next");
-  }
-}
-
-for (const { name, display, lessons } of SHOWN) {
+for (const [at, { name }] of PROTOCOLS.entries()) {
+  const display = DISPLAYS[at]!;
   const picture = `[aria-label="Picture: ${display.title}"] > *`;
 
   test(`${name}: the picture and its actions fit both screens, and lead to the lessons`, async () => {
@@ -98,33 +70,6 @@ for (const { name, display, lessons } of SHOWN) {
     await assertOnBothScreens(".first");
     await page.locator("#time").press("Home");
     assert.equal(await page.locator(".moment .violated").count(), 0);
-  });
-
-  test(`${name}: each lesson is played to its end by the keyboard alone`, async () => {
-    await showOn(page, LAPTOP);
-    await visit(page, `lessons/${name}`, `#lessons-${name}:focus`);
-    await page.keyboard.press("Tab"); // The link to the cluster precedes the first lesson.
-    for (const [i, lesson] of lessons.entries()) {
-      await page.keyboard.press("Tab");
-      await page.keyboard.press("Enter");
-      await page.locator("h1:focus", { hasText: lesson.title }).waitFor();
-      // axe takes long, so the lessons of a protocol alternate between the two screens.
-      await answerByKeys(lesson, i % 2 === 0);
-      assert.equal(await page.innerText("[aria-label=Summary]:focus .asked"), lesson.conclusion);
-      await assertFits(page);
-    }
-  });
-
-  test(`${name}: each lesson is played to its end by clicks`, async () => {
-    await showOn(page, PHONE);
-    await visit(page, `lessons/${name}`, `#lessons-${name}`);
-    for (const [i, lesson] of lessons.entries()) {
-      await page.click(i === 0 ? `#lessons-${name} li a` : "#next-lesson");
-      await page.locator("h1", { hasText: lesson.title }).waitFor();
-      await answerByClicks(lesson, i % 2 === 1);
-      assert.equal(await page.innerText("[aria-label=Summary] .asked"), lesson.conclusion);
-      await assertFits(page);
-    }
   });
 }
 

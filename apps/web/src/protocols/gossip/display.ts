@@ -26,7 +26,7 @@ export const display: Display<GossipView> = {
   subject,
   title: "Gossip",
   purpose:
-    "A thousand servers each keep a list of those that run, without a leader. Each sends its news to a few others at a time.",
+    "These servers each keep a list of those that run, without a leader. Each sends its news to a few others at a time.",
   sizes: [5, 100, 1_000],
   stage: GossipPicture,
   speed: 0.3,

@@ -1,0 +1,71 @@
+/** Every lesson in a browser: by keys on a laptop, and by clicks on a phone. */
+
+import assert from "node:assert/strict";
+import { after, afterEach, test } from "node:test";
+
+import { loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
+import type { Lesson } from "../protocols/lesson.ts";
+import { ServedPage, visit } from "./browser.fixture.ts";
+import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
+
+// Loaded before the first test, since the runner ends when it has no test left.
+const LESSONS = await Promise.all(PROTOCOLS.map(loadLessons));
+
+const served = new ServedPage();
+after(() => served.close());
+afterEach(() => assert.deepEqual(served.problems.splice(0), []));
+const page = await served.open("#lessons", { reducedMotion: "reduce" });
+
+async function answerByKeys({ steps }: Lesson, withAxe: boolean): Promise<void> {
+  for (const [i, { right }] of steps.entries()) {
+    await assertFits(page);
+    await page.keyboard.press(String(right + 1));
+    await page.waitForSelector(".question:has(p > .right) #next:focus");
+    await assertFits(page);
+    if (withAxe && i === steps.length - 1) await assertAccessible(page);
+    await page.keyboard.press("Enter");
+  }
+}
+
+/** All answers are wrong ones, which leave the most text on the screen. */
+async function answerByClicks({ steps }: Lesson, withAxe: boolean): Promise<void> {
+  for (const [i, { right }] of steps.entries()) {
+    await assertFits(page);
+    await page.click(`.answer >> nth=${right === 0 ? 1 : 0}`);
+    await page.waitForSelector(".question p > .wrong");
+    await assertFits(page);
+    if (withAxe && i === steps.length - 1) await assertAccessible(page);
+    await page.click("#next");
+  }
+}
+
+for (const [at, { name }] of PROTOCOLS.entries()) {
+  const lessons = LESSONS[at]!;
+
+  test(`${name}: each lesson is played to its end by the keyboard alone`, async () => {
+    await showOn(page, LAPTOP);
+    await visit(page, `lessons/${name}`, `#lessons-${name}:focus`);
+    await page.keyboard.press("Tab"); // The link to the cluster precedes the first lesson.
+    for (const [i, lesson] of lessons.entries()) {
+      await page.keyboard.press("Tab");
+      await page.keyboard.press("Enter");
+      await page.locator("h1:focus", { hasText: lesson.title }).waitFor();
+      // axe takes long, so the lessons of a protocol alternate between the two screens.
+      await answerByKeys(lesson, i % 2 === 0);
+      assert.equal(await page.innerText("[aria-label=Summary]:focus .asked"), lesson.conclusion);
+      await assertFits(page);
+    }
+  });
+
+  test(`${name}: each lesson is played to its end by clicks`, async () => {
+    await showOn(page, PHONE);
+    await visit(page, `lessons/${name}`, `#lessons-${name}`);
+    for (const [i, lesson] of lessons.entries()) {
+      await page.click(i === 0 ? `#lessons-${name} li a` : "#next-lesson");
+      await page.locator("h1", { hasText: lesson.title }).waitFor();
+      await answerByClicks(lesson, i % 2 === 1);
+      assert.equal(await page.innerText("[aria-label=Summary] .asked"), lesson.conclusion);
+      await assertFits(page);
+    }
+  });
+}
