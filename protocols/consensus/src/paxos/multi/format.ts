@@ -12,10 +12,23 @@ import type { Message, MultiPaxosVocabulary, Note, Record } from "./messages.ts"
 import type { MultiPaxos } from "./multi-paxos.ts";
 import type { LostRun, Run } from "./slots.ts";
 
+/** The roles of an ordered log in the words of Paxos. */
+const ROLES = {
+  leader: "leader",
+  candidate: "proposer",
+  follower: "acceptor",
+  learner: "learner",
+} as const;
+
 /** @param data - Formats the bytes of a command. Default: as text. */
 export function paxosFormat(data: DataText = bytesText): Format<MultiPaxosVocabulary, MultiPaxos> {
+  const log = logFormat(data);
   return {
-    ...logFormat(data),
+    ...log,
+    output: (output) =>
+      output.type === "role"
+        ? `${ROLES[output.role]} in round ${output.term}, leader ${output.leader ?? "unknown"}`
+        : log.output(output),
     message: (message) => messageText(message, data),
     record: (record) => recordText(record, data),
     note: noteText,
@@ -129,5 +142,5 @@ function stateText(paxos: MultiPaxos, data: DataText): string {
   );
   const about = role === "leader" ? `;${peers.join("")}` : ` leader ${leader ?? "unknown"}`;
   const held = runsText(runs, lost, data);
-  return `${role} promised ${ballotText(promised)}${about}; slots ${base}${held} commit ${commitIndex}`;
+  return `${ROLES[role]} promised ${ballotText(promised)}${about}; slots ${base}${held} commit ${commitIndex}`;
 }
