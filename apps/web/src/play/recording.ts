@@ -324,7 +324,7 @@ function faultText(action: Action): string {
     case "release":
       return `The disk of ${action.node} works again`;
     case "partition":
-      return `${action.side.join(" and ")} can no longer ${PARTED[action.way]} the other nodes`;
+      return `${new Intl.ListFormat("en-GB").format(action.side)} can no longer ${PARTED[action.way]} the other nodes`;
     case "upgrade":
       return `${action.node} gets other software for its next start`;
     case "heal":

@@ -100,3 +100,22 @@ test("every lesson has its own name, steps in order, and different answers", asy
     }
   }
 });
+
+test("neither the place nor the length of an answer shows that it is right", async () => {
+  const lessons = (await Promise.all(PROTOCOLS.map(loadLessons))).flat();
+  const steps = lessons.flatMap((lesson) => lesson.steps);
+  const byChance = steps.reduce((sum, { answers }) => sum + 1 / answers.length, 0);
+  const guesses: Record<string, (lengths: readonly number[]) => number> = {
+    first: () => 0,
+    second: () => 1,
+    last: (lengths) => lengths.length - 1,
+    longest: (lengths) => lengths.indexOf(Math.max(...lengths)),
+    shortest: (lengths) => lengths.indexOf(Math.min(...lengths)),
+  };
+  for (const [name, guess] of Object.entries(guesses)) {
+    const hits = steps.filter(({ answers, right }) => {
+      return guess(answers.map(({ length }) => length)) === right;
+    }).length;
+    assert.ok(hits <= 1.2 * byChance, `the ${name} answer is right in ${hits} of ${steps.length}`);
+  }
+});

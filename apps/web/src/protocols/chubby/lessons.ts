@@ -16,8 +16,8 @@ const leases: Lesson = {
       atMs: 600,
       text: "Each client has begun a session. The master will not end it before the end of lease M1. A KeepAlive has just arrived.",
       question: "When does the master answer it with a new lease?",
-      answers: ["At once", "When much of the lease has passed"],
-      right: 1,
+      answers: ["When much of the lease has passed", "At once, as it answers other requests"],
+      right: 0,
       because:
         "The client sends the next KeepAlive at once, so one nearly always waits at the master.",
     },
@@ -26,10 +26,10 @@ const leases: Lesson = {
       text: "The client counts its own lease: C2 ends before M2.",
       question: "Why is the client's lease shorter?",
       answers: [
-        "The answer may have been slow, and the master's clock may be faster",
-        "To save messages",
+        "So that the master needs fewer messages",
+        "The answer took time, and the clocks may drift",
       ],
-      right: 0,
+      right: 1,
       because:
         "The client must stop using its locks and its cache before the master may end the session.",
     },
@@ -62,11 +62,11 @@ const failOver: Lesson = {
       text: "c1 holds the lock. The master and another replica have crashed, so no lease is renewed.",
       question: "What does c1 do when its lease C3 ends?",
       answers: [
-        "It gives up its session",
+        "It suspends its work, and keeps trying",
+        "It gives up its session, and begins a new one",
         "It goes on writing",
-        "It stops using lock and cache, and keeps trying",
       ],
-      right: 2,
+      right: 0,
       because:
         "Its session is in jeopardy: c1 cannot tell whether a master has ended it. It begins no further write, and waits for the grace period.",
     },
@@ -74,8 +74,8 @@ const failOver: Lesson = {
       atMs: 4_950,
       text: "n1 has restarted, so the cell can elect a master. Sessions and locks are in its log, but leases are not.",
       question: "Lease M3 is over. What does the new master do with the session?",
-      answers: ["It ends it", "It assumes a full lease from now on"],
-      right: 1,
+      answers: ["It assumes a full lease from now on", "It ends it, and frees the lock of c1"],
+      right: 0,
       because:
         "It cannot tell which leases the old master has granted, so it assumes the longest: M4.",
     },
@@ -83,8 +83,8 @@ const failOver: Lesson = {
       atMs: 6_640,
       text: "A KeepAlive has reached the new master, which has rejected it for its old epoch. c1 sends it again with the new one.",
       question: "Does c1 still hold the lock?",
-      answers: ["Yes, with the same sequencer", "No, it must acquire it again"],
-      right: 0,
+      answers: ["No, it must acquire it again", "Yes, with the same sequencer"],
+      right: 1,
       because:
         "The new lease arrives within the grace period, so the session is safe. The writes continue.",
     },
@@ -118,11 +118,11 @@ const sequencer: Lesson = {
       text: "c2 has acquired the lock with sequencer 8, and has written. Now c1 continues, and sends its write with sequencer 5.",
       question: "What keeps this write from the data?",
       answers: [
-        "c1 checks its lease",
-        "The master intercepts it",
+        "c1 checks its lease, which has ended",
         "The file server has received a later sequencer",
+        "The master intercepts it",
       ],
-      right: 2,
+      right: 1,
       because:
         "The check of c1 lies in the past, and the write does not pass the master. Only its receiver can reject it.",
     },
@@ -142,8 +142,8 @@ const unfenced: Lesson = {
       atMs: 5_800,
       text: "This file server ignores sequencers. c1 was paused between the check of its lease and a write, and has lost the lock.",
       question: "May c2 acquire the lock, although c1 has not released it?",
-      answers: ["Yes, the session of c1 has ended", "No, not until c1 answers"],
-      right: 0,
+      answers: ["No, not until c1 answers", "Yes, the session of c1 has ended"],
+      right: 1,
       because:
         "The master cannot tell a pause from a crash, and a crashed holder must not keep the lock forever.",
     },
@@ -151,15 +151,15 @@ const unfenced: Lesson = {
       atMs: 7_700,
       text: "c2 holds the lock, and has written. Now c1 continues.",
       question: "What happens to the data of c2?",
-      answers: ["Nothing, since c2 holds the lock", "c1 overwrites it"],
-      right: 1,
+      answers: ["c1 overwrites it", "Nothing, since c2 holds the lock"],
+      right: 0,
       because:
         "Locks are advisory. The cell and both clients have followed the rules, but the file server accepts every write.",
     },
   ],
   endMs: 7_811,
   conclusion:
-    "For a server that cannot check sequencers, Chubby has the lock-delay: a lost holder's lock stays free for a while. A longer pause defeats it.",
+    "For a server that cannot check sequencers, Chubby has the lock-delay: after a holder has failed, no client gets its lock for a while. A longer pause defeats it.",
 };
 
 export const LESSONS: readonly Lesson[] = [leases, failOver, sequencer, unfenced];

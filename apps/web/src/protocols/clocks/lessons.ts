@@ -21,8 +21,8 @@ const happenedBefore: Lesson = {
       atMs: 90,
       text: "The receipt [2,1,0] is marked. n3 wrote pizza [0,0,1] before all other events, by the wall clock.",
       question: "Is pizza in the past of the receipt?",
-      answers: ["Yes, it was earlier", "No, they are concurrent"],
-      right: 1,
+      answers: ["No, they are concurrent", "Yes, it was earlier"],
+      right: 0,
       because:
         "Each vector has a counter that is greater than in the other. No message has left n3, so its write cannot have influenced n2.",
     },
@@ -30,8 +30,8 @@ const happenedBefore: Lesson = {
       atMs: 190,
       text: "n2 has sent its copy to n3, where a client now writes curry. n3 has never received a message of n1.",
       question: "Did the write of sushi at n1 happen before that of curry?",
-      answers: ["Yes, by way of n2", "No, they are concurrent", "The vectors do not show it"],
-      right: 0,
+      answers: ["No, they are concurrent", "The vectors do not show it", "Yes, by way of n2"],
+      right: 2,
       because: "No counter of [1,0,0] is greater than in [2,2,3]. A chain of messages is enough.",
     },
   ],
@@ -51,11 +51,11 @@ const lostWrite: Lesson = {
       text: "Both servers store one key in two ways. n1 has acknowledged pizza at 10 ms, and n2 sushi at 20 ms. Now n1 sends its copy to n2.",
       question: "What does n2 keep?",
       answers: [
-        "Sushi, in both ways",
         "By timestamp sushi; as siblings both",
+        "Sushi, in both ways",
         "By timestamp pizza; as siblings both",
       ],
-      right: 1,
+      right: 0,
       because:
         "The writer of sushi had not read pizza. The vectors show this, and the timestamps do not: an acknowledged write is lost without an error.",
     },
@@ -65,10 +65,10 @@ const lostWrite: Lesson = {
       question: "What does n1 keep?",
       answers: [
         "Tacos, in both ways",
-        "By timestamp tacos; as siblings both",
         "By timestamp curry; as sibling tacos",
+        "By timestamp tacos; as siblings both",
       ],
-      right: 2,
+      right: 1,
       because:
         "Tacos replaces what its writer has read, so there is one sibling. But its timestamp is smaller, as are those of all writes at n1 for 5 s.",
     },

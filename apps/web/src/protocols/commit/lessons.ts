@@ -16,10 +16,10 @@ const committing: Lesson = {
       question: "What does a participant do before it votes yes?",
       answers: [
         "It commits",
+        "It asks the others how they vote",
         "It forces its changes and its vote to disk",
-        "It asks the other participants",
       ],
-      right: 1,
+      right: 2,
       because:
         "A yes promises that it can commit or abort, whatever the coordinator decides, and even after a crash.",
     },
@@ -28,11 +28,11 @@ const committing: Lesson = {
       text: "All three are prepared, and in doubt: they keep their locks until the outcome arrives.",
       question: "At which moment is the transaction committed?",
       answers: [
+        "When the commit record of n1 is on disk",
         "When the last yes is sent",
-        "When the coordinator's commit record is on disk",
-        "When all have acknowledged",
+        "When all participants have acknowledged it",
       ],
-      right: 1,
+      right: 0,
       because:
         "Until then, a crash of n1 aborts it. Therefore n1 forces the record before it sends commit.",
     },
@@ -63,10 +63,10 @@ const blocking: Lesson = {
       question: "May the participants end the transaction among themselves?",
       answers: [
         "Yes, by a commit: all have voted yes",
-        "Yes, by an abort: none has committed",
         "No, neither is safe",
+        "Yes, by an abort: none has committed",
       ],
-      right: 2,
+      right: 1,
       because:
         "n1 may have committed and answered its client. It may also have aborted, because a vote was late. Both look the same to them.",
     },
@@ -95,19 +95,19 @@ const terminating: Lesson = {
       atMs: 48,
       text: "The first phase is that of two-phase commit. All three participants vote yes.",
       question: "What does the coordinator send next?",
-      answers: ["Commit", "Pre-commit: all have voted yes, but none may commit yet"],
-      right: 1,
+      answers: ["Pre-commit", "Commit", "Prepare, once more"],
+      right: 0,
       because:
-        "So no node commits while a running participant is only prepared. That is the purpose of the third phase.",
+        "So no node commits as long as a running participant is only prepared. That is the purpose of the additional phase.",
     },
     {
       atMs: 90,
       text: "All participants are pre-committed, and the coordinator crashes.",
       question: "What do the participants do after a timeout?",
       answers: [
-        "They wait for n1",
+        "They wait until n1 has restarted",
         "Each aborts",
-        "One takes its place, and asks for the states of the others",
+        "One takes its place, and collects the states",
       ],
       right: 2,
       because: "This is the termination protocol. Their timeouts differ, so n2 begins.",
@@ -184,7 +184,7 @@ const quorums: Lesson = {
   ],
   endMs: 2_135,
   conclusion:
-    "With quorums the decision never splits, and only a minority blocks. This is the default of the library.",
+    "With quorums the decision never splits, but a side without a quorum blocks. This is the default of the library.",
 };
 
 export const LESSONS: readonly Lesson[] = [committing, blocking, terminating, splitting, quorums];

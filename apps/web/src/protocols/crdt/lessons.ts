@@ -15,14 +15,14 @@ const mergedText: Lesson = {
       answers: ["Nothing", "A tombstone with their ids", "All of them, until n1 agrees"],
       right: 1,
       because:
-        "An edit names its place by ids, not by a position. Those of n1 may still use these.",
+        "An edit names its place by ids, not by a position. An edit of n1 may still refer to these ids.",
     },
     {
       atMs: 210,
       text: 'n1 inserts "oat " after the space, which is n1:3. n2 appends "!". Then the link is repaired.',
       question: "Which text do both get?",
-      answers: ['"oat milk!"', '"milkoat !"', '"Buy oat milk" or "milk!", whichever is later'],
-      right: 0,
+      answers: ['"milkoat !"', '"Buy oat milk" or "milk!", whichever is later', '"oat milk!"'],
+      right: 2,
       because:
         'At n2, position 4 is after "milk". But the tombstone still has n1:3, so the insertion finds its place.',
     },
@@ -43,8 +43,8 @@ const equalButWrong: Lesson = {
       atMs: 130,
       text: "The application needs one hour in this text. During a partition n1 has replaced the 9 by 10, and n2 by 11. Each text is valid. Now the link is repaired.",
       question: "Which text do both get?",
-      answers: ['"Meet at 11", the later edit', '"Meet at 1011"', "None: the merge is rejected"],
-      right: 1,
+      answers: ['"Meet at 1011"', '"Meet at 11", the later edit', "None: the merge is rejected"],
+      right: 0,
       because:
         "Both have deleted the same character, and both insertions are kept. The smaller client id goes first.",
     },
@@ -72,8 +72,8 @@ const reusedId: Lesson = {
       atMs: 100,
       text: 'Before the next exchange of state vectors, n1 types "99".',
       question: "Do the replicas converge?",
-      answers: ['Yes, to "Pay 1099"', 'Yes, to "Pay 99"', "Never"],
-      right: 2,
+      answers: ['Yes, to "Pay 1099"', "Never", 'Yes, to "Pay 99"'],
+      right: 1,
       because:
         "Their state vectors are equal, so neither lacks anything. n2 skips ids that it has.",
     },
@@ -93,8 +93,8 @@ const convergence: Lesson = {
       atMs: 402,
       text: "Three replicas of a shop: a cart with milk, and a counter of visits. n3 has just been cut off. A client of n3 removes the milk.",
       question: "Does n3 accept this?",
-      answers: ["No, it reaches no majority", "Yes"],
-      right: 1,
+      answers: ["Yes", "No, it reaches no majority"],
+      right: 0,
       because:
         "No replica asks the others first. In exchange, their values may differ for a while.",
     },
@@ -103,11 +103,11 @@ const convergence: Lesson = {
       text: "n3 has removed the milk, and has counted a visit. Meanwhile n2 has added milk once more, and n1 has counted a visit as well. Now the network is repaired.",
       question: "Which value do all replicas get?",
       answers: [
-        "Milk, and two visits",
         "No milk, and one visit",
         "It depends on the order of the messages",
+        "Milk, and two visits",
       ],
-      right: 0,
+      right: 2,
       because:
         "Each visit counts. n3 removed only the milk that it had seen, and not what was added at the same time.",
     },

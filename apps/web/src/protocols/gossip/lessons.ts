@@ -12,7 +12,7 @@ const spread: Lesson = {
       atMs: 100,
       text: "A thousand nodes, and no leader. A client has sent an event to n500. Each node that has it sends it to three random members, five times a second.",
       question: "How does the number of nodes with the event grow at first?",
-      answers: ["By three in each round", "By a factor in each round"],
+      answers: ["By three nodes in each round", "By a factor in each round"],
       right: 1,
       because: "Each node that receives the event sends it on, so the number of senders grows too.",
     },
@@ -20,8 +20,8 @@ const spread: Lesson = {
       atMs: 600,
       text: "After 0.6 seconds, two thirds of the nodes have the event.",
       question: "At which rate do the last nodes receive it?",
-      answers: ["The same", "Faster: more nodes send it", "Slower: most messages are repeats"],
-      right: 2,
+      answers: ["Slower: most are repeats", "The same", "Faster: more nodes send it"],
+      right: 0,
       because:
         "A sender does not know which nodes lack the event, so it mostly chooses one that has it. The curve becomes an S.",
     },
@@ -69,7 +69,7 @@ const falseDeath: Lesson = {
   steps: [
     {
       atMs: 3_000,
-      text: "n45 is paused again. Several members have got no ack from it, which has shortened the timeout of the suspicion to eight seconds.",
+      text: "n45 is paused. Several members have got no ack from it, which has shortened the timeout of the suspicion to eight seconds.",
       question: "The pause lasts for eleven seconds. What do the others do?",
       answers: ["They wait, since n45 has not crashed", "They declare n45 dead"],
       right: 1,

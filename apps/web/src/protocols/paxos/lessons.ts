@@ -13,11 +13,11 @@ const phases: Lesson = {
       text: "n1 has picked ballot 1.n1, and sends “prepare” to the acceptors. This is phase 1.",
       question: "What does an acceptor promise?",
       answers: [
-        "To accept only proposals of n1 from now on",
         "To accept no proposal of a lower ballot",
+        "To accept only proposals of n1 from now on",
         "To stay up until a value is chosen",
       ],
-      right: 1,
+      right: 0,
       because:
         "It may still promise a higher ballot. It writes the promise to its disk, and answers with the values that it has accepted: none so far.",
     },
@@ -27,7 +27,7 @@ const phases: Lesson = {
       question: "When is the value chosen?",
       answers: [
         "When n1 has accepted it",
-        "When all acceptors have accepted it",
+        "When all acceptors have accepted it, in whichever ballot",
         "When a majority has accepted it in the same ballot",
       ],
       right: 2,
@@ -39,11 +39,11 @@ const phases: Lesson = {
       text: "Slot 1 is chosen. n3 has crashed, and a client writes k0=6.",
       question: "Does slot 2 need a phase 1 of its own?",
       answers: [
-        "No, the promises for 1.n1 cover all slots",
         "Yes, each slot is a separate decision",
+        "No, the promises for 1.n1 cover all slots",
         "Yes, because an acceptor has crashed",
       ],
-      right: 0,
+      right: 1,
       because: "n1 only sends “accept”, and n1 and n2 are a majority.",
     },
   ],
@@ -62,8 +62,11 @@ const value: Lesson = {
       atMs: 321,
       text: "n1 leads with ballot 1.n1, and cannot reach n2. Its proposal k0=5 is about to reach n3. Now n1 crashes, so no other node can tell whether the value was chosen.",
       question: "May the next proposer put another value into slot 1?",
-      answers: ["Yes, n1 is gone", "Only if no acceptor of a majority reports a value for it"],
-      right: 1,
+      answers: [
+        "Only if no acceptor of a majority reports a value for it",
+        "Yes, since the value of a crashed proposer is void",
+      ],
+      right: 0,
       because:
         "Each promise contains the values that the acceptor has accepted, with their ballots.",
     },
@@ -71,8 +74,8 @@ const value: Lesson = {
       atMs: 1_083,
       text: "n3 prepares ballot 2.n3. It has accepted k0=5 in ballot 1.n1, and n2 has accepted nothing.",
       question: "What does it propose for slot 1?",
-      answers: ["A no-op", "k0=5", "The next value of a client"],
-      right: 1,
+      answers: ["A no-op", "The next value of a client", "k0=5"],
+      right: 2,
       because:
         "It must propose the reported value of the highest ballot, since that may be chosen already. The value stays, and its ballot becomes 2.n3.",
     },
@@ -109,11 +112,11 @@ const duel: Lesson = {
       text: "Four ballots have completed phase 1, and no value is chosen.",
       question: "What ends such a duel?",
       answers: [
+        "One proposer waits until the other is done",
         "The highest ballot is reached",
         "The acceptors pick one of the values",
-        "One proposer waits long enough for the other to complete phase 2",
       ],
-      right: 2,
+      right: 0,
       because:
         "This time n1 waits for its usual, random timeout, and k2=4 is chosen. When the link is repaired, it replaces k1=3 at n1.",
     },

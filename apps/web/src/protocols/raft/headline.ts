@@ -51,6 +51,16 @@ function withoutLeader({ running }: Frame<LogView>, majority: string): Headline 
       tone: "waiting",
     };
   }
+  const rivals = running.filter(({ view }) => {
+    return view!.role === "candidate" && view!.term === candidate.view!.term;
+  });
+  if (rivals.length > 1) {
+    return {
+      text: `${rivals.length} candidates compete`,
+      explanation: `One of them leads once ${majority}, itself included, have voted for it.`,
+      tone: "waiting",
+    };
+  }
   return {
     text: `${candidate.id} is a candidate`,
     explanation: `It leads once ${majority}, itself included, have voted for it.`,

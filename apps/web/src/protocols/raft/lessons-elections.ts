@@ -14,7 +14,7 @@ export const election: Lesson = {
       question: "What happens next?",
       answers: [
         "All nodes become candidates at once",
-        "The node with the timer that expires first asks the others whether it could win",
+        "The first node to time out asks for support",
         "The node with the lowest number becomes the leader",
       ],
       right: 1,
@@ -35,7 +35,7 @@ export const election: Lesson = {
       text: "n4 leads term 1. Other nodes had started to ask for votes as well, but they stop when they receive a message of the leader.",
       question: "What does the leader do while no client sends anything?",
       answers: [
-        "It sends heartbeats, which restart the election timers of the followers",
+        "It sends heartbeats, which restart the election timers",
         "Nothing: the followers know their leader",
         "It asks for new votes at regular intervals",
       ],
@@ -59,8 +59,8 @@ export const splitVote: Lesson = {
       atMs: 168,
       text: "Four nodes. Two of them have become candidates of term 1 within 9 ms. Both have voted for themselves, and their requests are on the way.",
       question: "Each of the other two nodes gets two requests. Which one does it accept?",
-      answers: ["The one that arrives first", "Both", "The one of the node with the lower number"],
-      right: 0,
+      answers: ["Both", "The one that arrives first", "The one of the node with the lower number"],
+      right: 1,
       because:
         "A node votes for the first candidate of a term that asks and has an up-to-date log, and for no other.",
     },
@@ -71,7 +71,7 @@ export const splitVote: Lesson = {
       answers: [
         "One of the candidates gives its votes to the other",
         "It does not: an administrator must choose",
-        "After another random timeout, a node starts an election in term 2",
+        "After a timeout, a node starts an election in term 2",
       ],
       right: 2,
       because:
@@ -80,7 +80,7 @@ export const splitVote: Lesson = {
   ],
   endMs: 810,
   conclusion:
-    "A split vote costs one election timeout, and nothing else. Clusters have an odd number of nodes because a fourth node makes ties possible, but does not allow a second failure.",
+    "A split vote costs one election timeout, and nothing else. It can happen with any number of nodes, but random timeouts make it rare.",
 };
 
 export const upToDate: Lesson = {
@@ -103,21 +103,21 @@ export const upToDate: Lesson = {
       question: "n1's election timer will expire first. Does n1 become the leader?",
       answers: [
         "Yes: n1 and n2 are a majority, and n1 asks first",
-        "No: n2 refuses, because the log of n1 lacks an entry that n2 has",
+        "No: n2 refuses, since n1 lacks an entry that n2 has",
         "No: a node that was cut off never leads again",
       ],
       right: 1,
       because:
-        "A node only votes for a candidate with a log that is at least as up-to-date as its own. First the terms of the last entries count, then their positions.",
+        "A node only votes for a candidate with a log that is at least as up-to-date as its own. First the terms of the last entries count, then their indexes.",
     },
     {
       atMs: 1_000,
       text: "n1 has asked, and n2 has refused. The committed value is still on two disks, one of which is down.",
       question: "What happens when the timer of n2 expires?",
       answers: [
-        "n2 becomes the leader with the vote of n1, and sends it the missing entry",
+        "n2 gets the vote of n1, leads, and sends the entry",
         "n1 refuses, because n2 refused before",
-        "n2 waits for n3",
+        "n2 waits until n3 has restarted",
       ],
       right: 0,
       because: "The log of n2 is more up-to-date than that of n1, so n1 votes for it.",
@@ -146,15 +146,15 @@ export const voteOnDisk: Lesson = {
       atMs: 176,
       text: "n1 leads term 1. Now n2 crashes before its disk has stored the vote, and n1 is cut off. Then n2 and n3 restart.",
       question: "What is left of term 1 on n2 after its restart?",
-      answers: ["Its vote for n1", "Nothing", "The name of the leader"],
-      right: 1,
+      answers: ["Its vote for n1", "The name of the leader", "Nothing"],
+      right: 2,
       because: "Its disk contains neither the term nor the vote.",
     },
     {
       atMs: 325,
       text: "n2 is in term 0 again. Its election timer has expired, and n3 would vote for it.",
       question: "Which term will n2 lead?",
-      answers: ["Term 1, for which n1 was elected already", "Term 2"],
+      answers: ["Term 1, like n1", "Term 2, the one after that of n1"],
       right: 0,
       because:
         "n2 is in term 0, so it campaigns for term 1. Its first vote is lost, so it votes again.",
@@ -162,5 +162,5 @@ export const voteOnDisk: Lesson = {
   ],
   endMs: 383,
   conclusion:
-    "n1 and n2 both lead term 1, and may write different entries at the same position. Therefore a node answers only after its term and its vote are on disk.",
+    "n1 and n2 both lead term 1, and may write different entries at the same index. Therefore a node answers only after its term and its vote are on disk.",
 };

@@ -12,8 +12,8 @@ export const leaseRead: Lesson = {
       atMs: 330,
       text: "n1 leads term 1. The others have acknowledged its last heartbeat, which gives it a lease. Now n1 is cut off, and a client reads at n1.",
       question: "May n1 answer, although it can no longer ask the others?",
-      answers: ["Yes, until its lease ends", "No, another node may lead already"],
-      right: 0,
+      answers: ["No, another node may lead already", "Yes, until its lease ends"],
+      right: 1,
       because:
         "A follower that has acknowledged a heartbeat votes for no other node until an election timeout has passed. So there is no other leader yet, and n1 has every committed value.",
     },
@@ -21,8 +21,8 @@ export const leaseRead: Lesson = {
       atMs: 900,
       text: "n1 is still cut off, and still believes that it leads. Another client reads at n1.",
       question: "What does the client get?",
-      answers: ["The same value again", "No value: the lease has ended"],
-      right: 1,
+      answers: ["No value: the lease has ended", "The same value, from the log of n1"],
+      right: 0,
       because:
         "No heartbeat of n1 was acknowledged for too long. It would have to ask the others, which elect another leader meanwhile.",
     },
@@ -43,7 +43,7 @@ export const jointConsensus: Lesson = {
       text: "n1, n2 and n3 are the voters. n4 and n5 only receive the log. Now a client asks the leader n1 to replace the voters by n3, n4 and n5.",
       question: "May each node switch to the new voters as soon as it receives this change?",
       answers: [
-        "Yes, the log has the same order everywhere",
+        "Yes: the log has the same order on all nodes, so all switch alike",
         "No: n1 and n2 could elect one leader, and n4 and n5 another",
       ],
       right: 1,
@@ -52,9 +52,12 @@ export const jointConsensus: Lesson = {
     },
     {
       atMs: 540,
-      text: "All nodes have the joint configuration, but n4 and n5 are cut off since then. A client has written k1=10, which is on the disks of n1, n2 and n3.",
+      text: "All nodes have the joint configuration, and then n4 and n5 were cut off. A client has written k1=10, which is on the disks of n1, n2 and n3.",
       question: "Is k1=10 committed?",
-      answers: ["Yes, all old voters have it", "No: of the new voters, only n3 has it"],
+      answers: [
+        "Yes: all three of the old voters have it on disk",
+        "No: of the new voters, only n3 has it",
+      ],
       right: 1,
       because: "n3 alone is no majority of n3, n4 and n5. The client has to wait.",
     },
@@ -63,7 +66,7 @@ export const jointConsensus: Lesson = {
       text: "Now the network is repaired, so both majorities can be reached.",
       question: "How does the change end?",
       answers: [
-        "With a second entry, which contains the new voters only",
+        "With a second entry, of the new voters only",
         "The joint configuration stays in force",
       ],
       right: 0,

@@ -13,7 +13,7 @@ export const commit: Lesson = {
       text: "n4 leads. A client has sent it a write. The leader has appended an entry to its log, and sends it to all followers.",
       question: "When does the client get its answer?",
       answers: [
-        "At once, since the leader has the entry",
+        "At once, since the leader has appended it to its own log",
         "When a majority of the nodes has the entry on disk",
         "When all nodes have the entry on disk",
       ],
@@ -26,13 +26,12 @@ export const commit: Lesson = {
       text: "The entry is committed at the leader, and the client has its answer. On the followers, the entry is only stored.",
       question: "How do the followers learn that it is committed?",
       answers: [
-        "They ask each other",
-        "The next message of the leader contains the position up to which the log is committed",
+        "They ask each other which entries they have stored",
+        "The leader's next message has its commit index",
         "They assume it after some time",
       ],
       right: 1,
-      because:
-        "Every append and heartbeat contains this position, so no other message is necessary.",
+      because: "Every append and heartbeat contains this index, so no other message is necessary.",
     },
   ],
   endMs: 430,
@@ -50,10 +49,10 @@ export const slowDisks: Lesson = {
       text: "The disk of the leader n4 is stalled: nothing that it writes becomes durable. A client writes a value.",
       question: "Can the value be committed?",
       answers: [
-        "No, the leader must have it on disk first",
         "Yes, if three followers have it on disk",
+        "No, the leader must have it on disk first",
       ],
-      right: 1,
+      right: 0,
       because:
         "The leader writes to its disk while the entry travels. Any majority of disks is sufficient.",
     },
@@ -62,10 +61,10 @@ export const slowDisks: Lesson = {
       text: "The first value is committed. Now the disks of n1 and n2 are stalled too, and the client writes a second value. All five nodes receive it.",
       question: "Is the second value committed?",
       answers: [
-        "No: only two disks work, and a majority is three",
         "Yes: all nodes run and have the entry in memory",
+        "No: only two disks work, and a majority is three",
       ],
-      right: 0,
+      right: 1,
       because:
         "Entries in memory are lost if the nodes lose power, so they do not count. The followers with stalled disks do not acknowledge the entry.",
     },
@@ -75,7 +74,7 @@ export const slowDisks: Lesson = {
       question: "What happens?",
       answers: [
         "The client has to send the value again",
-        "n1 acknowledges the entry, and the value is committed",
+        "n1 acknowledges the entry, which commits it",
       ],
       right: 1,
       because: "The entry is now on the disks of n1, n3 and n5.",
@@ -110,7 +109,7 @@ export const cutOff: Lesson = {
       text: "n2, n3 and n4 have received no heartbeat for a while. They are a majority.",
       question: "May they elect a leader although n5 still leads?",
       answers: [
-        "Yes, in a later term. Then there are two leaders for some time",
+        "Yes, and then two nodes lead different terms",
         "No, there must never be two leaders",
       ],
       right: 0,
@@ -119,16 +118,16 @@ export const cutOff: Lesson = {
     },
     {
       atMs: 1_300,
-      text: "n3 leads term 2. It has committed its no-op at the same position, and another value after it. n5 has reached no majority for too long, and has stepped down. Its client got the answer that the outcome is unknown. Now the network is repaired.",
+      text: "n3 leads term 2. It has committed its no-op at the same index, and another value after it. n5 has reached no majority for too long, and has stepped down. Its client got the answer that the outcome is unknown. Now the network is repaired.",
       question: "What happens to the entry in the logs of n5 and n1?",
       answers: [
-        "It is appended after the others",
-        "It is removed, and replaced by the entries of n3",
+        "It is replaced by the entries of n3",
+        "It is appended again, after the entries of n3",
         "The clients must decide",
       ],
-      right: 1,
+      right: 0,
       because:
-        "A follower compares the position before each new entry with its own log, and removes everything that the leader does not have. This never affects committed entries.",
+        "A follower removes an entry that has another term than the leader's at the same index, and all after it. This never affects committed entries.",
     },
   ],
   endMs: 1_450,
@@ -147,10 +146,10 @@ export const staleRead: Lesson = {
       text: "This cluster has a bug: a leader answers reads without asking the others. n1 leads term 1, but is cut off. The others have elected n5 in term 2. A client writes a value at n5.",
       question: "Does n1 step down?",
       answers: [
-        "Yes, because there is a later term",
         "Not yet, since no message of the later term reaches it",
+        "Yes, because there is a later term",
       ],
-      right: 1,
+      right: 0,
       because:
         "n1 leads term 1 until its heartbeats have had no answer of a majority for an election timeout.",
     },
@@ -161,7 +160,7 @@ export const staleRead: Lesson = {
       answers: ["The new value", "The old value", "An error"],
       right: 1,
       because:
-        "n1 answers from its own log. The answer was correct some time ago, but a later read must not return less than an earlier write.",
+        "n1 answers from its own log. The answer was correct some time ago, but a read must see every write that was answered before it.",
     },
   ],
   endMs: 1_068,
@@ -177,22 +176,22 @@ export const figure8: Lesson = {
   steps: [
     {
       atMs: 280,
-      text: "n1 leads term 1, and reaches only n2. Its new entry k2=2 at position 2 is on these two nodes. Then n1 crashes.",
+      text: "n1 leads term 1, and reaches only n2. Its new entry k2=2 at index 2 is on these two nodes. Then n1 crashes.",
       question: "Is the entry committed?",
-      answers: ["No, it is on two of five nodes", "Yes, the leader has it"],
-      right: 0,
+      answers: ["Yes, the leader has it", "No, it is on two of five nodes"],
+      right: 1,
       because: "A new leader may keep it or replace it.",
     },
     {
       atMs: 844,
-      text: "n5 was elected in term 2 by n3 and n4, which do not have the entry either. It has appended an entry of its own at position 2, but sent it to no other node. Now it crashes, and n1 returns.",
+      text: "n5 was elected in term 2 by n3 and n4, which do not have the entry either. It has appended an entry of its own at index 2, which reaches no other node. Now it crashes, and n1 returns.",
       question:
         "n1 is elected again, in term 3, and sends the old entry k2=2 to the others. Now it is on a majority. Is it safe to call it committed?",
       answers: [
-        "Yes, that is the definition of committed",
-        "No: the log of n5 ends with a later term, so n5 could still win an election",
+        "No: n5 could still win an election, and replace it",
+        "Yes: it is on a majority, so no later leader can lack it",
       ],
-      right: 1,
+      right: 0,
       because:
         "This cluster has a bug and commits the entry, because it only counts the nodes that have it. The real Raft counts only entries of the leader's own term.",
     },
@@ -205,7 +204,7 @@ export const figure8: Lesson = {
         "Yes: the last entry of n5 is of term 2, theirs is of term 1",
       ],
       right: 1,
-      because: "The later term wins. So n5 leads, and will replace position 2 on all nodes.",
+      because: "The later term wins. So n5 leads, and will replace index 2 on all nodes.",
     },
   ],
   endMs: 2_270,
@@ -224,11 +223,11 @@ export const noMajority: Lesson = {
       text: "n4 leads. Three of five nodes have crashed, and a client writes k2=1 at n4.",
       question: "Two nodes are left. Why do they not just continue?",
       answers: [
-        "Two nodes are too slow",
-        "They cannot distinguish a crashed node from one that is only out of reach",
+        "Two nodes are too slow for the load of five",
         "They do continue",
+        "They cannot tell a crashed node from one that is cut off",
       ],
-      right: 1,
+      right: 2,
       because:
         "If the other three were running elsewhere, they could elect a leader and decide differently. So nothing is committed without three nodes.",
     },
@@ -237,10 +236,10 @@ export const noMajority: Lesson = {
       text: "The leader has had no answer of a majority for too long, and has stepped down. The client is told that the outcome of its write is unknown.",
       question: "Why does it not get an error that says that the write has failed?",
       answers: [
+        "Only a leader may send an error, and there is none",
         "The entry is still in two logs, and may be committed later",
-        "Errors are not sent without a leader",
       ],
-      right: 0,
+      right: 1,
       because: "Watch the entry. n1 restarts, so three nodes run again.",
     },
   ],

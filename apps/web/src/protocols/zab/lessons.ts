@@ -12,8 +12,8 @@ const history: Lesson = {
       atMs: 520,
       text: "n3 broadcasts in epoch 1. While n1 was down, it has committed k0=5 with the zxid ⟨1,1⟩: its epoch and a counter. Now n3 crashes, and n1 returns with an empty history.",
       question: "Which server do n1 and n2 elect?",
-      answers: ["n1, which looks for a leader first", "n2, which has the newer history"],
-      right: 1,
+      answers: ["n2, which has the newer history", "n1, which looks for a leader first"],
+      right: 0,
       because:
         "The servers compare their current epochs, then their last zxids. So the leader has every committed transaction.",
     },
@@ -34,8 +34,11 @@ const history: Lesson = {
       atMs: 1_462,
       text: "Synchronisation: n1 has accepted epoch 2, but its current epoch is still 1, and it lacks ⟨1,1⟩.",
       question: "When may n2 propose new transactions?",
-      answers: ["Now: n1 catches up later", "When a quorum has its history on disk"],
-      right: 1,
+      answers: [
+        "When a quorum has its history on disk",
+        "Now, since n1 can catch up during the broadcast",
+      ],
+      right: 0,
       because:
         "n1 stores the history, and then makes 2 its current epoch. With its acknowledgement n2 is established, and broadcast begins.",
     },
@@ -57,23 +60,23 @@ const stranded: Lesson = {
       question: "What does the client of this write get?",
       answers: [
         "A confirmation, since the leader has it on disk",
+        "Later, that the outcome is unknown",
         "An error that says that it has failed",
-        "After some time, that the outcome is unknown",
       ],
-      right: 2,
+      right: 1,
       because:
         "n3 resigns when no quorum answers its pings. It cannot tell whether another server has received the proposal.",
     },
     {
       atMs: 1_640,
-      text: "n1 and n2 have established epoch 2, and committed k1=10 as ⟨2,2⟩. The history of n3 is just as long, and ends with ⟨1,2⟩. Now the links are repaired.",
+      text: "n1 and n2 have established epoch 2, and committed k1=10 as ⟨2,2⟩. (In the paper the counter starts again in each epoch; here it continues.) The history of n3 ends with ⟨1,2⟩. Now the links are repaired.",
       question: "What happens to ⟨1,2⟩?",
       answers: [
+        "It is truncated, and never delivered",
         "It is delivered before ⟨2,2⟩, since it is older",
         "It is delivered after ⟨2,2⟩",
-        "n3 truncates its history, and it is never delivered",
       ],
-      right: 2,
+      right: 0,
       because:
         "It was not in the initial history of epoch 2. n2 sends TRUNC with the last zxid that both have, and then its own transactions.",
     },

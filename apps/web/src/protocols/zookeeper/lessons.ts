@@ -17,8 +17,8 @@ const lock: Lesson = {
       text: "ZooKeeper has no call for locks. Client A has created an ephemeral znode below /lock, and the server has appended a sequence number. Now B and C do the same.",
       question: "How does a client find out whether it holds the lock?",
       answers: [
-        "Its “create” fails if the lock is taken",
-        "It lists the children, and looks for a lower number than its own",
+        "Its “create” fails if another client has the lock",
+        "It looks for a child with a lower number",
       ],
       right: 1,
       because:
@@ -31,7 +31,7 @@ const lock: Lesson = {
       answers: ["Only B", "B and C", "None: they have to ask again"],
       right: 0,
       because:
-        "The watch fires once, and is gone. B lists the children again, since the znode before its own may also have been that of a waiting client.",
+        "The watch fires once, and is gone. B lists the children again, since the deleted znode may have been that of a waiting client, not of the holder.",
     },
   ],
   endMs: 1_900,
@@ -51,7 +51,7 @@ const move: Lesson = {
       question: "What happens to the ephemeral znodes of B?",
       answers: [
         "They are deleted with the connection",
-        "They stay, if B reaches another server within its session timeout",
+        "They stay, if B reconnects within its timeout",
       ],
       right: 1,
       because: "Sessions are replicated like the tree. A connection is only the way to one.",
@@ -60,11 +60,8 @@ const move: Lesson = {
       atMs: 1_540,
       text: "The znodes of B are still there, but its watch is gone: it was only in the memory of n2.",
       question: "Can B miss the release of the lock?",
-      answers: [
-        "Yes, so it has to poll from now on",
-        "No, if it sets its watch again at the next server",
-      ],
-      right: 1,
+      answers: ["No, if it sets its watch again", "Yes, so it has to poll the lock from now on"],
+      right: 0,
       because:
         "B continues its session at n3, reads the children again, and renews its watch. Later A releases the lock, and B is notified.",
     },
@@ -84,11 +81,8 @@ const expiry: Lesson = {
       atMs: 1_600,
       text: "Client A holds the lock, and stops for a long garbage collection. Its connection stays open, but it sends no pings. Its session timeout is 2 seconds.",
       question: "Does B wait until A runs again?",
-      answers: [
-        "Yes, only A can delete its znode",
-        "No, the session of A expires, and its ephemeral znodes are deleted",
-      ],
-      right: 1,
+      answers: ["No, the session of A expires with its znodes", "Yes, only A can delete its znode"],
+      right: 0,
       because:
         "The servers cannot distinguish a paused client from a crashed one. The leader ends the session with a write, which fires the watch of B.",
     },
@@ -97,10 +91,10 @@ const expiry: Lesson = {
       text: "B holds the lock. Now A runs again, in the middle of its work.",
       question: "What does A assume?",
       answers: [
-        "That it still holds the lock",
         "That it has lost the lock: it was notified before B",
+        "That it still holds the lock",
       ],
-      right: 0,
+      right: 1,
       because:
         "It learns of the expiry only when it reconnects. Until then, two clients act as the holder.",
     },
@@ -110,8 +104,8 @@ const expiry: Lesson = {
       question: "What keeps this write from doing harm?",
       answers: [
         "A longer session timeout",
-        "A check of the session just before the write",
-        "The database rejects a lower sequence number than it has seen",
+        "A check of the session by A, just before the write",
+        "A check of the sequence number by the database",
       ],
       right: 2,
       because:
