@@ -1,5 +1,6 @@
 /** The head of the page on which a cluster runs: the protocol, its size, and the address of the moment. */
 
+import type { Settings } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
@@ -10,16 +11,20 @@ import { Navigation } from "./navigation.tsx";
 
 interface HeaderProps {
   readonly session: Session;
-  /** Starts a new run with this number of nodes. */
-  readonly onBegin: (nodes: number | undefined) => void;
+  /** Starts a new run with these settings, besides those of the display. */
+  readonly onBegin: (settings: Settings) => void;
 }
 
 const SIZES: readonly number[] = [3, 4, 5, 7];
 
 export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
   const { display, run, line } = session;
-  const { sizes = SIZES } = display;
+  const { sizes = SIZES, variants = [] } = display;
   const { nodes } = run.settings;
+  const variant = variants.find(({ settings }) => {
+    return Object.entries(settings).every(([name, value]) => run.settings[name] === value);
+  });
+  const chosen = { ...variant?.settings, ...(nodes === undefined ? {} : { nodes }) };
   return (
     <header>
       {!IS_EMBEDDED && <Navigation current="play" protocol={run.subject} />}
@@ -29,7 +34,9 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
           id="nodes"
           aria-label="Number of nodes"
           value={String(nodes)}
-          onChange={({ currentTarget }) => onBegin(Number(currentTarget.value))}
+          onChange={({ currentTarget }) =>
+            onBegin({ ...chosen, nodes: Number(currentTarget.value) })
+          }
         >
           {[...new Set([...sizes, nodes])]
             .toSorted((a, b) => a - b)
@@ -40,7 +47,21 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
             ))}
         </select>
       )}
-      <button type="button" id="restart" onClick={() => onBegin(nodes)}>
+      {variant !== undefined && (
+        <select
+          id="variant"
+          aria-label="Variant"
+          value={variant.title}
+          onChange={({ currentTarget }) =>
+            onBegin({ ...chosen, ...variants[currentTarget.selectedIndex]!.settings })
+          }
+        >
+          {variants.map(({ title }) => (
+            <option key={title}>{title}</option>
+          ))}
+        </select>
+      )}
+      <button type="button" id="restart" onClick={() => onBegin(chosen)}>
         New run
       </button>
       {IS_EMBEDDED ? (

@@ -1,7 +1,7 @@
 /** The part of the page on which one cluster runs: its state, and its events. */
 
 import type { NodeId } from "@quorate/kernel";
-import { type Action, RunError } from "@quorate/lab";
+import { type Action, RunError, type Settings } from "@quorate/lab";
 import { render } from "preact";
 
 import { newRun, Session } from "../play/session.ts";
@@ -33,7 +33,7 @@ export class Lab {
   /** Starts a new run for `#` or `#PROTOCOL`, or shows the moment `#LINE`. */
   async open(hash: string): Promise<void> {
     const named = await loadDisplay(hash.slice(1) || FIRST_PROTOCOL);
-    if (named !== undefined) return this.begin(named, undefined, "replace");
+    if (named !== undefined) return this.begin(named, {}, "replace");
     try {
       const { display, run } = await placeAt(hash);
       this.load(new Session(display, run));
@@ -51,12 +51,9 @@ export class Lab {
   }
 
   /** Starts a new run with a random seed. */
-  private begin(display: Display, nodes: number | undefined, how: Saving): void {
+  private begin(display: Display, settings: Settings, how: Saving): void {
     const seed = 1 + Math.floor(Math.random() * SEEDS);
-    const session = new Session(
-      display,
-      newRun(display, seed, nodes === undefined ? {} : { nodes }),
-    );
+    const session = new Session(display, newRun(display, seed, settings));
     display.opening?.(session);
     this.selected = undefined;
     this.load(session);
@@ -129,7 +126,10 @@ export class Lab {
     const session = this.session!;
     render(
       <>
-        <Header session={session} onBegin={(nodes) => this.begin(session.display, nodes, "push")} />
+        <Header
+          session={session}
+          onBegin={(settings) => this.begin(session.display, settings, "push")}
+        />
         <PlayPage
           session={session}
           player={this.player}

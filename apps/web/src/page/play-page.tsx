@@ -35,7 +35,7 @@ export function PlayPage(props: PlayPageProps): ComponentChildren {
   const headline: Headline =
     finding === undefined
       ? display.headline(frame)
-      : { text: `${finding.invariant} is violated`, explanation: finding.text, tone: "bad" };
+      : { text: `${finding.invariant} is violated`, explanation: `${finding.text}.`, tone: "bad" };
   const Panel = display.panel;
   return (
     <main class="screen play">

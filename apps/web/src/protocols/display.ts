@@ -109,6 +109,8 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly speed?: number;
   /** Settings of a new run that differ from the defaults of the subject. */
   readonly settings: Settings;
+  /** Other settings that the page offers for a new run. */
+  readonly variants?: readonly { readonly title: string; readonly settings: Settings }[];
   /** For a picture with the page's shapes for messages. */
   readonly messages?: Messages;
   readonly operations: readonly Operation[];

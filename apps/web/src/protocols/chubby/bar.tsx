@@ -29,7 +29,7 @@ export function Bar({ axis, fromMs, endMs, y, height, look, labels }: BarProps):
   const x = axis.x(fromMs);
   const width = axis.x(endMs) - x;
   if (width <= 0) return null;
-  const label = labels.find(({ length }) => length * CHARACTER + 6 <= width);
+  const label = labels.find(({ length }) => length * CHARACTER + 12 <= width);
   return (
     <g class={`bar ${look}`}>
       <rect x={x} y={y} width={width} height={height} rx={3} />

@@ -105,3 +105,14 @@ test("the split decision, which ends the run, is the last goal of three-phase co
   assert.equal(session.frame.finding?.invariant, "commit-AC1");
   assert.equal(session.goalsReached, 3);
 });
+
+test("the headline names the participant whose no has aborted a transaction", async () => {
+  const session = await sessionAt(`two-phase@1,${COMMITTED}`, 300);
+  const { display } = session;
+  const headline = () => display.headline(session.frame);
+  for (let i = 0; i < 50 && !headline().text.endsWith("aborted"); i++) {
+    session.operate(display.operations[0]!, "n1");
+    session.seek(session.nowMs + 300);
+  }
+  assert.match(headline().explanation, /^n[234] has voted no/);
+});

@@ -16,7 +16,7 @@ type CommitFrame = Frame<CommitView>;
 /** What differs between the protocols. */
 export interface CommitProtocol extends Pick<
   Display<CommitView>,
-  "subject" | "title" | "purpose" | "settings" | "goals"
+  "subject" | "title" | "purpose" | "settings" | "variants" | "goals"
 > {
   readonly phases: Phases;
   /** Whether a participant in doubt cannot get the outcome until a fault ends. */
@@ -58,13 +58,14 @@ const UP_TO_THE_VOTES: Operation = {
 };
 
 export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
-  const { subject, title, purpose, settings, goals, phases } = protocol;
+  const { subject, title, purpose, settings, variants = [], goals, phases } = protocol;
   // The casts state the vocabulary of the subject.
   return {
     subject,
     title,
     purpose,
     settings,
+    variants,
     goals,
     stage: (props) => <Sequence {...props} phases={phases} />,
     operations: [TRANSACTION, UP_TO_THE_VOTES],
@@ -124,6 +125,13 @@ function progressOf(frame: CommitFrame, transaction: Transaction): Headline {
   const doubting = frame.running.filter(({ view }) => view!.doubts.some(({ tx }) => tx === id));
   if (committed.length + aborted.length > 0) {
     const text = `Transaction ${id} is ${committed.length > 0 ? "committed" : "aborted"}`;
+    const veto = transaction.entries.find((each) => {
+      return each.type === "sent" && each.name === "no" && each.atMs <= frame.atMs;
+    });
+    if (veto?.type === "sent") {
+      const explanation = `${veto.from} has voted no, as a participant here does now and then. Start another transaction.`;
+      return { text, explanation, tone: "waiting" };
+    }
     if (doubting.length === 0)
       return { text, explanation: "No running participant is in doubt.", tone: "good" };
     return {

@@ -1,5 +1,6 @@
 /** The sequence diagram in a browser, with real clicks. */
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { pageFor, visit } from "../../page/browser.fixture.ts";
@@ -25,4 +26,10 @@ test("the reader blocks two-phase commit, and splits three-phase commit", async 
   await page.locator("h1", { hasText: "commit-AC1 is violated" }).waitFor();
   await shows("n2: committed");
   await shows("n4: aborted");
+
+  // A new run keeps the variant, which is the default of a line.
+  await page.selectOption("#variant", "Quorums");
+  await page.selectOption("#nodes", "5");
+  await page.waitForURL(/#three-phase@1,nodes=5,seed=/);
+  assert.equal(await page.inputValue("#variant"), "Quorums");
 });

@@ -70,8 +70,11 @@ export function Sequence(props: StageProps & { readonly phases: Phases }): Compo
 
 /** The steepest arrows with which the diagram fits. */
 function fitted(frame: StageProps["frame"], transaction: Transaction, height: number): Layout {
-  const steep = new Layout(frame, transaction, 24);
-  return steep.height <= height ? steep : new Layout(frame, transaction, 13);
+  for (const slope of [44, 24]) {
+    const layout = new Layout(frame, transaction, slope);
+    if (layout.height <= height) return layout;
+  }
+  return new Layout(frame, transaction, 13);
 }
 
 /** Scrolls to the latest event when the diagram has grown, and leaves the reader's position otherwise. */

@@ -14,6 +14,10 @@ export const display: Display<CommitView> = commitDisplay({
   purpose:
     "A pre-commit between the votes and the commit lets the participants end a transaction without its coordinator.",
   settings: { nodes: 4, quorum: 0 },
+  variants: [
+    { title: "Original", settings: { quorum: 0 } },
+    { title: "Quorums", settings: { quorum: 1 } },
+  ],
   phases: [
     ["voting", "prepare, vote"],
     ["pre", "pre-commit"],
@@ -35,7 +39,7 @@ export const display: Display<CommitView> = commitDisplay({
     ),
     {
       title: "Lose the coordinator",
-      task: "Press Up to the votes. Select the coordinator, crash it, and press Play.",
+      task: "Press Up to the votes. If all vote yes, select the coordinator, crash it, and press Play.",
       lesson:
         "A participant took its place, collected the states of the others, and decided. Two-phase commit blocks here.",
       isReached(frame) {
@@ -51,9 +55,9 @@ export const display: Display<CommitView> = commitDisplay({
     },
     {
       title: "Split the decision",
-      task: "Press Repair all, then Up to the votes. If all vote yes, select a participant, isolate it, and press Play.",
+      task: "In the variant Original, press Repair all, then Up to the votes. If all vote yes, select a participant, isolate it, and press Play.",
       lesson:
-        "Each side took the other for crashed, as Skeen's original protocol does. With quorums, the library's default, the isolated participant blocks instead.",
+        "Each side took the other for crashed, as Skeen's original protocol does. Try it in the variant Quorums, the library's default: the isolated participant blocks instead.",
       isReached(frame) {
         const transaction = shownTransaction(frame);
         if (transaction === undefined) return false;

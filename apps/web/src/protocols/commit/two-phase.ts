@@ -34,7 +34,7 @@ export const display: Display<CommitView> = commitDisplay({
     ),
     {
       title: "Block",
-      task: "Press Up to the votes. Select the coordinator, crash it, and press Play.",
+      task: "Press Up to the votes. If all vote yes, select the coordinator, crash it, and press Play.",
       lesson:
         "Only the coordinator's log can tell the outcome, so the participants inquire in vain. Their locks stay.",
       isReached: (frame) =>

@@ -126,7 +126,7 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
     return {
       text: `${proposers.length} proposers duel: ballot ${ballot} is the highest`,
       explanation: "An acceptor that has promised a ballot rejects all lower ones.",
-      tone,
+      tone: "waiting",
     };
   }
   if (phase === "prepare") {
