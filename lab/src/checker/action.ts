@@ -52,7 +52,7 @@ function stepText<V extends Vocabulary>(action: Action<V>, format: ActionFormat<
     case "sync":
       return STEP.sync(action.node, ` (${records(action.count)})`);
     case "crash":
-      return `${STEP.crash(action.node)}; ${records(action.kept)} of those being written on its disk`;
+      return `${STEP.crash(action.node)}; its disk keeps ${records(action.kept)} of those being written`;
     case "start":
       return STEP.start(action.node);
     case "hint":

@@ -354,7 +354,7 @@ export const paxosBugs: readonly Planted<MultiPaxosConfig, MultiPaxos>[] = [
   ),
   planted(
     "takes-held-values-for-chosen",
-    "a follower learns as chosen only values that it accepted in the leader's ballot (paxos-M9)",
+    "an acceptor learns as chosen only values that it accepted in the leader's ballot (paxos-M9)",
     DISAGREEMENT,
     ["leader-and-follower", "cut-new-leaders", "swarm"],
     (config) => new LearnsUnconfirmedValues(config),

@@ -106,7 +106,7 @@ test("the split decision, which ends the run, is the last goal of three-phase co
   assert.equal(session.goalsReached, 3);
 });
 
-test("the headline names the participant whose no has aborted a transaction", async () => {
+test("after an abort, the headline names the participant that has voted no", async () => {
   const session = await sessionAt(`two-phase@1,${COMMITTED}`, 300);
   const { display } = session;
   const headline = () => display.headline(session.frame);
