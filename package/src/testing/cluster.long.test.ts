@@ -114,6 +114,8 @@ test("a cluster without a majority refuses calls with the reason, and serves aga
 test("a cluster that cannot start says why", async () => {
   await assert.rejects(Cluster.start({ services: ["etc"] }), /n\d: .*etcd/);
   await assert.rejects(Cluster.start({ nodes: 0 }), RangeError);
+  const misplaced = { nodes: 1, quotaBytes: 1000 };
+  await assert.rejects(Cluster.start(misplaced), /quotaBytes is not an option/);
 });
 
 test("a cluster starts if its first service has no leader", { timeout: 20_000 }, async (t) => {

@@ -46,7 +46,11 @@ export class Cluster {
   /** For each node that was cut off, the names in that call of {@link cut}. The others are one side together. */
   private readonly sides = new Map<string, readonly string[]>();
 
-  private constructor({ nodes = 3, services = ["etcd"], flags = {} }: ClusterOptions) {
+  private constructor({ nodes = 3, services = ["etcd"], flags = {}, ...others }: ClusterOptions) {
+    const [unknown] = Object.keys(others);
+    if (unknown !== undefined) {
+      throw new RangeError(`${unknown} is not an option; settings of the nodes belong in flags`);
+    }
     if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError("nodes is a number from 1 on");
     const own = OWN_FLAGS.find((flag) => flag in flags);
     if (own !== undefined)
