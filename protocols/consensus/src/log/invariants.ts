@@ -37,10 +37,13 @@ const ENTRIES = 10_000;
 abstract class LogInvariant {
   readonly name: string;
   readonly sentence: string;
+  /** The engine's word for a term. */
+  protected readonly word: string;
 
-  constructor(name: string, sentence: string) {
+  constructor(name: string, sentence: string, word: "term" | "epoch" | "round" = "term") {
     this.name = name;
     this.sentence = sentence;
+    this.word = word;
   }
 }
 
@@ -53,7 +56,7 @@ export class ElectionSafety extends LogInvariant implements Invariant<ObservedLo
     const leader = this.leaders.get(term);
     if (leader === undefined) this.leaders.set(term, node);
     if (leader === undefined || leader === node) return undefined;
-    return `${leader} and ${node} both lead term ${term}`;
+    return `${leader} and ${node} both lead ${this.word} ${term}`;
   }
 }
 
@@ -93,7 +96,7 @@ export class StateMachineSafety extends LogInvariant implements Invariant<Observ
         this.committed.set(index, entry);
         this.lastIndex = index;
       } else if (first !== undefined && !sameEntry(first, entry)) {
-        return `${node} commits an entry of term ${entry.term} at ${index}, where one of term ${first.term} was committed`;
+        return `${node} commits an entry of ${this.word} ${entry.term} at ${index}, where one of ${this.word} ${first.term} was committed`;
       }
     }
     return undefined;
@@ -116,7 +119,7 @@ export class LeaderCompleteness extends LogInvariant implements Invariant<Observ
     const last = this.committed.findLast((each) => each.term < term);
     if (last === undefined || last.index <= log.base.index) return undefined;
     if (log.termAt(last.index) === last.entryTerm) return undefined;
-    return `${node} leads term ${term} without entry ${last.index} of term ${last.entryTerm}, which is committed`;
+    return `${node} leads ${this.word} ${term} without entry ${last.index} of ${this.word} ${last.entryTerm}, which is committed`;
   }
 
   private remember({ term, commitIndex: index, log }: ObservedLog): void {
@@ -134,7 +137,7 @@ export class LostIsUnknown extends LogInvariant implements Invariant<ObservedLog
   check(node: NodeId, { role, term, commitIndex, damaged }: ObservedLog): string | undefined {
     if (damaged === undefined || damaged.size === 0) return undefined;
     if (role === "leader")
-      return `${node} leads term ${term} and lacks entries ${[...damaged].join(" ")}`;
+      return `${node} leads ${this.word} ${term} and lacks entries ${[...damaged].join(" ")}`;
     const lost = [...damaged].find((index) => index <= commitIndex);
     if (lost === undefined) return undefined;
     return `${node} commits up to ${commitIndex} and lacks entry ${lost}`;
@@ -163,7 +166,7 @@ export class CommittedIsDurable extends LogInvariant implements Invariant<Observ
     const holds = (node: NodeId): boolean => this.holds(recovered(node), last.index, last.term);
     if (isQuorum(configuration, holds, hierarchy)) return undefined;
     const holders = configuration.voters.filter(holds).join(" ") || "no node";
-    return `entry ${last.index} of term ${last.term} is committed, and on the disk of ${holders}`;
+    return `entry ${last.index} of ${this.word} ${last.term} is committed, and on the disk of ${holders}`;
   }
 
   protected holds({ log }: ObservedLog, index: Index, term: Term): boolean {

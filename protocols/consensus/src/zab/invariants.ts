@@ -20,7 +20,7 @@ import { compareZxids, indexIn, zxidIn } from "./zxid.ts";
 /** Creates the invariants for one run. */
 export function zabInvariants(): readonly Invariant<Zab>[] {
   return [
-    new StateMachineSafety("zab-H1", "one entry is committed at an index, on all nodes"),
+    new StateMachineSafety("zab-H1", "one entry is committed at an index, on all nodes", "epoch"),
     new AcceptedEpochsGrow(),
     new CurrentEpochsGrow(),
     new CommittedIsHeld("zab-H4", "committed entries are in the history, or in the snapshot"),
@@ -30,15 +30,24 @@ export function zabInvariants(): readonly Invariant<Zab>[] {
     new LeaderCompleteness(
       "zab-H8",
       "an established leader has all entries that were committed before",
+      "epoch",
     ),
     { name: "zab-H9", sentence: "only rounds of pings that were sent are answered" },
-    new ElectionSafety("zab-H10", "an epoch has at most one established leader"),
+    new ElectionSafety("zab-H10", "an epoch has at most one established leader", "epoch"),
     new AcceptedIsDurable(),
     new InitialHistoryFirst(),
     new ZxidsNameOneEntry(),
     new AcknowledgedIsDurable(),
-    new CommittedInEpoch("zab-B19", "the disks of a quorum hold committed entries, in the epoch"),
-    new LostIsUnknown("zab-B25", "a node neither leads with lost entries nor commits them"),
+    new CommittedInEpoch(
+      "zab-B19",
+      "the disks of a quorum hold committed entries, in the epoch",
+      "epoch",
+    ),
+    new LostIsUnknown(
+      "zab-B25",
+      "a node neither leads with lost entries nor commits them",
+      "epoch",
+    ),
   ];
 }
 

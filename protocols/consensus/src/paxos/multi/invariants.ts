@@ -19,7 +19,7 @@ const SLOTS = 4_000;
 /** Creates the invariants for one run. */
 export function paxosInvariants(): readonly Invariant<MultiPaxos>[] {
   return [
-    new StateMachineSafety("paxos-J1", "one value is chosen for a slot"),
+    new StateMachineSafety("paxos-J1", "one value is chosen for a slot", "round"),
     { name: "paxos-J2", sentence: "promised ballots never decrease" },
     new OneLeader(),
     new CommittedIsHeld("paxos-J4", "a node holds every value that it knows to be chosen"),

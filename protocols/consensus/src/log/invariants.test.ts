@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { Invariant } from "@quorate/kernel";
+
+import { paxosInvariants } from "../paxos/multi/invariants.ts";
+import { zabInvariants } from "../zab/invariants.ts";
+import type { ObservedLog } from "./invariants.ts";
+
+/** A node that has committed one entry of this term. */
+function committed(term: number): ObservedLog {
+  const entry = { term, kind: "command", data: Uint8Array.of(term) };
+  const log = { base: { index: 0 }, at: () => entry };
+  // The invariant reads nothing else.
+  return { commitIndex: 1, log } as unknown as ObservedLog;
+}
+
+test("a violation has the words of its engine", () => {
+  const [paxos, zab] = [paxosInvariants(), zabInvariants()].map(([first]) => {
+    // Both lists begin with state machine safety.
+    const safety = first as Invariant<ObservedLog>;
+    safety.check!("n1", committed(1), true);
+    return safety.check!("n2", committed(2), true);
+  });
+  assert.match(paxos!, /of round 2 at 1, where one of round 1/);
+  assert.match(zab!, /of epoch 2 at 1, where one of epoch 1/);
+});
