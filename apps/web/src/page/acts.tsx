@@ -7,7 +7,7 @@ import type { ComponentChildren } from "preact";
 import { reconnecting, toggling } from "../play/cuts.ts";
 import type { Frame } from "../play/frame.ts";
 import { repairsOf } from "../play/repairs.ts";
-import type { Deed, Display, Operation } from "../protocols/display.ts";
+import type { ActionButton, Display, Operation } from "../protocols/display.ts";
 
 /** Larger clusters have no button for each link, and no line for each node. */
 export const FEW_NODES = 9;
@@ -18,11 +18,11 @@ interface ActsProps {
   readonly selected: NodeId | undefined;
   readonly onOperate: (operation: Operation, node: NodeId) => void;
   readonly onAct: (...actions: readonly Action[]) => void;
-  readonly onDeed: (deed: Deed) => void;
+  readonly onButton: (button: ActionButton) => void;
 }
 
 export function Acts(props: ActsProps): ComponentChildren {
-  const { frame, display, selected, onOperate, onDeed } = props;
+  const { frame, display, selected, onOperate, onButton } = props;
   const target = targetOf(frame, display, selected);
   return (
     <div class="acts">
@@ -39,7 +39,7 @@ export function Acts(props: ActsProps): ComponentChildren {
             {operation.label}
           </button>
         ))}
-        <Deeds deeds={deedsOf(frame, display, selected)} onDeed={onDeed} />
+        <ActionButtons buttons={buttonsOf(frame, display, selected)} onButton={onButton} />
       </div>
       {selected === undefined ? (
         <p class="hint">Select a node to crash, pause or isolate it.</p>
@@ -50,17 +50,22 @@ export function Acts(props: ActsProps): ComponentChildren {
   );
 }
 
-function Deeds({ deeds, onDeed }: Pick<ActsProps, "onDeed"> & { readonly deeds: readonly Deed[] }) {
-  return deeds.map((deed) => (
+function ActionButtons({
+  buttons,
+  onButton,
+}: Pick<ActsProps, "onButton"> & { readonly buttons: readonly ActionButton[] }) {
+  return buttons.map((button) => (
     <button
-      key={deed.key}
+      key={button.key}
       type="button"
-      id={`act-${deed.key}`}
-      title={deed.hint === undefined ? `Key: ${deed.key}` : `${deed.hint}. Key: ${deed.key}`}
-      disabled={deed.actions.length === 0}
-      onClick={() => onDeed(deed)}
+      id={`act-${button.key}`}
+      title={
+        button.hint === undefined ? `Key: ${button.key}` : `${button.hint}. Key: ${button.key}`
+      }
+      disabled={button.actions.length === 0}
+      onClick={() => onButton(button)}
     >
-      {deed.label}
+      {button.label}
     </button>
   ));
 }
@@ -69,12 +74,12 @@ function NodeActs({
   frame,
   selected,
   onAct,
-  onDeed,
+  onButton,
 }: ActsProps & { readonly selected: NodeId }): ComponentChildren {
   return (
     <div class="buttons node-acts" role="group" aria-label={`Faults of ${selected}`}>
       <strong>{selected}</strong>
-      <Deeds deeds={actsOf(frame, selected)} onDeed={onDeed} />
+      <ActionButtons buttons={actsOf(frame, selected)} onButton={onButton} />
       <span class="links">
         {frame.nodes
           .filter(({ id }) => id !== selected && frame.nodes.length <= FEW_NODES)
@@ -111,18 +116,18 @@ export function targetOf(
 }
 
 /** What can be done to the cluster now, besides the operations of clients. */
-export function deedsOf(
+export function buttonsOf(
   frame: Frame,
   display: Display,
   selected: NodeId | undefined,
-): readonly Deed[] {
+): readonly ActionButton[] {
   const hint = "Starts all nodes and repairs all links and disks";
   const repair = { label: "Repair all", key: "h", hint, actions: repairsOf(frame) };
-  return [...(display.deeds?.(frame, selected) ?? []), repair];
+  return [...(display.buttons?.(frame, selected) ?? []), repair];
 }
 
 /** What can be done to a node now. Without actions, it is impossible. */
-export function actsOf(frame: Frame, node: NodeId): readonly Deed[] {
+export function actsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
   const { view, isPaused, isStalled } = frame.node(node);
   const isUp = view !== undefined;
   return [

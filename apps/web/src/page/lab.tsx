@@ -6,8 +6,8 @@ import { render } from "preact";
 
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay } from "../protocols/catalogue.ts";
-import type { Deed, Display, Operation } from "../protocols/display.ts";
-import { actsOf, deedsOf, targetOf } from "./acts.tsx";
+import type { ActionButton, Display, Operation } from "../protocols/display.ts";
+import { actsOf, buttonsOf, targetOf } from "./acts.tsx";
 import { placeAt } from "./address.ts";
 import { Header } from "./header.tsx";
 import { saveAddress, type Saving } from "./location.ts";
@@ -79,9 +79,9 @@ export class Lab {
     this.save("push");
   }
 
-  private perform(deed: Deed): void {
-    if (deed.actions.length === 0) return;
-    this.session!.perform(deed);
+  private perform(button: ActionButton): void {
+    if (button.actions.length === 0) return;
+    this.session!.perform(button);
     this.save("push");
   }
 
@@ -111,13 +111,13 @@ export class Lab {
     const node = /^[1-9]$/.test(key) ? frame.nodes[Number(key) - 1] : undefined;
     const target = targetOf(frame, display, selected);
     const operation = display.operations.find((each) => each.key === key);
-    const deed = [
-      ...deedsOf(frame, display, selected),
+    const button = [
+      ...buttonsOf(frame, display, selected),
       ...(selected === undefined ? [] : actsOf(frame, selected)),
     ].find((each) => each.key === key);
     if (node !== undefined) this.select(node.id);
     else if (operation !== undefined && target !== undefined) this.operate(operation, target);
-    else if (deed !== undefined) this.perform(deed);
+    else if (button !== undefined) this.perform(button);
     else return false;
     return true;
   }
@@ -136,7 +136,7 @@ export class Lab {
           selected={this.selected}
           onSelect={(node) => this.select(node)}
           onAct={(...actions) => this.act(...actions)}
-          onDeed={(deed) => this.perform(deed)}
+          onButton={(button) => this.perform(button)}
           onOperate={(operation, node) => this.operate(operation, node)}
           onAsk={(node, words) => this.ask(node, words)}
         />

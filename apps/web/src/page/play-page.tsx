@@ -5,7 +5,7 @@ import type { Action } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
 
 import type { Session } from "../play/session.ts";
-import type { Deed, Headline, Operation } from "../protocols/display.ts";
+import type { ActionButton, Headline, Operation } from "../protocols/display.ts";
 import { Lanes } from "../stage/lanes.tsx";
 import { Picture } from "../stage/picture.tsx";
 import { rolesOf } from "../stage/roles.ts";
@@ -23,7 +23,7 @@ interface PlayPageProps {
   readonly selected: NodeId | undefined;
   readonly onSelect: (node: NodeId) => void;
   readonly onAct: (...actions: readonly Action[]) => void;
-  readonly onDeed: (deed: Deed) => void;
+  readonly onButton: (button: ActionButton) => void;
   readonly onOperate: (operation: Operation, node: NodeId) => void;
   readonly onAsk: (node: NodeId, words: readonly string[]) => void;
 }

@@ -13,7 +13,7 @@ import {
   type Settings,
 } from "@quorate/lab";
 
-import type { Deed, Display, Operation } from "../protocols/display.ts";
+import type { ActionButton, Display, Operation } from "../protocols/display.ts";
 import { Frame } from "./frame.ts";
 import { GoalTimes } from "./goals.ts";
 import { Recording } from "./recording.ts";
@@ -117,9 +117,9 @@ export class Session {
     this.skipTo((frame) => operation.stopsAt?.(frame) ?? true);
   }
 
-  perform(deed: Deed): void {
-    this.skipTo((frame) => deed.isDue?.(frame) ?? true);
-    this.act(...deed.actions);
+  perform(button: ActionButton): void {
+    this.skipTo((frame) => button.isDue?.(frame) ?? true);
+    this.act(...button.actions);
   }
 
   private skipTo(holds: (frame: Frame) => boolean): void {

@@ -49,7 +49,7 @@ export interface Operation {
 }
 
 /** A button that performs actions. Without any, it is disabled. */
-export interface Deed {
+export interface ActionButton {
   readonly label: string;
   readonly key: string;
   readonly hint?: string;
@@ -118,7 +118,7 @@ export interface Display<V = unknown> extends Recordable<V> {
   /** What is done at the start of a new run, if nothing would move otherwise. */
   opening?(session: Opening): void;
   /** Further buttons, after those of the operations. */
-  deeds?(frame: Frame<V>, selected: NodeId | undefined): readonly Deed[];
+  buttons?(frame: Frame<V>, selected: NodeId | undefined): readonly ActionButton[];
   /** For the logs. With faces and `messages`, a space-time diagram follows the first screen. */
   face?(view: V): Face;
   /** The state of a node in the transcripts of lessons. */

@@ -5,7 +5,7 @@ import { proofOfAuthority } from "@quorate/specs/proof-of-authority";
 import type { Display } from "../display.ts";
 import { chainDisplay, chainHeadline } from "./display.ts";
 import {
-  attackDeeds,
+  attackButtons,
   attackGoals,
   attackHeadline,
   attackRole,
@@ -35,6 +35,6 @@ export const display: Display<ChainView> = {
     "weight",
     "The signer in turn signed each block. If it is late, another one signs a block that weighs less.",
   ),
-  deeds: attackDeeds,
+  buttons: attackButtons,
   headline: (frame) => attackHeadline(frame, "weight") ?? chainHeadline(frame, RULE),
 };

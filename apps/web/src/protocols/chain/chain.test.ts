@@ -28,9 +28,9 @@ function playUntil(game: Session, holds: () => boolean): void {
 }
 
 function press(game: Session, label: string, selected?: string): void {
-  const [deed] = game.display.deeds!(game.frame, selected);
-  assert.equal(deed?.label, label);
-  game.act(...deed.actions);
+  const [button] = game.display.buttons!(game.frame, selected);
+  assert.equal(button?.label, label);
+  game.act(...button.actions);
 }
 
 for (const display of [work, authority]) {

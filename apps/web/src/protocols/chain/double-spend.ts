@@ -7,7 +7,7 @@ import type { NodeId } from "@quorate/kernel";
 import { paymentOf } from "@quorate/specs/blockchain";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
-import type { Deed, Goal, Headline } from "../display.ts";
+import type { ActionButton, Goal, Headline } from "../display.ts";
 import { heightOf, plainTag } from "./display.ts";
 import { blocksOf, chainOf, historyOf, type KnownBlock } from "./history.ts";
 import type { ChainView } from "./view.ts";
@@ -71,15 +71,15 @@ function weightOf({ state }: ChainView): bigint | number {
 }
 
 /** The button that begins the attack, and then ends it. */
-export function attackDeeds(frame: Frame<ChainView>): readonly Deed[] {
+export function attackButtons(frame: Frame<ChainView>): readonly ActionButton[] {
   if (attackOf(frame)?.isSecret === true) {
     const hint = "The attackers send their branch to the other nodes";
     return [{ label: "Publish branch", key: "s", hint, actions: [{ type: "heal" }] }];
   }
   const hint = "A coin is paid to a shop, and a majority spends it again on a secret branch";
-  const deed = { label: "Double spend", key: "s", hint };
+  const button = { label: "Double spend", key: "s", hint };
   const { nodes, running, hasCuts, operations } = frame;
-  if (hasCuts || running.length < Math.max(3, nodes.length)) return [{ ...deed, actions: [] }];
+  if (hasCuts || running.length < Math.max(3, nodes.length)) return [{ ...button, actions: [] }];
   // A signer of the last blocks may not sign the next one, so it could not confirm the payment.
   const { state } = running[0]!.view!;
   const recent = state.type === "authority" ? state.recent : [];
@@ -87,12 +87,12 @@ export function attackDeeds(frame: Frame<ChainView>): readonly Deed[] {
   const side = order.slice(0, (nodes.length >> 1) + 1).toSorted();
   const op = operations.length + 1;
   const coin = String(operations.filter(({ text }) => paymentOf(text)?.payee === SHOP).length + 1);
-  const actions: Deed["actions"] = [
+  const actions: ActionButton["actions"] = [
     { type: "partition", way: "both", side },
     { type: "ask", node: order.at(-1)!, op, words: [coin, SHOP] },
     { type: "ask", node: side[0]!, op: op + 1, words: [coin, ATTACKER] },
   ];
-  return [{ ...deed, actions }];
+  return [{ ...button, actions }];
 }
 
 export function paymentTag(known: KnownBlock): Tag | undefined {

@@ -4,7 +4,7 @@ import type { Address } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
 
 import type { Frame } from "../../play/frame.ts";
-import type { Deed, Headline } from "../display.ts";
+import type { ActionButton, Headline } from "../display.ts";
 import { heightOf, plainTag } from "./display.ts";
 import { blocksOf, type KnownBlock, type SentVote, votesOf } from "./history.ts";
 import type { ChainView } from "./view.ts";
@@ -47,7 +47,10 @@ export function slashingTag(known: KnownBlock, frame: Frame): Tag | undefined {
 }
 
 /** The button that restarts a validator with software that signs twice: the selected one, or else the first. */
-export function slashingDeeds(frame: Frame<ChainView>, selected?: NodeId): readonly Deed[] {
+export function slashingButtons(
+  frame: Frame<ChainView>,
+  selected?: NodeId,
+): readonly ActionButton[] {
   const correct = frame.running.filter(({ id, view }) => {
     return !view!.isFaulty && view!.validators.includes(id);
   });

@@ -6,7 +6,7 @@ import type { Frame } from "../../play/frame.ts";
 import type { Display, Goal, Headline } from "../display.ts";
 import { chainDisplay, chainHeadline, heightOf } from "./display.ts";
 import { type KnownBlock, votesOf } from "./history.ts";
-import { isSlashed, slashingDeeds, slashingHeadline, slashingTag } from "./slashing.ts";
+import { isSlashed, slashingButtons, slashingHeadline, slashingTag } from "./slashing.ts";
 import type { ChainView } from "./view.ts";
 
 /** Longer than a block takes, also if a proposer is down. */
@@ -61,7 +61,7 @@ export const display: Display<ChainView> = {
   sizes: [4, 5, 7],
   settings: { nodes: 4 },
   goals: GOALS,
-  deeds: slashingDeeds,
+  buttons: slashingButtons,
   headline: headlineOf,
 };
 

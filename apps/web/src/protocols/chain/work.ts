@@ -5,7 +5,7 @@ import { proofOfWork } from "@quorate/specs/proof-of-work";
 import type { Display } from "../display.ts";
 import { chainDisplay, chainHeadline } from "./display.ts";
 import {
-  attackDeeds,
+  attackButtons,
   attackGoals,
   attackHeadline,
   attackRole,
@@ -40,6 +40,6 @@ export const display: Display<ChainView> = {
     "work",
     "A miner found each block by chance, and sent it to the others. They checked its work, and began to search for the next.",
   ),
-  deeds: attackDeeds,
+  buttons: attackButtons,
   headline: (frame) => attackHeadline(frame, "work") ?? chainHeadline(frame, RULE),
 };

@@ -65,7 +65,7 @@ export const display: Display<Copy> = {
     session.ask("n1", ["write", "pizza"]);
     for (const node of session.recording.nodes.slice(1)) session.ask("n1", ["send", node]);
   },
-  deeds: (_frame, node = "n1") => [
+  buttons: (_frame, node = "n1") => [
     {
       label: `Clock of ${node} ahead`,
       key: "a",

@@ -20,7 +20,7 @@ test("each task of the vector clocks is done by what it says, and not before", a
   assert.equal(reachedAfter("n2 write b"), 1);
   assert.equal(reachedAfter("n1 send n2"), 2);
   assert.equal(reachedAfter("n2 write c"), 3);
-  session.act(...display.deeds!(session.frame, undefined)[0]!.actions);
+  session.act(...display.buttons!(session.frame, undefined)[0]!.actions);
   assert.equal(reachedAfter("n1 write d", "n1 send n2"), 3);
   assert.equal(reachedAfter("n2 write e"), 4);
   assert.equal(display.headline(session.frame).text, "Timestamps lose e; siblings keep it");

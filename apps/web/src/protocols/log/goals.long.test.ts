@@ -20,7 +20,7 @@ const TASKS: Record<string, readonly Task[]> = {
   paxos: [
     [wait, 1500],
     [write, 200],
-    [(session) => session.perform(session.display.deeds!(session.frame, undefined)[0]!), 1500],
+    [(session) => session.perform(session.display.buttons!(session.frame, undefined)[0]!), 1500],
     [write, 200],
   ],
   zab: [

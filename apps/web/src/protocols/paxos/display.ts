@@ -7,7 +7,7 @@ import { paxos as subject } from "@quorate/specs/paxos";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";
-import type { Deed, Display, Face, Headline, MessageKind } from "../display.ts";
+import type { ActionButton, Display, Face, Headline, MessageKind } from "../display.ts";
 import { logClients } from "../log/clients.ts";
 import { GOALS } from "./goals.ts";
 import { PaxosPicture } from "./picture.tsx";
@@ -55,7 +55,7 @@ export const display: Display<PaxosView> = {
     isReply: (message) => REPLIES.has((message as Message).type),
   },
   goals: GOALS,
-  deeds: (frame) => [duel(frame)],
+  buttons: (frame) => [duel(frame)],
   view: (process, before) => paxosView(process as unknown as MultiPaxos, before),
   face: faceOf,
   stateText: (view) => {
@@ -69,7 +69,7 @@ export const display: Display<PaxosView> = {
   headline: headlineOf,
 };
 
-function duel({ running }: Frame<PaxosView>): Deed {
+function duel({ running }: Frame<PaxosView>): ActionButton {
   const leaders = new Set(
     running.filter(({ view }) => view!.role === "leader").map(({ id }) => id),
   );
