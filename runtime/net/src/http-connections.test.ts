@@ -3,6 +3,7 @@ import { once } from "node:events";
 import http from "node:http";
 import net from "node:net";
 import { test } from "node:test";
+import { Worker } from "node:worker_threads";
 
 import { HttpConnections, type HttpHandler, type HttpOptions } from "./http-connections.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
@@ -79,4 +80,13 @@ test("pipelined requests are handled one after the other, and their number is li
   assert.deepEqual(events, ["/a:x", "end", "/b:x", "end"]);
   await send(post("/c", "keep-alive").repeat(130));
   assert.deepEqual(warned, ["too many pipelined requests"]);
+});
+
+test("a worker thread reads requests in JavaScript before Node 22, and natively since", async (t) => {
+  const worker = new Worker(new URL("http-thread.fixture.js", import.meta.url));
+  t.after(() => worker.terminate());
+  const [port] = (await once(worker, "message")) as [number];
+  const response = await fetch(`http://127.0.0.1:${port}/`);
+  const isOld = Number.parseInt(process.versions.node, 10) < 22;
+  assert.equal(await response.text(), isOld ? "JavaScript" : "native");
 });

@@ -5,6 +5,7 @@
 
 import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { isMainThread } from "node:worker_threads";
 
 import type { PeerWarnings } from "./peer-warnings.ts";
 import type { Incoming } from "./port.ts";
@@ -35,6 +36,11 @@ const KEEP_ALIVE_MS = 10_000;
 const HEAD_BYTES = 16 << 10;
 /** Requests of one connection that wait for the responses before them. */
 const PIPELINED = 128;
+/**
+ * The native reads of node:http in Node 20.20 can abort the process when a worker thread ends; those of Node 22 do not.
+ * Reads in JavaScript are safe, and take 20 µs more for a request.
+ */
+const AVOIDS_NATIVE_READS = !isMainThread && Number.parseInt(process.versions.node, 10) < 22;
 
 interface ClientError extends Error {
   readonly code: string;
@@ -125,6 +131,8 @@ export class HttpConnections {
     connection.onDrain = () => this.drain(socket);
     if (first !== undefined && first.length > 0) socket.unshift(first);
     this.server.emit("connection", socket);
+    // After the first listener for data, node:http reads the socket in JavaScript.
+    if (AVOIDS_NATIVE_READS) socket.on("data", ignore).off("data", ignore);
     socket.resume();
   }
 
@@ -168,3 +176,5 @@ export class HttpConnections {
     socket.destroy(error);
   }
 }
+
+function ignore(): void {}
