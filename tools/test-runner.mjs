@@ -28,6 +28,8 @@ const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
 setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");
 `;
 
+/** Of a failed test's name and error, in the summary. */
+const FAULT_CHARACTERS = 500;
 const REPORTER = new URL("test-reporter.mjs", import.meta.url).href;
 
 /** The compiled files of some kinds that contain a part in `only`, if it has any, and none in `except`. */
@@ -113,8 +115,11 @@ function printSummary(results) {
     for (const each of slow)
       console.log(`${seconds(each.ms).padStart(23)}  ${path.relative(".", each.file)}`);
   }
-  for (const { name, failed } of results) {
+  for (const { name, failed, records } of results) {
     for (const file of failed) console.log(`failed in ${name}: ${file}`);
+    for (const { fault } of records) {
+      if (fault) console.log(`  ${fault.replaceAll(/\s+/g, " ").slice(0, FAULT_CHARACTERS)}`);
+    }
   }
 }
 

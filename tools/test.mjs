@@ -8,7 +8,7 @@
  * files named `*.long.test.ts` run only if a filter selects them. `--clients` runs `*.clients.test.ts` instead of all others.
  *
  * `--full` runs the suites of the table below, and `--sample` the part of each that CI runs after `npm test`. Both go on
- * after a failure, and end with the time of each suite and the files that have failed.
+ * after a failure, and end with the time of each suite and the tests that have failed.
  */
 import path from "node:path";
 import { fileURLToPath } from "node:url";
