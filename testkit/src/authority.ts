@@ -39,13 +39,14 @@ export class Authority {
   private readonly name: x509.Name;
   private readonly key: KeyObject = newKey();
 
-  constructor(name: string) {
+  /** @param parent - Makes this an intermediate authority. */
+  constructor(name: string, parent?: Authority) {
     this.name = distinguished(name);
     const isAuthority = extension(
       x509.id_ce_basicConstraints,
       new x509.BasicConstraints({ cA: true }),
     );
-    this.pem = this.certify(this.name, this.key, isAuthority, {});
+    this.pem = (parent ?? this).certify(this.name, this.key, isAuthority, {});
   }
 
   issue({ names, commonName = names[0] ?? "", ...validity }: Issue): Identity {

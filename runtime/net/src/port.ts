@@ -186,9 +186,11 @@ export class Port {
         if (!connection.tcp.destroyed) void this.admit(connection, socket, tls.options.checkClient);
       }
     });
+    applyPartialTrust(server, tls.options);
     let previous = tls.options;
     this.stopRenewing = tls.onRenewed(() => {
       server.setSecureContext(tls.options);
+      applyPartialTrust(server, tls.options);
       const isUntrusted = lostAuthority(previous, tls.options);
       previous = tls.options;
       for (const connection of this.open.values()) {
@@ -334,6 +336,16 @@ export function originOf(address: string, isExact: boolean): string {
   const missing = Math.max(0, 8 - front.length - tail.split(":").length);
   const zeros = Array.from({ length: missing }, () => "0");
   return [...front, ...zeros, tail].slice(0, 4).join(":");
+}
+
+/** A server of node:tls ignores `allowPartialTrustChain`, and keeps its context in an undocumented field. */
+function applyPartialTrust(server: TlsServer, { allowPartialTrustChain }: TlsOptions): void {
+  if (allowPartialTrustChain !== true) return;
+  const { context } = Reflect.get(server, "_sharedCreds") as {
+    readonly context: { readonly setAllowPartialTrustChain?: () => void };
+  };
+  // Node 22 has it from 22.9 on.
+  context.setAllowPartialTrustChain?.();
 }
 
 function catchListeners(socket: Socket, fail: (error: unknown) => void): void {
