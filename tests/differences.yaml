@@ -98,6 +98,15 @@ etcd:
   - case: an expired certificate of the member
     original: starts
     quorate: is refused; one of `--auto-tls` is replaced
+  - case: a certificate of a client or peer with a `keyUsage` that lacks `digitalSignature`
+    original: is accepted
+    quorate: is rejected by OpenSSL, with the reason in the log
+  - case: default of `--election-timeout`
+    original: 1000 ms
+    quorate: 500 ms; 1000 ms if `--heartbeat-interval` is given
+  - case: "`/members` and `/version` at the peer port; `/debug/vars`"
+    original: are served
+    quorate: not found
   - case: "`--client-cert-auth` without an authority"
     original: trusts those of the system
     quorate: is refused

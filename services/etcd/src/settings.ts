@@ -41,6 +41,8 @@ export interface MemberFlags {
   /** If there are any, they serve HTTP, and the others only gRPC. */
   readonly httpListeners: readonly Listener[];
   readonly hasJsonGateway: boolean;
+  /** Whether the common name of a client's certificate is its user. */
+  readonly certificatesNameUsers: boolean;
   /** Undefined for any number. */
   readonly maxLearners: number | undefined;
   /** Those of web pages that may use the port; `*` for all. */

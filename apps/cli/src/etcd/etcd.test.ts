@@ -49,6 +49,7 @@ test("the settings of a member keep their meaning", async () => {
     dataDir: "/nowhere/x/member",
     etcdAdvertiseUrls: "http://10.0.1.10:2379,http://127.0.0.1:2379",
     heartbeatMs: "50",
+    electionMs: "1000",
     maxTxnOps: "1000",
     etcdMetricsUrls: "http://10.0.1.10:2381",
     watchProgressMs: "5000",
@@ -116,6 +117,7 @@ test("the retention is a duration of Go, a number of hours, or a number of revis
     ["periodic", "2", "7200s"],
     ["periodic", "0", "0s"],
     ["revision", "1000", "1000"],
+    ["revision", "1h", undefined],
   ]) {
     const args = [`--auto-compaction-mode=${mode}`, `--auto-compaction-retention=${given}`];
     assert.equal((await translated(...args)).flags["autoCompactionRetention"], expected);
@@ -274,11 +276,13 @@ test("a member runs in the foreground until it is stopped", async (t) => {
   const any = "http://127.0.0.1:0";
   const urls = ["--listen-client-urls", any, "--listen-peer-urls", any];
   const cluster = ["--initial-cluster", `default=${any}`];
-  const member = new Running(t, ["etcd", "--data-dir", dataDir, ...urls, ...cluster]);
+  const unit = { NOTIFY_SOCKET: path.join(dataDir, "missing") };
+  const member = new Running(t, ["etcd", "--data-dir", dataDir, ...urls, ...cluster], unit);
   const line = await member.line((each) => each.startsWith("default serves"));
   const [, address] = /etcd (\S+:\d+)/.exec(line) ?? [];
   await until(async () => (await fetch(`http://${address}/health`)).ok);
   await until(async () => member.stderr.includes("ready to serve client requests"));
+  await until(async () => /NotifyAccess=all[^]*systemd was not notified/.test(member.stderr));
   member.child.kill("SIGTERM");
   assert.equal(await member.exited, 0);
   // Tools that write unit files list later members, too, and change the state after the first start.

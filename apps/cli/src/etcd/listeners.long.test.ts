@@ -28,12 +28,13 @@ const RANGE = JSON.stringify({ key: "YQ==" });
 /** An address, a directory and an authority for the members of one test. */
 class Site {
   readonly host: string = ownAddress();
-  readonly authority: Authority = new Authority("etcd-ca");
+  readonly authority: Authority;
   private readonly directory: string;
   private readonly t: TestContext;
 
-  constructor(t: TestContext) {
+  constructor(t: TestContext, root?: Authority) {
     this.t = t;
+    this.authority = new Authority("etcd-ca", root);
     this.directory = temporaryDirectory(t);
     fs.writeFileSync(this.file("ca"), this.authority.pem);
   }
@@ -271,6 +272,38 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
   await Promise.all([a.killed(), renamed.killed()]);
   await start(0).line((line) => line.includes(" serves "));
   assert.deepEqual((await membersAt(`${host}:2379`)).slice(0, 2), listed);
+});
+
+test("an intermediate authority is trusted without its root; certificates name users only with --client-cert-auth", async (t) => {
+  const root = new Authority("root-ca");
+  const site = new Site(t, root);
+  const { host, authority } = site;
+  const names = [host, "127.0.0.1"];
+  const flags = `--initial-cluster=a=https://${host}:2380,b=https://${host}:2480
+    ${site.certify("", { names })} ${site.certify("peer-", { names })}`;
+  const urls = (port: number): string =>
+    `--listen-client-urls=https://${host}:${port} --listen-peer-urls=https://${host}:${port + 1}`;
+  await ready(
+    site.start("a", `${urls(2379)} ${flags} --client-cert-auth`),
+    site.start("b", `${urls(2479)} ${flags}`),
+  );
+  const ca = authority.pem + root.pem;
+  const call = (port: number, method: string, body: object, issuer = authority) => {
+    const options = { ...issuer.credentials("root"), ca };
+    return request(`https://${host}:${port}/v3/${method}`, options, JSON.stringify(body));
+  };
+  const range = (port: number, issuer?: Authority) =>
+    call(port, "kv/range", { key: "YQ==" }, issuer);
+  assert.equal((await range(2379, root)).status, 0);
+  await call(2479, "auth/user/add", { name: "root", password: "pw" });
+  await call(2479, "auth/user/grant", { user: "root", role: "root" });
+  assert.equal((await call(2479, "auth/enable", {})).status, 200);
+  assert.match((await range(2479)).body, /user name is empty/);
+  site.certify("", { names, commonName: "renewed" });
+  await until("a has the user", async () => {
+    return (await call(2379, "auth/status", {})).body.includes('"enabled":true');
+  });
+  assert.equal((await range(2379)).status, 200);
 });
 
 test("a member joins over Unix sockets with generated certificates", async (t) => {

@@ -1,6 +1,6 @@
 /** `quorate etcd`: runs one member with the settings of etcd. */
 
-import { spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import path from "node:path";
 
 import {
@@ -79,7 +79,7 @@ async function runMember(options: EtcdOptions, terminal: Terminal): Promise<Exit
       logger.info("enabled capabilities for version 3.5");
       logger.info("published local member to cluster through raft");
       logger.info("ready to serve client requests");
-      notifySystemd();
+      notifySystemd(logger);
     },
   });
 }
@@ -93,7 +93,10 @@ function loggerOf({ logOutputs }: Translation, { name, logLevel }: CompleteSetti
 }
 
 /** For units with Type=notify. */
-function notifySystemd(): void {
+function notifySystemd(logger: Logger): void {
   if (process.env["NOTIFY_SOCKET"] === undefined) return;
-  spawn("systemd-notify", ["--ready"], { stdio: "ignore" }).on("error", () => {});
+  logger.info("running systemd-notify, for which the unit needs NotifyAccess=all");
+  execFile("systemd-notify", ["--ready"], (error) => {
+    if (error !== null) logger.warn(`systemd was not notified: ${reasonOf(error)}`);
+  });
 }

@@ -29,9 +29,13 @@ const VERSIONS: Readonly<Record<string, SecureVersion>> = {
   "TLS1.3": "TLSv1.3",
 };
 
+const AUTHORITIES = { client: "trusted-ca-file", peer: "peer-trusted-ca-file" } as const;
+
 /** @throws ServerError */
 export function tlsRules(options: EtcdOptions, side: "client" | "peer"): TlsRules {
-  const protocol = protocolOf(options);
+  // As in Go, a trusted certificate need not be a root.
+  const allowPartialTrustChain = options.get(AUTHORITIES[side]) !== undefined;
+  const protocol = { ...protocolOf(options), allowPartialTrustChain };
   const denialOf = allowedNames(options, side);
   const checksAddress = side === "peer" && !options.isOn("peer-skip-client-san-verification");
   const checkClient = async (socket: TLSSocket): Promise<string | undefined> => {
@@ -85,7 +89,7 @@ function allowedNames(
   if (names.length > 0 && hosts.length > 0)
     throw usage(`give --${byName} or --${byHost}, not both`);
   const flag = names.length > 0 ? byName : byHost;
-  const authority = side === "peer" ? "peer-trusted-ca-file" : "trusted-ca-file";
+  const authority = AUTHORITIES[side];
   if (
     options.get(authority) === undefined &&
     !options.isOn(authority.replace("trusted-ca-file", "client-cert-auth"))

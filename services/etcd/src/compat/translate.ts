@@ -76,6 +76,8 @@ export function translate(
     const value = options.get(flag);
     if (value !== undefined) flags[setting] = value;
   }
+  // The interval was chosen for etcd's default timeout, which is longer than that of a node.
+  if ("heartbeatMs" in flags) flags["electionMs"] ??= "1000";
   const listed = options.list("advertise-client-urls");
   const advertised =
     listed.length > 0 ? listed.map((url) => urlIn("advertise-client-urls", url)) : urls.clients;
@@ -129,6 +131,7 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
     listeners: listenersAt(urls.clients),
     httpListeners: listenersAt(urls.http),
     hasJsonGateway: options.get("enable-grpc-gateway") !== "false",
+    certificatesNameUsers: options.isOn("client-cert-auth"),
     maxLearners: options.number("max-learners"),
     origins: options.list("cors"),
     hosts: hosts.includes("*") ? [] : hosts,
@@ -164,10 +167,14 @@ function historyOf(options: EtcdOptions): Flags {
   }
   const retention = options.get("auto-compaction-retention");
   if (retention !== undefined) {
+    const isNumber = /^\d+$/.test(retention);
     // A number alone stands for hours.
-    const period = /^\d+$/.test(retention) ? `${retention}h` : retention;
+    const period = isNumber ? `${retention}h` : retention;
     const seconds = Math.ceil(options.ms("auto-compaction-retention", period)! / 1000);
-    flags["autoCompactionRetention"] = mode === "periodic" ? `${seconds}s` : retention;
+    if (mode === "periodic") flags["autoCompactionRetention"] = `${seconds}s`;
+    else if (isNumber) flags["autoCompactionRetention"] = retention;
+    // etcd keeps a revision for each nanosecond of a duration, so it never compacts.
+    else options.note("--auto-compaction-retention", "the mode revision needs a number");
   }
   const progressMs = options.ms("watch-progress-notify-interval") ?? 0;
   // In etcd, 0 selects the default, and less than 100 ms counts as 100 ms.

@@ -133,7 +133,7 @@ export class EtcdServer {
     const memberList = memberListOf(options, token);
     const headers = new Headers(memberList, () => group.log.term);
     this.tokens = tokensFor(store, node.clock.wallMs, options.tokens);
-    const callers = new Callers(store, this.tokens);
+    const callers = new Callers(store, this.tokens, member?.certificatesNameUsers);
     const clocks = { clock, requestClock: options.requestClock };
     const parts = { router: this.server, group, store, headers, callers, onError, ...clocks };
     this.core = new GatewayCore(parts, limits);

@@ -23,15 +23,21 @@ type Client = Pick<ServerCall, "metadata" | "socket">;
 export class Callers {
   private readonly store: EtcdStore;
   private readonly tokens: Pick<Tokens, "callerOf">;
+  private readonly certificatesNameUsers: boolean;
   /**
    * Common names of client certificates by connection. A closed connection has no certificate, but the removal of its
    * calls from a queue needs the user.
    */
   private readonly names = new WeakMap<Socket, string>();
 
-  constructor(store: EtcdStore, tokens: Pick<Tokens, "callerOf">) {
+  constructor(
+    store: EtcdStore,
+    tokens: Pick<Tokens, "callerOf">,
+    certificatesNameUsers: boolean = true,
+  ) {
     this.store = store;
     this.tokens = tokens;
+    this.certificatesNameUsers = certificatesNameUsers;
   }
 
   /**
@@ -46,6 +52,7 @@ export class Callers {
       const caller = this.tokens.callerOf(token.replace(/^Bearer /, ""), isRenewal);
       return caller ?? FAILURES.invalidToken;
     }
+    if (!this.certificatesNameUsers) return ANONYMOUS;
     const user = this.names.get(call.socket) ?? commonNameOf(call.socket);
     if (user !== undefined) this.names.set(call.socket, user);
     return user === undefined ? ANONYMOUS : { user, authRevision: revision };
