@@ -83,7 +83,7 @@ test("pipelined requests are handled one after the other, and their number is li
 });
 
 test("a worker thread reads requests in JavaScript before Node 22, and natively since", async (t) => {
-  const worker = new Worker(new URL("http-thread.fixture.js", import.meta.url));
+  const worker = new Worker(new URL("./http-thread.fixture.js", import.meta.url));
   t.after(() => worker.terminate());
   const [port] = (await once(worker, "message")) as [number];
   const response = await fetch(`http://127.0.0.1:${port}/`);
