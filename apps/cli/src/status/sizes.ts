@@ -17,15 +17,16 @@ export function usedOf({ bytes, maxBytes }: Size): string {
   return `${byteSize(bytes)} of ${byteSize(maxBytes)}`;
 }
 
-/** A line for each group with values on disk, about the member at which it is largest. */
+/** A line for each group with values on disk or a file for them, about the member at which it is largest. */
 export function sizeLines({ groups, nodes }: Survey): readonly string[] {
   const views = nodes.flatMap(({ report }) => report?.groups ?? []);
   return groups.flatMap(({ name }) => {
     const sizes = views.flatMap((view) => (view.name === name && view.size ? [view.size] : []));
     const [size] = sizes.toSorted((a, b) => b.bytes - a.bytes);
-    if (size === undefined || memoryOf(size).bytes === size.bytes) return [];
+    if (size === undefined) return [];
     const memory = memoryOf(size);
     const [valueBytes, fileBytes] = [size.bytes - memory.bytes, size.fileBytes ?? 0];
+    if (valueBytes === 0 && fileBytes === 0) return [];
     // The latest values are only in the log.
     const place = fileBytes < valueBytes ? "on disk" : `in a file of ${byteSize(fileBytes)}`;
     const disk = `${byteSize(valueBytes)} ${place}`;

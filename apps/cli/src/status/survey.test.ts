@@ -99,6 +99,11 @@ test("a state with values on disk is shown with its parts", () => {
     statusText({ nodes: small, groups: groupsOf(small) }, painter(false)),
     /^etcd uses 5 KiB of 200 MiB: 1 KiB of 50 MiB in memory, 5 KiB on disk$/m,
   );
+  const emptied = [answered("n2", { size: { ...size, bytes: size.memoryBytes } })];
+  assert.match(
+    statusText({ nodes: emptied, groups: groupsOf(emptied) }, painter(false)),
+    /^etcd uses 10 MiB of 200 MiB: 10 MiB of 50 MiB in memory, 0 KiB in a file of 130 MiB$/m,
+  );
 });
 
 test("the table shows lagging nodes and those that do not answer", () => {
