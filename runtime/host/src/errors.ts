@@ -17,6 +17,8 @@ export type HostErrorData =
   | { readonly code: "removed"; readonly node: string }
   /** The disk has lost entries, and no other member can resend them. */
   | { readonly code: "beyondRepair"; readonly group: string; readonly entries: number }
+  /** The disk of a stopped node has lost a large value. */
+  | { readonly code: "valueLost"; readonly group: string; readonly reason: string }
   /** The log has an entry that this release cannot apply. */
   | { readonly code: "halted"; readonly group: string; readonly reason: string }
   | { readonly code: "stopped" }
@@ -73,6 +75,8 @@ function describe(data: HostErrorData): string {
       return `${data.node} was removed from the cluster; to join again it needs a new name and an empty directory`;
     case "beyondRepair":
       return `${data.entries} entries of ${data.group} are damaged, and no other member has them: only a copy of the whole data directory can help, without the commands since it was made`;
+    case "valueLost":
+      return `${data.group} cannot be recovered from this member, since ${data.reason}: recover another member, or restore a backup`;
     case "halted":
       return `${data.group} has stopped: ${data.reason}`;
     case "stopped":

@@ -14,6 +14,7 @@ import {
   Replica,
   REPLICA_DEFAULTS,
   type StateMachine,
+  ValueLost,
   Values,
   type VirtualLog,
   virtualLog,
@@ -162,7 +163,7 @@ export function firstState(
  * Reads the data directory of a stopped node, and applies all entries in it, committed or not.
  *
  * @param kindOf - Returns undefined for ids that are not those of a group.
- * @throws StorageError; HostError for records of another release.
+ * @throws StorageError; HostError for records of another release, and for a lost value, also while the pieces are read.
  */
 export async function readSurvivor(
   dataDir: string,
@@ -172,6 +173,7 @@ export async function readSurvivor(
   const groups = new Map<number, StoredGroup | undefined>();
   const disk = new WaitingDisk();
   const close = (): Promise<void> => disk.closeValues().then(() => directory.close());
+  let states: readonly SurvivingGroup[];
   try {
     await directory.openWal(disk, (id, record) => {
       if (!groups.has(id)) {
@@ -181,12 +183,12 @@ export async function readSurvivor(
       groups.get(id)?.recover(record);
     });
     disk.check();
+    states = [...groups.values()].flatMap((group) => group?.conclude() ?? []);
   } catch (error) {
     await close();
     throw error;
   }
   const { nodeId: name, clusterId } = directory.identity;
-  const states = [...groups.values()].flatMap((group) => group?.conclude() ?? []);
   const listed = states.flatMap(({ configuration }) => members(configuration));
   const known = new Set([...listed, ...new RecordedDisks(dataDir).members]);
   return {
@@ -222,12 +224,31 @@ class StoredGroup {
     // It may be the only state that is left.
     const discarded = replica.execution.stop?.reason ?? "";
     replica.execution.stop = undefined;
-    replica.execution.applyUnconfirmed(log.survivingEntries());
+    try {
+      replica.execution.applyUnconfirmed(log.survivingEntries());
+      if (kind.machine.values?.damage) throw new ValueLost(kind.machine.values.damage);
+    } catch (error) {
+      throw this.explained(error);
+    }
     const { stop } = this.replica.execution;
     if (stop) throw new HostError({ code: "halted", group: kind.name, reason: stop.reason });
     const { configuration, lastIndex, knownIndex } = log;
     const lost = lastIndex - knownIndex;
     const state = groupState(id, kind.name, replica, log.generation);
-    return { ...state, lost, discarded, isEmpty: lastIndex === 0, configuration };
+    const pieces = this.read(state.pieces);
+    return { ...state, pieces, lost, discarded, isEmpty: lastIndex === 0, configuration };
+  }
+
+  private *read(pieces: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    try {
+      yield* pieces;
+    } catch (error) {
+      throw this.explained(error);
+    }
+  }
+
+  private explained(error: unknown): unknown {
+    if (!(error instanceof ValueLost)) return error;
+    return new HostError({ code: "valueLost", group: this.kind.name, reason: error.message });
   }
 }

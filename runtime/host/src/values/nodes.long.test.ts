@@ -129,3 +129,29 @@ test("a new cluster begins with the values of a stopped node, and a closed group
   await member.node.closeGroup(1);
   await until(() => databases(dataDir).length === 0);
 });
+
+test("no cluster begins with a node that has lost values, and the error names the remedy", async (t) => {
+  const [from, dataDir] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const former = await started(t, from);
+  for (let n = 0; n < KEYS; n++) await former.group.execute(write(n));
+  await former.group.defragment();
+  await former.node.stop();
+  const read = () => readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
+  const refusal = (how: string) => ({
+    name: "HostError",
+    message: new RegExp(`^shelf cannot be recovered .* is ${how}: .* or restore a backup$`),
+  });
+
+  const [file] = databases(from);
+  const bytes = fs.readFileSync(file!);
+  bytes.write("W", bytes.indexOf("write 1;"));
+  fs.writeFileSync(file!, bytes);
+  const survivor = await read();
+  const member = { name: "n1", dataDir, founders: ["n1"], clusterToken: "b" };
+  await assert.rejects(writeMember(member, survivor.groups), refusal("damaged"));
+  await survivor.close();
+
+  fs.rmSync(file!);
+  await assert.rejects(read(), refusal("missing"));
+  await assert.rejects(read(), refusal("missing"), "the directory is not locked any more");
+});
