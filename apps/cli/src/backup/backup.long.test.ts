@@ -192,9 +192,10 @@ test("root leaves the files of a node to the node's user", { skip: !isRoot }, as
   await node.exited;
   const files = () => fs.readdirSync(dataDir, { recursive: true, encoding: "utf8" });
   for (const name of [".", ...files()]) fs.chownSync(path.join(dataDir, name), 1, 1);
-  for (const more of [["--dry-run"], []]) {
+  const refused = ["--cacert", path.join(dataDir, "missing.pem")];
+  for (const more of [refused, ["--dry-run"], []]) {
     const { status, stderr } = await ask("recover", "--data-dir", dataDir, "--as", "n1", ...more);
-    assert.equal(status, 0, stderr);
+    assert.equal(status === 0, more !== refused, stderr);
     for (const name of files()) assert.equal(fs.statSync(path.join(dataDir, name)).uid, 1, name);
   }
 });

@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { parseAddress } from "@quorate/net";
 import {
   checkBackup,
+  hasNodeData,
   readKnownMembers,
   recover as recoverMember,
   type Remains,
@@ -26,6 +27,7 @@ import {
   type Setting,
   wholeNumber,
 } from "@quorate/server/settings";
+import { StorageError } from "@quorate/storage";
 
 import { type ClusterFlags, endpointsOf, tlsOf } from "../cluster/endpoints.ts";
 import { operate } from "../cluster/operate.ts";
@@ -199,7 +201,12 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
       if (remains !== undefined) await checkRecovery(remains, flags);
       return !dryRun;
     },
-  );
+  ).catch((error: unknown) => {
+    // Reading the directory has replaced some of its files, and the node may be started as it is.
+    const isInUse = error instanceof StorageError && error.fault.code === "locked";
+    if (hasNodeData(dataDir) && !isInUse) keepOwner(dataDir);
+    throw error;
+  });
   keepOwner(dataDir);
   if (kept === undefined) return EXIT.fine;
   const lines = [
