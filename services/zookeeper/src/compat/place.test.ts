@@ -137,6 +137,27 @@ test("a server without the directory of a member that the others have met takes 
   assert.equal((await placeFor(config)).name, "3");
 });
 
+test("a server that has lost its disk keeps its next name at a restart, also with another address in its line", async (t) => {
+  const members = [...listed(1, 2), { name: "3", peer: "elsewhere:12" }];
+  const status = { ...outdated, founders: members, members, met: ["3"] };
+  const config = configure(t, [await answering(t, status), 1]);
+  const place = await placeFor(config);
+  mkdirSync(place.dataDir);
+  const restarted = savedPlace(config, () => place)!;
+  assert.deepEqual(
+    restarted.members.map(({ name }) => name),
+    ["1", "2", "3+2"],
+  );
+});
+
+test("a server that was recovered in the directory of its later name has the name of the founder", (t) => {
+  const config = configure(t, [1, 1]);
+  mkdirSync(path.join(config.dataDir, "quorate-3+2"));
+  const founders = [{ name: "3", host: HOST, port: 12 }];
+  const recovered = { clusterToken: "recovered", founders, members: founders };
+  assert.equal(savedPlace(config, () => recovered)?.name, "3");
+});
+
 test("a server founds no ensemble while another one starts, or may have the only converted tree", async (t) => {
   await assert.rejects(
     placeAmong(t, { ...outdated, reason: "the node is starting" }),

@@ -74,7 +74,7 @@ interface Status {
 }
 
 /** A founder's directory has no name in it. So a server that was wrong to assume that role joins with an empty one. */
-const DIRECTORY = /^quorate(?:-(\d+(?:\+\d+)?))?$/;
+const DIRECTORY = /^quorate(-\d+(\+\d+)?)?$/;
 const FIXED_GROUPS =
   "with group.N and weight.N the participants cannot change: restore the lines, or convert the data of a server back, and copy it to all";
 /** In `dataDir`. With `db.autocreate=false`, only a server with this file founds an ensemble. */
@@ -95,7 +95,9 @@ export function savedPlace(
     const saved = DIRECTORY.test(directory) ? read(dataDir) : undefined;
     if (saved === undefined) continue;
     const founders = namesOf(saved.founders);
-    const name = DIRECTORY.exec(directory)![1] ?? memberName(id, founders) ?? founders[0]!;
+    // After `recover` or `restore`, a directory with a name may be that of a founder with another one.
+    const joined = namesOf(saved.members).find((each) => directory === `quorate-${each}`);
+    const name = joined ?? memberName(id, founders) ?? founders[0]!;
     if (servers.length > 0 && serverId(name) !== id) {
       throw new ZooConfigError(
         `${dataDir} has the data of server ${name}, not of server ${id}: use its number in myid and zoo.cfg`,
@@ -168,6 +170,8 @@ function placeIn(config: ZooConfig, source: Found | undefined, reports: readonly
   const name = isLost ? nextName(id, [...removed, present]) : present;
   const own = servers.find((server) => server.id === id);
   const self = own === undefined ? alone : memberOf(own, name);
+  // Its former member may have another address than its line.
+  const others = (source?.members ?? founders).filter((member) => serverId(member.name) !== id);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? names;
   if (grouped.toSorted().join() !== names.join()) {
     throw new ZooConfigError(
@@ -182,7 +186,7 @@ function placeIn(config: ZooConfig, source: Found | undefined, reports: readonly
         ? source.clusterToken
         : `zookeeper${groupsTag(config)}`,
     founders,
-    members: merged(source?.members ?? founders, [self]),
+    members: merged(others, [self]),
     isSaved: false,
     ...(source && { source }),
   };
