@@ -1,4 +1,7 @@
-/** The options of the JVM that `zkServer.sh` would start: from variables, and from the scripts beside `zoo.cfg`. */
+/**
+ * The options of the JVM that `zkServer.sh`, Debian's service or Kafka's script would start: from variables, and from the
+ * scripts beside `zoo.cfg`.
+ */
 
 import { execFileSync } from "node:child_process";
 import { statSync } from "node:fs";
@@ -12,15 +15,23 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** In the order in which they are read. */
 const SCRIPTS = ["zookeeper-env.sh", "java.env"];
+/** Debian's service reads these first. The second counts only if the first is beside `zoo.cfg`. */
+const DEBIAN_SCRIPTS = ["environment", "/etc/default/zookeeper"] as const;
+const asGiven = (options: string): string => options;
 /** Each variable, and the options that its value stands for. Later options take precedence. */
 const VARIABLES: Readonly<Record<string, (value: string) => string>> = {
-  JAVA_TOOL_OPTIONS: (options) => options,
+  JAVA_TOOL_OPTIONS: asGiven,
+  JDK_JAVA_OPTIONS: asGiven,
+  JAVA_OPTS: asGiven,
+  KAFKA_HEAP_OPTS: asGiven,
+  KAFKA_OPTS: asGiven,
   ZOO_DATADIR_AUTOCREATE_DISABLE: () => "-Dzookeeper.datadir.autocreate=false",
   ZOO_LOG4J_PROP: (logger) => `-Dzookeeper.root.logger=${logger}`,
   ZK_SERVER_HEAP: (megabytes) => `-Xmx${megabytes}m`,
-  SERVER_JVMFLAGS: (options) => options,
-  JVMFLAGS: (options) => options,
+  SERVER_JVMFLAGS: asGiven,
+  JVMFLAGS: asGiven,
   JMXPORT: (port) => `-Dcom.sun.management.jmxremote.port=${port}`,
+  _JAVA_OPTIONS: asGiven,
 };
 
 /**
@@ -41,12 +52,16 @@ function valuesOf(
   environment: Environment,
 ): readonly (string | undefined)[] {
   const directory = path.resolve(path.dirname(file));
-  const scripts = SCRIPTS.map((name) => path.join(directory, name)).filter((script) => {
-    const owner = statSync(script, { throwIfNoEntry: false })?.uid;
-    if (owner === undefined) return false;
-    if ([0, process.getuid?.(), statSync(file).uid].includes(owner)) return true;
-    throw new ZooConfigError(`${script} is not run, since it has another owner than ${file}`);
-  });
+  const inDirectory = (name: string): string => path.resolve(directory, name);
+  // Debian's scripts would overwrite the variable of a service that has its own.
+  const isDebian = !environment["JAVA_OPTS"] && isFile(inDirectory(DEBIAN_SCRIPTS[0]));
+  const scripts = [...(isDebian ? DEBIAN_SCRIPTS : []), ...SCRIPTS]
+    .map(inDirectory)
+    .filter((script) => {
+      if (!isFile(script)) return false;
+      if ([0, process.getuid?.(), statSync(file).uid].includes(statSync(script).uid)) return true;
+      throw new ZooConfigError(`${script} is not run, since it has another owner than ${file}`);
+    });
   if (scripts.length === 0) return names.map((name) => environment[name]);
   const variables = names.map((name) => `"$${name}"`).join(" ");
   const command = `for script; do . "$script" >&2; done; printf '%s\\0' ${variables}`;
@@ -58,4 +73,8 @@ function valuesOf(
   } catch (error) {
     throw new ZooConfigError(`cannot run ${scripts.join(" and ")} with bash: ${reasonOf(error)}`);
   }
+}
+
+function isFile(file: string): boolean {
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true;
 }

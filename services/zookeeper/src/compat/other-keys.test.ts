@@ -184,3 +184,15 @@ test("options of the JVM come from the variables and scripts of zkServer.sh, in 
     /^-Xmx512m, -XX:\+UseG1GC, -javaagent:exporter.jar, -Dcom.sun.*: no effect: there is no JVM/,
   );
 });
+
+test("options also come from the variables of Kafka's script, of Debian's service and of Java", (t) => {
+  const directory = temporaryDirectory(t);
+  const file = path.join(directory, "zoo.cfg");
+  writeFileSync(file, "");
+  for (const name of ["KAFKA_OPTS", "JAVA_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"])
+    assert.deepEqual(jvmOptions(file, { [name]: "-Da" }), ["-Da"], name);
+  writeFileSync(path.join(directory, "environment"), 'JAVA_OPTS="-Db"');
+  const { PATH } = process.env;
+  assert.deepEqual(jvmOptions(file, { PATH }), ["-Db"]);
+  assert.deepEqual(jvmOptions(file, { PATH, JAVA_OPTS: "-Da" }), ["-Da"]);
+});
