@@ -9,6 +9,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
+import { hostname } from "node:os";
 import { TLSSocket } from "node:tls";
 
 import { isLoopback } from "@quorate/net";
@@ -16,7 +17,7 @@ import { isLoopback } from "@quorate/net";
 /**
  * Why a request is rejected; undefined for an accepted one.
  *
- * @param hostNames - Returns the names of this server. Undefined accepts every name beyond loopback.
+ * @param hostNames - Returns the names of this server. Undefined accepts every name beyond loopback, and there the machine's.
  */
 export function foreignOrigin(
   request: IncomingMessage,
@@ -42,7 +43,7 @@ export function foreignHost(
   return isOwn ? undefined : `"${host}" is not a configured name of this node; use its address`;
 }
 
-function isOwnName(host: string, hostNames: () => readonly string[] = () => []): boolean {
+function isOwnName(host: string, hostNames: () => readonly string[] = () => [hostname()]): boolean {
   const name = host.replace(/:\d+$/, "").replaceAll(/[[\]]/g, "").toLowerCase();
   const isLocal = name === "localhost" || name.endsWith(".localhost") || isIP(name) !== 0;
   return isLocal || hostNames().some((each) => each.toLowerCase() === name);

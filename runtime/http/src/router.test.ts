@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import http from "node:http";
+import { hostname } from "node:os";
 import { test, type TestContext } from "node:test";
 
 import { json } from "./response.ts";
@@ -91,6 +92,8 @@ test("requests from pages of other sites are rejected, also with DNS rebinding",
   const own = `127.0.0.1:${port}`;
   assert.equal(await statusWith({ host: own, origin: `http://${own}` }), 200);
   assert.equal(await statusWith({ host: `localhost:${port}` }), 200);
+  // Debian resolves the name of the machine to a loopback address.
+  assert.equal(await statusWith({ host: `${hostname()}:${port}` }), 200);
   assert.equal(await statusWith({ host: own, origin: "http://evil.example" }), 403);
   assert.equal(await statusWith({ host: own, origin: "null" }), 403);
   // DNS rebinding: both headers contain the name of the other site.
