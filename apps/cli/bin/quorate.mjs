@@ -7,6 +7,8 @@ import { loadBundle } from "./bundle.mjs";
 module.enableCompileCache?.();
 
 const runsNode = ["serve", "agent", "etcd", "zookeeper"].includes(process.argv[2]);
+// Without a listener, this signal opens the port of Node's debugger.
+if (runsNode) process.on("SIGUSR1", () => {});
 const bundle = loadBundle(runsNode ? "node" : "commands");
 const { main, onOutputError } = bundle ?? (await import("../dist/main.js"));
 

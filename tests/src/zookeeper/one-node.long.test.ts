@@ -85,6 +85,16 @@ test("an ensemble from zoo.cfg has a status and metrics, and continues from its 
   assert.equal(await ask(t, host, ensemble.port(3), read("exists", "/kept")), 0);
 });
 
+test("a server without a terminal continues after SIGHUP, and SIGUSR1 opens no debugger", async (t) => {
+  const ensemble = new Ensemble({ size: 1 });
+  t.after(() => ensemble.stop());
+  await ensemble.start();
+  for (const signal of ["SIGUSR1", "SIGHUP"] as const) ensemble.signal(1, signal);
+  for (const node of ["/a", "/b"])
+    assert.equal(await ask(t, ensemble.host, ensemble.port(1), create(node)), 0);
+  assert.doesNotMatch(ensemble.log(1), /debugger|inspector/i);
+});
+
 test("quorate members changes an ensemble with reconfigEnabled and a login between servers", async (t) => {
   const ensemble = prepare(t);
   const { host, directory } = ensemble;

@@ -17,6 +17,7 @@ import {
 } from "@quorate/zookeeper";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { findInherited } from "../locks/inherited.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { finalPlace, ZooKeeperProcess } from "./run.ts";
 
@@ -33,8 +34,9 @@ export async function serve(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const stop = new AbortController();
-  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const)
-    process.once(signal, () => stop.abort());
+  for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => stop.abort());
+  const { ignoresHangup } = findInherited();
+  process.on("SIGHUP", () => ignoresHangup || stop.abort());
   return withUsageErrors(() => {
     const options = [...jvmOptions(file, process.env), ...properties.map((each) => `-D${each}`)];
     return new ZooKeeperProcess(() => readZooConfig(file, options), terminal, stop.signal).run();
