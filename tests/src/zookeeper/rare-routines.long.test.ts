@@ -29,6 +29,7 @@ test("one server becomes three, and one again by way of observers", async (t) =>
   await ensemble.hasVoters(1, "1");
   await Promise.all([2, 3].map((id) => ensemble.kill(id)));
   await ensemble.roll([1], [1]);
+  await ensemble.hasMode(1, /Mode: standalone/);
   await ensemble.keepsAll([1]);
 });
 

@@ -23,6 +23,7 @@ function prepare(t: TestContext, ...lines: readonly string[]) {
     "admin.serverAddress=localhost",
     "admin.serverPort=0",
     "root.logger=OFF",
+    "standaloneEnabled=false",
   ];
   writeFileSync(file, [`dataDir=${dataDir}`, ...usual, ...lines].join("\n"));
   writeFileSync(path.join(dataDir, "myid"), "1");
@@ -50,7 +51,12 @@ test("a server that is stopped while it opens any port leaves none open, and rel
 });
 
 test("a single server opens only the ports of its zoo.cfg", async (t) => {
-  const { run } = prepare(t, "admin.enableServer=false");
+  const { run } = prepare(
+    t,
+    "admin.enableServer=false",
+    "standaloneEnabled=true",
+    "server.1=127.0.0.1:0:0",
+  );
   const listen = t.mock.method(Server.prototype, "listen");
   const stop = new AbortController();
   const running = run(stop);

@@ -42,7 +42,16 @@ export function parseJaasUsers(text: string): ReadonlyMap<string, string> {
   if (section?.words.some((word) => word.endsWith("Krb5LoginModule")) === true) {
     throw new ZooConfigError("Kerberos is not supported: use DigestLoginModule in the JAAS file");
   }
-  return usersOf(section?.options ?? new Map());
+  const users = usersOf(section?.options ?? new Map());
+  for (const [user, password] of users) checkPassword("the JAAS section Server", user, password);
+  return users;
+}
+
+/** Java replaces `${NAME}` with a property. Here that name would be the password. @throws ZooConfigError */
+export function checkPassword(where: string, user: string, password: string): void {
+  if (/\$\{.*\}/.test(password)) {
+    throw new ZooConfigError(`${where} refers to a property: write the password of ${user} there`);
+  }
 }
 
 function unquote(token: string): string {

@@ -10,7 +10,7 @@ import { createSecureContext, type SecureContextOptions } from "node:tls";
 import type { HostTls } from "@quorate/host";
 
 import { readFile, ZooConfigError } from "./config-error.ts";
-import { parseJaasSection, usersOf } from "./jaas.ts";
+import { checkPassword, parseJaasSection, usersOf } from "./jaas.ts";
 import type { Settings } from "./settings.ts";
 
 const ENABLE = "quorum.auth.enableSasl";
@@ -111,10 +111,7 @@ function checkLogin(where: string, user: string, password: string): void {
   if (user === "" || password === "" || Buffer.byteLength(user) > USER_BYTES) {
     throw new ZooConfigError(`${where} needs a user of 1 to ${USER_BYTES} bytes with a password`);
   }
-  // Java replaces this with a property. Otherwise the name of that property would be the password.
-  if (/\$\{.*\}/.test(password)) {
-    throw new ZooConfigError(`${where} refers to a property: write the password of ${user} there`);
-  }
+  checkPassword(where, user, password);
 }
 
 /** Slow, since a false server can test guesses against the handshake of a server that connects to it. */

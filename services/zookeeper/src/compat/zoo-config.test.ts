@@ -133,6 +133,24 @@ test("a user in a comment of the JAAS file cannot log in, and a password may con
   assert.deepEqual([...parseJaasUsers(text)], [["new", "c}d"]]);
 });
 
+test("a password that refers to a property is rejected, instead of being the name of that property", () => {
+  assert.throws(() => parseJaasUsers(`Server { M required user_a="\${b}"; };`), /to a property/);
+});
+
+test("a single line server.N gives only the port for clients, unless an ensemble is wanted", (t) => {
+  const read = (more: string): ZooConfig =>
+    readZooConfig(configure(t, `dataDir=DIR\nserver.2=localhost:2888:3888;2181\n${more}`));
+  const { id, servers, client, notes } = read("");
+  assert.deepEqual([id, servers, client?.port, notes], [2, [], 2181, []]);
+  for (const key of ["standaloneEnabled=false", "reconfigEnabled=true"])
+    assert.equal(read(key).servers.length, 1);
+});
+
+test("an empty whitelist allows only srvr", (t) => {
+  const { flags } = readZooConfig(configure(t, `${ENSEMBLE}4lw.commands.whitelist=`));
+  assert.deepEqual(flags.zookeeperWords, ["srvr"]);
+});
+
 test("a damaged key store is rejected", (t) => {
   const file = configure(t, `${ENSEMBLE}${SECURE}`);
   for (const [start, message] of [

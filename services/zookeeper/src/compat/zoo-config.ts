@@ -36,6 +36,7 @@ export interface ZooConfig extends PortSettings {
   readonly dataDir: string;
   /** Directory of the log and its checkpoints, perhaps on a disk of its own. */
   readonly dataLogDir: string;
+  /** Empty for a standalone server. */
   readonly servers: readonly ConfiguredServer[];
   /** Undefined if quorums are majorities. */
   readonly groups: QuorumGroups | undefined;
@@ -70,15 +71,19 @@ export function readZooConfig(file: string, options: readonly string[] = []): Zo
   const settings = readSettings(file, options);
   rejectUnsupported(settings);
   const directories = readDirectories(file, settings);
-  const servers = settings.matching(/^server\./).map(parseServer);
-  checkServers(file, servers);
-  const id = readId(directories.dataDir, servers);
+  const listed = settings.matching(/^server\./).map(parseServer);
+  checkServers(file, listed);
+  const id = readId(directories.dataDir, listed);
+  const allowsStandalone = settings.isTrue("standaloneEnabled", true);
+  // As in ZooKeeper, a single line opens no ports for other servers, and is not in `/zookeeper/config`, which Curator follows.
+  const isAlone = listed.length === 1 && allowsStandalone && !settings.isTrue("reconfigEnabled");
+  const servers = isAlone ? [] : listed;
   const config = {
     file,
     id,
     ...directories,
     servers,
-    groups: readQuorumGroups(settings, servers),
+    groups: readQuorumGroups(settings, listed),
     engine: readEngine(settings.text("quorate.engine", "zab")),
     flags: {
       ...readLimits(settings, servers.length),
@@ -86,13 +91,13 @@ export function readZooConfig(file: string, options: readonly string[] = []): Zo
       ...readFeatures(settings),
     },
     superDigest: settings.text("DigestAuthenticationProvider.superDigest"),
-    allowsStandalone: settings.isTrue("standaloneEnabled", true),
+    allowsStandalone,
     createsTree: settings.isTrue("db.autocreate", true),
     listensEverywhere: settings.isTrue("quorumListenOnAllIPs"),
     bindAttempts: settings.number("electionPortBindRetry", 1) || Infinity,
     quorumTls: readQuorumLogin(settings) ?? readQuorumTls(settings),
     logLevel: readLogLevel(settings.text("root.logger")),
-    ...readPorts(settings, servers.find((server) => server.id === id)?.client),
+    ...readPorts(settings, listed.find((server) => server.id === id)?.client),
   };
   const reloadsClients = config.clientTls && settings.isTrue("client.certReload");
   const reloadsQuorum = settings.isTrue("sslQuorum") && settings.isTrue("sslQuorumReloadCertFiles");
@@ -180,9 +185,8 @@ function readFeatures(settings: Settings): Flags {
   const isUpgraded = settings.isTrue("localSessionsUpgradingEnabled");
   const allowsReadOnly = settings.isTrue("readonlymode.enabled");
   // As in ZooKeeper, other entries are no error, and the words that its own scripts and clients need are always allowed.
-  const words = settings
-    .list("4lw.commands.whitelist")
-    ?.filter((word) => /^([a-z]{4}|\*)$/.test(word));
+  const key = "4lw.commands.whitelist";
+  const words = (settings.list(key) ?? []).filter((word) => /^([a-z]{4}|\*)$/.test(word));
   return {
     zookeeperLocalSessions: settings.isTrue("localSessionsEnabled")
       ? isUpgraded
@@ -192,7 +196,9 @@ function readFeatures(settings: Settings): Flags {
     zookeeperReadOnly: allowsReadOnly ? "on" : "off",
     zookeeperEnforceQuotas: settings.isTrue("enforceQuota"),
     zookeeperReconfig: settings.isTrue("reconfigEnabled"),
-    zookeeperWords: words && [...words, "srvr", ...(allowsReadOnly ? ["isro"] : [])],
+    zookeeperWords: settings.has(key)
+      ? [...words, "srvr", ...(allowsReadOnly ? ["isro"] : [])]
+      : undefined,
   };
 }
 

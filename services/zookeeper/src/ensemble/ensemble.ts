@@ -79,7 +79,7 @@ export class Ensemble {
     const { servers, allowsReconfig } = this.options;
     const { voters } = this.group.log.configuration;
     if (servers?.length === 0 && voters.length > 1) {
-      const reason = `zoo.cfg has no lines server.N, but the data is that of an ensemble of ${voters.join(", ")}: restore the lines`;
+      const reason = `zoo.cfg is that of a single server, but the data is that of an ensemble of ${voters.join(", ")}: restore the lines server.N`;
       throw new ServerError({ code: "settings", reason });
     }
     if (!this.isMember && servers !== undefined && allowsReconfig) {
@@ -153,6 +153,10 @@ export class Ensemble {
     const { group, store, isListing } = this;
     const { servers, groupLines } = this.options;
     await group.read("linearizable");
+    const { learners } = group.log.configuration;
+    // A standalone server has no port for its former observers.
+    if (servers?.length === 0 && learners.length > 0)
+      await group.reconfigure(learners.map((node) => ({ type: "remove", node })));
     if (store.isConfigured === isListing) return;
     const listed = isListing
       ? (servers ?? this.members.map((member) => this.serverOf(member)))
