@@ -16,7 +16,7 @@ import { writeDynamicConfig } from "./dynamic-config.ts";
 import { readZooConfig } from "./zoo-config.ts";
 
 const STATIC = `# An ordinary file.
-tickTime=2000
+reconfigEnabled=true
 dataDir=DIR
 clientPort=2181
 server.1=a:2888:3888
