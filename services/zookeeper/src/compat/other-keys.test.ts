@@ -196,3 +196,11 @@ test("options also come from the variables of Kafka's script, of Debian's servic
   assert.deepEqual(jvmOptions(file, { PATH }), ["-Db"]);
   assert.deepEqual(jvmOptions(file, { PATH, JAVA_OPTS: "-Da" }), ["-Da"]);
 });
+
+test("ZOO_LOG_DIR is named as having no effect", (t) => {
+  const directory = temporaryDirectory(t);
+  const file = path.join(directory, "zoo.cfg");
+  writeFileSync(file, `dataDir=${directory}\nclientPort=1`);
+  const { notes } = readZooConfig(file, jvmOptions(file, { ZOO_LOG_DIR: "/my logs" }));
+  assert.match(notes.join("\n"), /^\S*log\.dir: no effect: .*$/);
+});
