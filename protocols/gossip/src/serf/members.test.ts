@@ -136,6 +136,22 @@ test("a node that lists a member as failed since its leave receives the leave wi
   assert.equal(sentLTime(harness, "b"), 7, "the receiver adds one");
 });
 
+test("the return of a member is later than a leave at a time that the node has chosen", () => {
+  const raised = harnessAfterLeave();
+  exchange(raised, { b: 7 });
+  // An obsolete dead message arrives after the join intent.
+  const inferred = serfHarness(["b", "c"]);
+  receiveUser(inferred, { type: "join", ltime: 7, node: "b" });
+  inferred.receive("c", dead("b", "b"));
+  for (const harness of [raised, inferred]) {
+    assert.equal(sentLTime(harness, "b"), 7, "a leave at time 8");
+    harness.receive("b", aliveMessage("b", 2));
+    assert.equal(sentLTime(harness, "b"), 9);
+    harness.receive("b", { ...dead("b", "b"), incarnation: 2 });
+    assert.equal(sentLTime(harness, "b"), 9, "a leave at time 10");
+  }
+});
+
 test("a node announces its join if a push/pull has a later intent about it", () => {
   for (const left of [[], ["a"]]) {
     const harness = serfHarness(["b"]);

@@ -30,7 +30,7 @@ interface Entry {
   readonly status: MemberStatus;
   /** Time of the latest intent. */
   readonly statusLTime: LTime;
-  /** Time of the leave of a member that leaves or has left. Later join intents do not change it. */
+  /** Time of its last leave, or {@link NEVER}. Later join intents do not change it. */
   readonly leaveLTime: LTime;
   /** When the member left or failed. */
   readonly goneAt: number;
@@ -54,6 +54,8 @@ export interface IntentResult {
   readonly events: readonly MemberEvent[];
 }
 
+/** Before all times. */
+const NEVER = -1;
 const NOTHING: IntentResult = { isNew: false, refute: false, events: [] };
 
 /** Simulated nodes share the entries of their initial members, as they share the records. */
@@ -62,13 +64,26 @@ const INITIAL_ENTRIES: WeakMap<InitialMembers, readonly Entry[]> = new WeakMap()
 function initialEntries(initial: InitialMembers): readonly Entry[] {
   const entries =
     INITIAL_ENTRIES.get(initial) ??
-    initial.records.map((record) => Object.freeze(joinedEntry(record, "alive", 0)));
+    initial.records.map((record) => Object.freeze(joinedEntry(record)));
   INITIAL_ENTRIES.set(initial, entries);
   return entries;
 }
 
-function joinedEntry(record: MemberRecord, status: MemberStatus, ltime: LTime): Entry {
-  return { record, status, statusLTime: ltime, leaveLTime: ltime, goneAt: Infinity, prune: false };
+function joinedEntry(
+  record: MemberRecord,
+  status: MemberStatus = "alive",
+  statusLTime: LTime = 0,
+  leaveLTime: LTime = NEVER,
+): Entry {
+  return { record, status, statusLTime, leaveLTime, goneAt: Infinity, prune: false };
+}
+
+/**
+ * The time of a member's presence. It follows its last leave, even if this node has chosen the time of that: HashiCorp's
+ * agents that receive a leave after the member's return list it as leaving until they receive a later time.
+ */
+function presenceLTime({ statusLTime, leaveLTime }: Entry): LTime {
+  return Math.max(statusLTime, leaveLTime + 1);
 }
 
 export class MemberList {
@@ -140,7 +155,8 @@ export class MemberList {
     this.gone.delete(name);
     const status = entry === undefined && recent?.type === "leave" ? "leaving" : "alive";
     const statusLTime = entry?.statusLTime ?? recent?.ltime ?? 0;
-    const joined = this.set(joinedEntry(record, status, statusLTime), "join");
+    const leaveLTime = status === "leaving" ? statusLTime : entry?.leaveLTime;
+    const joined = this.set(joinedEntry(record, status, statusLTime, leaveLTime), "join");
     if (this.entries.size <= this.config.membersMax) return [joined];
     const [oldest] = this.gone;
     return oldest === undefined ? [joined] : [joined, ...this.remove(oldest)];
@@ -152,7 +168,8 @@ export class MemberList {
     const left = entry.status === "leaving" || record.state === "left";
     const status = left ? "left" : "failed";
     // A leave without an intent is later than all intents before it.
-    const leaveLTime = entry.status === "leaving" ? entry.leaveLTime : entry.statusLTime + 1;
+    const lacksIntent = left && entry.status === "alive";
+    const leaveLTime = lacksIntent ? presenceLTime(entry) + 1 : entry.leaveLTime;
     const gone: Entry = { ...entry, record, status, leaveLTime, goneAt: now };
     const event = this.set(gone, left ? "leave" : "failed");
     this.gone.add(record.name);
@@ -231,10 +248,10 @@ export class MemberList {
    * time would grow with each exchange and override later intents.
    */
   statusLTimes(): readonly (readonly [Name, LTime])[] {
-    return [...this.entries].map(([name, { status, statusLTime, leaveLTime }]) => [
-      name,
-      status === "leaving" || status === "left" ? leaveLTime - 1 : statusLTime,
-    ]);
+    return [...this.entries].map(([name, entry]) => {
+      const hasLeave = entry.status === "leaving" || entry.status === "left";
+      return [name, hasLeave ? entry.leaveLTime - 1 : presenceLTime(entry)];
+    });
   }
 
   /**
