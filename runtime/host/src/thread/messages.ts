@@ -48,7 +48,7 @@ export interface FromThread {
   append(id: number, record: Uint8Array, placeholder: Uint8Array | undefined): void;
   flush(): void;
   checkpoint(id: number, sequence: number): void;
-  send(id: number, to: NodeId, message: Uint8Array, isUrgent: boolean): void;
+  send(id: number, to: NodeId, message: Uint8Array, kind: MessageKind): void;
   /** @param output - What has changed them, if it is for the listeners of the group. */
   facts(id: number, facts: GroupFacts, output?: GroupOutput): void;
   members(committed: boolean): void;
@@ -62,3 +62,6 @@ export interface FromThread {
 export function processMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000;
 }
+
+/** A heartbeat is an urgent message of a group's log. Other urgent ones, such as those of reads, reset no election timer. */
+export type MessageKind = "ordinary" | "urgent" | "heartbeat";

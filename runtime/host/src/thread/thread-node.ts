@@ -3,6 +3,7 @@
  * records and messages go to the log and the connections of the node, through `ThreadProcesses`.
  */
 
+import type { ReplicaVocabulary, VirtualLogVocabulary } from "@quorate/consensus";
 import {
   type Checkpoint,
   MalformedInput,
@@ -26,6 +27,7 @@ import { factsOf, isGroupOutput } from "../node-group.ts";
 import {
   type Environment,
   type FromThread,
+  type MessageKind,
   processMs,
   type Slice,
   type ToThread,
@@ -77,7 +79,8 @@ export class ThreadNode implements ServiceNode {
     send: (to, id, codec, message, isUrgent = false) => {
       this.writer.length = 0;
       codec.write(this.writer, message);
-      this.far.tell("send", id, to, new Uint8Array(this.writer.view()), isUrgent);
+      const kind = isUrgent ? kindOfUrgent(message) : "ordinary";
+      this.far.tell("send", id, to, new Uint8Array(this.writer.view()), kind);
     },
   };
 
@@ -234,6 +237,12 @@ export class ThreadNode implements ServiceNode {
     this.sequences.set(++this.lastSequence, items[Symbol.iterator]());
     return this.lastSequence;
   }
+}
+
+function kindOfUrgent(message: unknown): MessageKind {
+  // Only replicas have urgent messages.
+  const { type } = message as ReplicaVocabulary<VirtualLogVocabulary, unknown>["Message"];
+  return type === "log" ? "heartbeat" : "urgent";
 }
 
 function sliceOf(sequence: Iterator<Uint8Array>): Slice {

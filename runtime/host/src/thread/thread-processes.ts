@@ -51,7 +51,7 @@ interface Link {
   /** Positions in the log of its records that are not durable yet, and the number of those that are. */
   readonly places: number[];
   durable: number;
-  /** Its last urgent message to each peer. */
+  /** Its last heartbeat to each peer. */
   readonly heartbeats: Map<NodeId, Uint8Array>;
 }
 
@@ -145,9 +145,9 @@ export class ThreadProcesses {
         const completed = (): void => this.far.tell("checkpointed", id, sequence);
         if (links.has(id)) log.checkpoint(id, { ...this.records(sequence), completed });
       },
-      send: (id, to, message, isUrgent) => {
-        if (isUrgent) links.get(id)?.heartbeats.set(to, message);
-        if (links.has(id)) transport.send(to, id, ENCODED, message, isUrgent);
+      send: (id, to, message, kind) => {
+        if (kind === "heartbeat") links.get(id)?.heartbeats.set(to, message);
+        if (links.has(id)) transport.send(to, id, ENCODED, message, kind !== "ordinary");
       },
       facts: (id, facts, output) => links.get(id)?.copy?.update(facts, output),
       members: onMembers,

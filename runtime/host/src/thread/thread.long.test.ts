@@ -61,7 +61,8 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     const { nodes, sleep } = await start(t, ["n1", "n2", "n3"], engine);
     const terms = async (): Promise<readonly number[]> => {
       await sleep(0);
-      for (const { groups } of nodes) await groups[0]!.read("linearizable", 60_000);
+      // The responses are the leader's last urgent messages before the command, and are no heartbeats.
+      await Promise.all(nodes.map(({ groups }) => groups[0]!.read("linearizable", 60_000)));
       return nodes.map(({ groups }) => groups[0]!.status().term);
     };
     const before = await terms();
