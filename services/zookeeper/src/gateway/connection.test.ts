@@ -82,6 +82,22 @@ test("a server without a leader refuses a client that has seen a later zxid", as
   assert.ok(reader.isReadOnly);
 });
 
+test("a connection stays open if its handshake has waited for a new leader", async (t) => {
+  const { port, server, group } = await serve(t, { tickMs: 100 });
+  const earlier = await RawClient.connect(t, port);
+  group.hold();
+  const connecting = RawClient.connect(t, port);
+  await until(() => server.view.traffic.handshakes === 2);
+  group.report({ leader: undefined });
+  await earlier.closed;
+  group.report({ leader: "n1" });
+  group.release();
+  const client = await connecting;
+  // Another handshake checks for a leader, too.
+  await RawClient.connect(t, port);
+  assert.equal((await client.request(Read.getData, watched)).code, 0);
+});
+
 test("a refused handshake ends a connection that has already sent requests", async (t) => {
   const { port, server, group } = await serve(t);
   group.hold();

@@ -73,6 +73,8 @@ export function openSession(
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;
     if (opened === undefined) return onOpened({ isReadOnly: false });
+    // The command may have waited for an election. A later check would close this connection.
+    if (tree.isCutOff) tree.checkLeader();
     // A result that arrives with a snapshot is older than the tree, in which the session may have moved or ended.
     const isCurrent = tree.store.sessions.get(opened.id)?.connection === opened.connection;
     onOpened(isCurrent ? { session: opened, isReadOnly: false } : undefined);
