@@ -38,7 +38,7 @@ const HEAD_BYTES = 16 << 10;
 const PIPELINED = 128;
 /**
  * The native reads of node:http in Node 20.20 can abort the process when a worker thread ends; those of Node 22 do not.
- * Reads in JavaScript are safe, and take 20 µs more for a request.
+ * Reads in JavaScript are slower, and do not abort it.
  */
 const AVOIDS_NATIVE_READS = !isMainThread && Number.parseInt(process.versions.node, 10) < 22;
 

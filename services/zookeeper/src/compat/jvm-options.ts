@@ -26,6 +26,7 @@ const VARIABLES: Readonly<Record<string, (value: string) => string>> = {
   KAFKA_HEAP_OPTS: asGiven,
   KAFKA_OPTS: asGiven,
   ZOO_DATADIR_AUTOCREATE_DISABLE: () => "-Dzookeeper.datadir.autocreate=false",
+  // Encoded, since options are split at spaces.
   ZOO_LOG_DIR: (directory) => `-Dzookeeper.log.dir=${encodeURI(directory)}`,
   ZOO_LOG4J_PROP: (logger) => `-Dzookeeper.root.logger=${logger}`,
   ZK_SERVER_HEAP: (megabytes) => `-Xmx${megabytes}m`,
