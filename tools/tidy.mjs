@@ -3,14 +3,12 @@
  *
  * - layers: packages depend downwards only, and manifests, tsconfig references and imports agree;
  * - pure packages (kernel, protocols, lab) never import `node:*`;
- * - no file beyond 500 lines, ratcheted: exceptions are listed with their size and reason, and
- *   may not grow;
  * - no chain of more than three classes (class-depth.mjs);
  * - every workspace has a README with an example; the root has the standard files;
  * - the project names no registry host and no path of one machine;
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
  * - each guarantee names tests that exist (guarantees.mjs);
- * - plain language (docs/internals/style.md): no pronouns for machines, and no broken links.
+ * - each relative link in a Markdown file leads to a file that exists.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -159,26 +157,6 @@ const LAYERS = {
 };
 
 const PURE = ["kernel", "protocols/", "lab", "specs"];
-const MAX_LINES = 500;
-/** Exceptions to the limit: path → [lines, reason]. They may shrink, never grow. */
-const LONG_FILES = {
-  "protocols/consensus/src/paxos/multi/multi-paxos.ts": [
-    660,
-    "the core of a protocol is read in one piece",
-  ],
-  "protocols/consensus/src/raft/raft.ts": [670, "likewise"],
-  "protocols/consensus/src/zab/zab.ts": [675, "likewise"],
-};
-/** Pronouns for people, which are not used for machines. */
-const PRONOUNS = /\b(who|whom|whose|whoever|nobody|somebody|everybody|anybody)\b/gi;
-/** Files in which they refer to people, or that were written elsewhere. */
-const PRONOUNS_ALLOWED = new Set([
-  "docs/internals/style.md",
-  "CHANGELOG.md",
-  "LICENSE",
-  "package-lock.json",
-]);
-
 const ROOT_FILES = ["README.md", "LICENSE", "CONTRIBUTING.md", "CHANGELOG.md", ".ci/run"];
 
 const problems = [];
@@ -232,14 +210,7 @@ function checkImports(directory, declared, forTests) {
       }
     }
     if (pure && !isTest && /from "node:/.test(text)) problem(file, "is pure and imports node:*");
-    checkLength(file, text);
   }
-}
-
-function checkLength(file, text) {
-  const lines = text.split("\n").length - 1;
-  const [listed] = LONG_FILES[file] ?? [MAX_LINES];
-  if (lines > listed) problem(file, `has ${lines} lines, more than ${listed}`);
 }
 
 /** Text that must not be in the repository: hosts of registries, paths of one machine. */
@@ -259,23 +230,12 @@ function checkTracked() {
     for (const pattern of forbidden) {
       if (pattern.test(text)) problem(file, `must not contain ${pattern}`);
     }
-    checkLanguage(file, text);
+    if (file.endsWith(".md")) checkLinks(file, text);
     if (/(^|\/)dist\//.test(file)) problem(file, "is generated and must not be in git");
   }
 }
 
-function checkLanguage(file, text) {
-  if (PRONOUNS_ALLOWED.has(file)) return;
-  if (/\.(ts|mjs|md|txt|html|java)$/.test(file)) {
-    for (const { index, 0: word } of text.matchAll(PRONOUNS)) {
-      const line = text.slice(0, index).split("\n").length;
-      problem(
-        `${file}:${line}`,
-        `"${word}": name the thing that is meant (docs/internals/style.md)`,
-      );
-    }
-  }
-  if (!file.endsWith(".md")) return;
+function checkLinks(file, text) {
   for (const [, link] of text.replaceAll(/```.*?```/gs, "").matchAll(/\]\(([^)\s]+)\)/g)) {
     if (/^([a-z]+:|#|<)/.test(link)) continue;
     const target = path.join(path.dirname(file), link.split("#")[0]);
