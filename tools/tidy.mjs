@@ -48,7 +48,7 @@ const LAYERS = {
   ],
   "runtime/storage": ["kernel"],
   "runtime/net": ["kernel"],
-  "runtime/client": ["runtime/net"],
+  "runtime/calls": ["runtime/net"],
   "runtime/grpc": ["kernel", "runtime/net"],
   "runtime/host": ["kernel", "protocols/consensus", "runtime/net", "runtime/storage"],
   "runtime/mesh": ["kernel", "protocols/mesh", "runtime/net", "runtime/storage", "runtime/host"],
@@ -99,7 +99,7 @@ const LAYERS = {
     "services/transactions",
     "services/zookeeper",
     "apps/server",
-    "runtime/client",
+    "runtime/calls",
     "client",
   ],
   client: [
@@ -109,7 +109,7 @@ const LAYERS = {
     "services/chubby",
     "services/etcd",
     "services/zookeeper",
-    "runtime/client",
+    "runtime/calls",
   ],
   package: [
     "kernel",

@@ -8,7 +8,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { TimeSource } from "./log-clock.ts";
+import type { TimeSource } from "./group/log-clock.ts";
 
 /** A clock that is further from the others is wrong. etcd warns from the same difference on. */
 export const CLOCK_TOLERANCE_MS = 1000;

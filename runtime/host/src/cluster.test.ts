@@ -10,7 +10,7 @@ import { type Address } from "@quorate/net";
 import { Authority } from "@quorate/testkit/authority";
 
 import { HostError } from "./errors.ts";
-import { type Group } from "./group.ts";
+import { type Group } from "./group/group.ts";
 import { Node } from "./node.ts";
 import { type PeerTls } from "./transport/certificates.ts";
 

@@ -24,7 +24,7 @@ import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { Wal } from "@quorate/storage";
 
 import { Driver } from "./driver.ts";
-import { DisksInMemory, freshDisk } from "./known-disks.fixture.ts";
+import { DisksInMemory, freshDisk } from "./members/known-disks.fixture.ts";
 import { Transport } from "./transport/transport.ts";
 
 const DEADLINE_MS = 20_000;

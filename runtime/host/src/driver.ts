@@ -20,7 +20,7 @@ import {
 } from "@quorate/kernel";
 import type { Turn } from "@quorate/net";
 
-import { StallWatch } from "./stall-watch.ts";
+import { StallWatch } from "./health/stall-watch.ts";
 import { Timers } from "./timers.ts";
 
 /** Messages and other effects that may wait for the disk; further messages are dropped. */

@@ -15,9 +15,9 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
 import { firstState, readSurvivor, writeMember } from "./founding.ts";
-import type { Group } from "./group.ts";
+import type { Group } from "./group/group.ts";
 import { Node } from "./node.ts";
-import { groupRecordCodec } from "./records.ts";
+import { groupRecordCodec } from "./group/records.ts";
 
 const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 const TOKEN = "restored";

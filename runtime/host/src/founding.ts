@@ -24,9 +24,9 @@ import { encode, type NodeId } from "@quorate/kernel";
 import { DataDirectory } from "@quorate/storage";
 
 import { HostError } from "./errors.ts";
-import { decodeRecord, groupRecordCodec } from "./records.ts";
-import { type GroupState, groupState } from "./group-state.ts";
-import { RecordedDisks } from "./known-disks.ts";
+import { decodeRecord, groupRecordCodec } from "./group/records.ts";
+import { type GroupState, groupState } from "./group/group-state.ts";
+import { RecordedDisks } from "./members/known-disks.ts";
 import { clusterIdOf } from "./cluster-id.ts";
 import { ValueDirectory } from "./values/value-directory.ts";
 

@@ -3,7 +3,7 @@
 import { type Codec, demand, type NodeId, type Reader, type Vocabulary } from "@quorate/kernel";
 
 import { Driver, type DriverOptions } from "./driver.ts";
-import { decodeRecord } from "./records.ts";
+import { decodeRecord } from "./group/records.ts";
 
 export interface HostedOptions<V extends Vocabulary> extends DriverOptions<V> {
   /** For messages. */

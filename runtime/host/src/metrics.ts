@@ -6,9 +6,9 @@ import type { Wal, WalStatistics } from "@quorate/storage";
 import { collectDefaultMetrics, Counter, Registry } from "prom-client";
 
 import type { ClusterClock } from "./cluster-clock.ts";
-import type { GroupStatus } from "./group.ts";
-import type { Probes } from "./probes.ts";
-import type { NodeGroup } from "./node-group.ts";
+import type { GroupStatus } from "./group/group.ts";
+import type { Probes } from "./health/probes.ts";
+import type { NodeGroup } from "./group/node-group.ts";
 import type { Transport } from "./transport/transport.ts";
 
 const LOG_COUNTERS = [

@@ -3,7 +3,7 @@ import type { Address } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
 import type { Disk } from "@quorate/storage";
 
-import type { NodeEvent } from "./hosted-group.ts";
+import type { NodeEvent } from "./group/hosted-group.ts";
 import type { HostTls, PeerTls } from "./transport/certificates.ts";
 import type { PeerPort } from "./transport/peer-port.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";

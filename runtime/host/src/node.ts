@@ -7,27 +7,27 @@ import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { DataDirectory, type Wal } from "@quorate/storage";
 
-import { AnnouncedPorts, type Ports } from "./announced-ports.ts";
+import { AnnouncedPorts, type Ports } from "./members/announced-ports.ts";
 import { ClusterClock } from "./cluster-clock.ts";
 import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
-import { checkDamage } from "./damage.ts";
+import { checkDamage } from "./health/damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "./driver.ts";
 import { HostError } from "./errors.ts";
-import type { Group } from "./group.ts";
-import { confirmedFaultOf, faultOf, type NodeView } from "./group-health.ts";
-import { HealthWatch } from "./health.ts";
-import { type GroupOptions, hostGroup, lastCheckpoint } from "./hosted-group.ts";
+import type { Group } from "./group/group.ts";
+import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
+import { HealthWatch } from "./health/health.ts";
+import { type GroupOptions, hostGroup, lastCheckpoint } from "./group/hosted-group.ts";
 import { type Hosted, type HostedOptions, HostedProcess } from "./hosted-process.ts";
-import { RecordedDisks } from "./known-disks.ts";
-import { departureOf, foundingEngines, isJoining, otherVoters } from "./membership.ts";
+import { RecordedDisks } from "./members/known-disks.ts";
+import { departureOf, foundingEngines, isJoining, otherVoters } from "./members/membership.ts";
 import { NodeMetrics } from "./metrics.ts";
 import type { NodeOptions } from "./node-options.ts";
-import { PeerAddresses } from "./peer-addresses.ts";
-import { Probes } from "./probes.ts";
+import { PeerAddresses } from "./members/peer-addresses.ts";
+import { Probes } from "./health/probes.ts";
 import { ProcessTable } from "./process-table.ts";
-import { QuietGroups } from "./quiet-groups.ts";
-import { Refusals } from "./refusals.ts";
-import type { NodeGroup } from "./node-group.ts";
+import { QuietGroups } from "./group/quiet-groups.ts";
+import { Refusals } from "./members/refusals.ts";
+import type { NodeGroup } from "./group/node-group.ts";
 import {
   type ThreadOptions,
   ThreadProcesses,

@@ -7,8 +7,8 @@ import type { Logger } from "@quorate/net/logging";
 import type { Wal } from "@quorate/storage";
 
 import type { Hosted } from "./hosted-process.ts";
-import { UnusedGroups } from "./quiet-groups.ts";
-import type { NodeGroup } from "./node-group.ts";
+import { UnusedGroups } from "./group/quiet-groups.ts";
+import type { NodeGroup } from "./group/node-group.ts";
 
 export class ProcessTable {
   readonly hosted: Map<number, Hosted> = new Map();

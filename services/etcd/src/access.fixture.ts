@@ -19,7 +19,7 @@ import {
 import { atEnd } from "@quorate/testkit/cleanup";
 
 import { PAGES } from "./gateway/http.ts";
-import { JSON_METHODS } from "./gateway/json-methods.ts";
+import { JSON_METHODS } from "./gateway/json/json-methods.ts";
 
 const RULES: Rules = {
   anonymous: "Authenticate AuthStatus MemberList Status",

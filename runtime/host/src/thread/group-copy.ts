@@ -3,14 +3,14 @@
 import type { ReplicaOutput } from "@quorate/consensus";
 
 import { HostError } from "../errors.ts";
-import type { GroupStatus } from "../group.ts";
+import type { GroupStatus } from "../group/group.ts";
 import {
   type GroupFacts,
   type GroupMethod,
   type GroupOutput,
   METHODS,
   type NodeGroup,
-} from "../node-group.ts";
+} from "../group/node-group.ts";
 import type { Far } from "./channel.ts";
 import type { ToThread } from "./messages.ts";
 

@@ -2,10 +2,10 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { GroupState } from "../group-state.ts";
-import type { NodeEvent } from "../hosted-group.ts";
+import type { GroupState } from "../group/group-state.ts";
+import type { NodeEvent } from "../group/hosted-group.ts";
 import type { PlainError } from "./channel.ts";
-import type { GroupFacts, GroupMethod, GroupOutput } from "../node-group.ts";
+import type { GroupFacts, GroupMethod, GroupOutput } from "../group/node-group.ts";
 
 /** What changes in the node, and is read in the thread. */
 export interface Environment {

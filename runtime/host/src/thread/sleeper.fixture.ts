@@ -5,7 +5,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { Journal } from "@quorate/consensus/conformance";
 import { createLogger } from "@quorate/net/logging";
 
-import type { GroupOptions } from "../hosted-group.ts";
+import type { GroupOptions } from "../group/hosted-group.ts";
 import { Channel } from "./channel.ts";
 import { ThreadNode, type ThreadNodeOptions } from "./thread-node.ts";
 

@@ -18,12 +18,12 @@ import { Registry } from "prom-client";
 
 import { CLOCK_TOLERANCE_MS } from "../cluster-clock.ts";
 import type { Driver, SharedLog, SharedTransport } from "../driver.ts";
-import type { Group } from "../group.ts";
-import { type GroupOptions, hostGroup } from "../hosted-group.ts";
+import type { Group } from "../group/group.ts";
+import { type GroupOptions, hostGroup } from "../group/hosted-group.ts";
 import { type Hosted, HostedProcess } from "../hosted-process.ts";
 import type { Node, ProcessOptions } from "../node.ts";
 import type { Channel, Far } from "./channel.ts";
-import { factsOf, isGroupOutput } from "../node-group.ts";
+import { factsOf, isGroupOutput } from "../group/node-group.ts";
 import {
   type Environment,
   type FromThread,

@@ -11,10 +11,10 @@ import type { CheckpointItem, CheckpointRecords } from "@quorate/storage";
 
 import type { ClusterClock } from "../cluster-clock.ts";
 import type { SharedLog, SharedTransport } from "../driver.ts";
-import type { NodeEvent } from "../hosted-group.ts";
+import type { NodeEvent } from "../group/hosted-group.ts";
 import type { Hosted } from "../hosted-process.ts";
 import type { NodeMetrics } from "../metrics.ts";
-import type { GroupFacts, NodeGroup } from "../node-group.ts";
+import type { GroupFacts, NodeGroup } from "../group/node-group.ts";
 import type { Channel, Far } from "./channel.ts";
 import { GroupCopy } from "./group-copy.ts";
 import { type FromThread, processMs, type Slice, type ToThread } from "./messages.ts";

@@ -11,7 +11,7 @@ import type {
 import type { NodeId } from "@quorate/kernel";
 import { isIssuedTo, type RenewableOptions, type RevocationLists, tlsFault } from "@quorate/net";
 
-import { givenName } from "../reused-name.ts";
+import { givenName } from "../members/reused-name.ts";
 import type { Refused } from "./handshake.ts";
 
 /**

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { decode, encode, MalformedInput } from "@quorate/kernel";
 import fc from "fast-check";
 
-import { DisksInMemory, freshDisk } from "../known-disks.fixture.ts";
+import { DisksInMemory, freshDisk } from "../members/known-disks.fixture.ts";
 import {
   type Acceptor,
   type Departure,

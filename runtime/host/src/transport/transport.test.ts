@@ -10,7 +10,7 @@ import { TcpProxy } from "@quorate/testkit/proxy";
 import { until } from "@quorate/testkit/wait";
 import { Wire } from "@quorate/testkit/wire";
 
-import { DisksInMemory, freshDisk } from "../known-disks.fixture.ts";
+import { DisksInMemory, freshDisk } from "../members/known-disks.fixture.ts";
 import type { PeerTls } from "./certificates.ts";
 import { answerCodec, type Departure, NEWEST_VERSION, type Refusal } from "./handshake.ts";
 import { Transport } from "./transport.ts";

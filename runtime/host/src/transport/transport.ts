@@ -37,7 +37,7 @@ import {
   type Turn,
 } from "@quorate/net";
 
-import { givenName } from "../reused-name.ts";
+import { givenName } from "../members/reused-name.ts";
 import { checkIdentity, type HostTls, isHostTls, mutualTls, type PeerTls } from "./certificates.ts";
 import {
   type Answer,

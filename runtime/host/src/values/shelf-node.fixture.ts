@@ -9,7 +9,7 @@ import { Shelf } from "@quorate/consensus/conformance";
 import type { Address } from "@quorate/net";
 import { atEnd } from "@quorate/testkit/cleanup";
 
-import type { Group } from "../group.ts";
+import type { Group } from "../group/group.ts";
 import { Node } from "../node.ts";
 import type { NodeOptions } from "../node-options.ts";
 

@@ -21,7 +21,7 @@ import { LockService } from "./locks/lock-service.ts";
 import { Queue } from "./locks/queue.ts";
 import { RenewalBatches } from "./renewal-batches.ts";
 import { Responder } from "./responder.ts";
-import { type WatchLimits, WatchService } from "./watch.ts";
+import { type WatchLimits, WatchService } from "./watch/watch.ts";
 
 export interface CoreParts {
   readonly router: Router;

@@ -18,9 +18,9 @@ import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
 import type { Capacity } from "./capacity.ts";
 import { type HealthChecks, runChecks } from "./health-checks.ts";
-import { type JsonGateway, takesStream } from "./json-gateway.ts";
-import { REQUEST_MS } from "./json-requests.ts";
-import { exchangeOver } from "./json-websocket.ts";
+import { type JsonGateway, takesStream } from "./json/json-gateway.ts";
+import { REQUEST_MS } from "./json/json-requests.ts";
+import { exchangeOver } from "./json/json-websocket.ts";
 import { CLUSTER_VERSION, ETCD_VERSION } from "./maintenance.ts";
 import { allowsHost, shareWithPage, type WebAccess } from "./web-access.ts";
 

@@ -25,7 +25,7 @@ import {
 } from "../wire/index.ts";
 import type { TxnRequest } from "../wire/kv.ts";
 import { TestCluster } from "./harness.fixture.ts";
-import { ETCD_NAMES } from "./json-methods.ts";
+import { ETCD_NAMES } from "./json/json-methods.ts";
 
 const ALL = { key: bytesOf("k"), rangeEnd: bytesOf("l") };
 const ALL_JSON = { key: btoa("k"), range_end: btoa("l") };

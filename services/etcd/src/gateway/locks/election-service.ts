@@ -24,7 +24,7 @@ import { StreamUser } from "../auth/stream-user.ts";
 import { type Calls, fail } from "../calls.ts";
 import { type Headers } from "../headers.ts";
 import { type LeaderGate, type StreamHandler } from "../leader-gate.ts";
-import { type WatchHub } from "../watch-hub.ts";
+import { type WatchHub } from "../watch/watch-hub.ts";
 import { KeyListener } from "./key-listener.ts";
 import { changeOf, deletionOf, type Queue } from "./queue.ts";
 

@@ -1,8 +1,8 @@
 /** Reports changes of a key or a range, from the next one on, without their content. */
 
 import { type EtcdStore } from "../../state/store.ts";
-import { type Watcher, type WatchTarget } from "../watch-cohort.ts";
-import { type WatchHub } from "../watch-hub.ts";
+import { type Watcher, type WatchTarget } from "../watch/watch-cohort.ts";
+import { type WatchHub } from "../watch/watch-hub.ts";
 
 export class KeyListener implements Watcher {
   readonly target: WatchTarget;

@@ -27,7 +27,7 @@ import { leaseGrantRequest, leaseRevokeRequest } from "../../wire/lease-messages
 import { type Calls, fail } from "../calls.ts";
 import { type Capacity } from "../capacity.ts";
 import { freshLeaseId } from "../leases.ts";
-import { type WatchHub } from "../watch-hub.ts";
+import { type WatchHub } from "../watch/watch-hub.ts";
 import { KeyListener } from "./key-listener.ts";
 
 export interface Participant {

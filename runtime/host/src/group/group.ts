@@ -1,0 +1,482 @@
+/**
+ * The interface of a replicated state machine on this node: execute a command exactly once, read at
+ * three consistency levels, transfer leadership.
+ *
+ * @example
+ * const group = node.replicate({ id: 1, name: "journal", machine: new Journal() });
+ * await node.start();
+ * const line = await group.execute(new TextEncoder().encode("hello"));
+ */
+
+import {
+  type ComparingReplica,
+  type Configuration,
+  type EngineName,
+  type Generation,
+  type Index,
+  type VirtualLog,
+  type VirtualLogVocabulary,
+  members as allMembers,
+  type MembershipChange,
+  type Once,
+  type OrderedLog,
+  type PeerStatus,
+  type ReplicaOutput,
+  type ReplicaResponse,
+  type ReplicaVocabulary,
+  type Role,
+  type StateMachine,
+  type Term,
+  traitsOf,
+  type ValueSizes,
+  writeMove,
+} from "@quorate/consensus";
+import type { NodeId, RequestId } from "@quorate/kernel";
+
+import type { Driver } from "../driver.ts";
+import { HostError } from "../errors.ts";
+import { groupState, type OpenGroupState } from "./group-state.ts";
+import { LatencySamples } from "./latency.ts";
+import { LogClock, type TimeSource } from "./log-clock.ts";
+import { defragment } from "../values/defragment.ts";
+
+export type ReadLevel = "linearizable" | "lease" | "local";
+
+export interface GroupStatus {
+  readonly name: string;
+  /** The group's consensus engine, and how many engines it has had. */
+  readonly engine: string;
+  readonly generation: number;
+  readonly role: Role;
+  readonly term: Term;
+  readonly leader: NodeId | undefined;
+  readonly commitIndex: Index;
+  readonly appliedIndex: Index;
+  readonly lastIndex: Index;
+  readonly voters: readonly NodeId[];
+  readonly learners: readonly NodeId[];
+  /** The cluster version in the log, and the latest that this release supports. */
+  readonly version: number;
+  readonly supportedVersion: number;
+  /** See {@link Group.fault}. */
+  readonly fault: string;
+  /** Of its large values; undefined if its state machine has none. */
+  readonly values?: ValueSizes | undefined;
+  /** Bytes so far of a snapshot that is arriving; undefined if none is. */
+  readonly receivedBytes?: number | undefined;
+}
+
+export interface Member {
+  readonly node: NodeId;
+  /** `promotable`: a learner that votes once it has caught up. `leaving`: votes until the change is committed. */
+  readonly part: "voter" | "learner" | "promotable" | "leaving";
+  /** `HOST:PORT`, or `""` for founders. */
+  readonly address: string;
+  readonly priority: number;
+}
+
+type GroupDriver<Result> = Pick<
+  Driver<ReplicaVocabulary<VirtualLogVocabulary, Result>>,
+  "request" | "now"
+> & { readonly fault?: string };
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+
+export class Group<Result> {
+  /** The same on every node. */
+  readonly id: number;
+  readonly name: string;
+  /** Durations of commands that were submitted here. */
+  readonly latencies: LatencySamples = new LatencySamples();
+  /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
+  isStopped = false;
+  private readonly driver: GroupDriver<Result>;
+  private readonly replica: ComparingReplica<VirtualLogVocabulary, Result>;
+  private readonly virtualLog: VirtualLog;
+  private readonly clock: LogClock;
+  private readonly listeners = new Set<(output: ReplicaOutput) => void>();
+  private readonly onError: (error: unknown) => void;
+
+  constructor(
+    id: number,
+    name: string,
+    driver: GroupDriver<Result>,
+    replica: ComparingReplica<VirtualLogVocabulary, Result>,
+    virtualLog: VirtualLog,
+    onError: (error: unknown) => void,
+    time: TimeSource,
+  ) {
+    this.clock = new LogClock(time);
+    this.onError = onError;
+    this.id = id;
+    this.name = name;
+    this.driver = driver;
+    this.replica = replica;
+    this.virtualLog = virtualLog;
+  }
+
+  /** The state machine of this node. Only for reading, after {@link whenReadable}. */
+  get machine(): StateMachine<Result> {
+    return this.replica.machine;
+  }
+
+  get log(): OrderedLog<VirtualLogVocabulary> {
+    return this.replica.log;
+  }
+
+  /** The engine of this node's log, with its generation number. */
+  get generation(): Generation {
+    return this.virtualLog.generation;
+  }
+
+  get appliedIndex(): Index {
+    return this.replica.applied;
+  }
+
+  /** The time that a command gets now, in milliseconds since 1970. Compare times in {@link machine} only with this one. */
+  get nowMs(): number {
+    const logMs = this.replica.execution.timeMs;
+    // The command of a node that has just started or is cut off may reach the log later, with the time of a wrong clock.
+    return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
+  }
+
+  /** Why this node must send its clients to others; "" if it may serve them. Its state is wrong, or its disk hangs. */
+  get fault(): string {
+    return this.replica.fault || (this.driver.fault ?? "");
+  }
+
+  /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
+  get quotaBytes(): number | undefined {
+    return this.replica.execution.settings.quotaBytes || undefined;
+  }
+
+  /** As {@link quotaBytes}, for the part of the state that is in memory. */
+  get memoryQuotaBytes(): number | undefined {
+    return this.replica.execution.settings.memoryQuotaBytes || undefined;
+  }
+
+  /** Whether this node has the duties of a leader, which must not follow from a state with a {@link fault}. */
+  get isLeader(): boolean {
+    return this.replica.log.role === "leader" && !this.isStopped && this.fault === "";
+  }
+
+  /** Time since the last request, message or timer of the group on this node. */
+  get idleMs(): number {
+    return this.clock.source.now() - this.driver.now;
+  }
+
+  /** Whether the log was sealed and no other engine continues it: no command is executed any more. */
+  get hasEnded(): boolean {
+    return this.replica.seal !== undefined;
+  }
+
+  /**
+   * Executes a command once. The hot path: no promise, and no deadline. The command's bytes must
+   * not be changed afterwards. Returns an id for {@link withdraw}.
+   *
+   * Commands of this node are executed in the order of the calls. During `onResponse`, {@link machine} contains no
+   * later command, unless a snapshot has replaced it (replica-S13).
+   */
+  submit(command: Uint8Array, onResponse: (response: ReplicaResponse<Result>) => void): RequestId {
+    const timeMs = this.nowMs;
+    const request = { type: "execute", command, timeMs, once: undefined } as const;
+    const onEnd = this.latencies.begin(timeMs);
+    if (onEnd === undefined) return this.driver.request(request, onResponse);
+    return this.driver.request(request, (response) => {
+      onEnd(response.type === "executed");
+      onResponse(response);
+    });
+  }
+
+  /**
+   * Stops sending a command, which this node otherwise repeats until a leader has executed it. It may still be executed
+   * if it has reached the log of any node.
+   *
+   * @param isOrdered - Later commands must not be executed without it, so it stays if it has been sent.
+   */
+  withdraw(command: RequestId, isOrdered: boolean = false): void {
+    this.replica.outbox.withdraw(command, isOrdered);
+  }
+
+  /** Calls back when {@link machine} can be read at `level`, or with a rejection. */
+  whenReadable(level: ReadLevel, onResponse: (response: ReplicaResponse<Result>) => void): void {
+    this.driver.request({ type: "read", level }, onResponse);
+  }
+
+  /**
+   * Executes a command once and resolves to its result.
+   *
+   * @throws HostError `overloaded`, `rejected`, `timeout` (unknown outcome) or `sessionLost`.
+   */
+  async execute(
+    command: Uint8Array,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, once }: { timeoutMs?: number; once?: Once } = {},
+  ): Promise<Result> {
+    const request = { type: "execute", command, timeMs: this.nowMs, once } as const;
+    const response = await this.ask(request, timeoutMs);
+    if (response.type === "executed") return response.result;
+    throw failure(response);
+  }
+
+  /** Resolves when {@link machine} can be read at `level`. */
+  async read(level: ReadLevel, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<void> {
+    const response = await this.ask({ type: "read", level }, timeoutMs);
+    if (response.type !== "readable") throw failure(response);
+  }
+
+  /**
+   * Opens a session. If its client repeats a command after an unknown outcome, here or on another
+   * node, the command is executed only once.
+   */
+  async openSession(timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<ClientSession<Result>> {
+    const response = await this.ask({ type: "open", timeMs: this.nowMs }, timeoutMs);
+    if (response.type !== "opened") throw failure(response);
+    return new ClientSession(this, response.session);
+  }
+
+  /** Transfers leadership to `to`, by default to the best suited member. Resolves to the new leader. */
+  async transfer(to?: NodeId, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<NodeId> {
+    const response = await this.ask({ type: "transfer", to }, timeoutMs);
+    if (response.type === "transferred") return response.leader;
+    throw failure(response);
+  }
+
+  /**
+   * Changes the members: applies all of `changes` or none. Any node forwards the request to the leader. Resolves when
+   * the new configuration is committed. Only one change runs at a time.
+   *
+   * A new voter is added with `as: "voter"`: it starts as a learner and becomes a voter once it has caught up, which
+   * {@link members} and the `configuration` output show. Its address, `HOST:PORT`, is that of its peer port.
+   *
+   * @throws HostError `changeRefused` with the reason, `rejected`, or `timeout` (unknown outcome).
+   */
+  async reconfigure(
+    changes: readonly MembershipChange[],
+    {
+      timeoutMs = DEFAULT_TIMEOUT_MS,
+      basedOn,
+    }: { readonly timeoutMs?: number; readonly basedOn?: Index } = {},
+  ): Promise<readonly Member[]> {
+    const response = await this.ask({ type: "reconfigure", changes, basedOn }, timeoutMs);
+    if (response.type === "reconfigured") return membersOf(response.configuration);
+    throw failure(response);
+  }
+
+  /**
+   * Switches the group to another consensus protocol without downtime: the current log is sealed, and a log of the
+   * other protocol continues it. Any node forwards the request to the leader. Resolves to the new generation once this
+   * node has reached it; the others do so later.
+   *
+   * @throws HostError `changeRefused` with the reason, `rejected`, or `timeout` (unknown outcome).
+   */
+  async move(to: EngineName, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Generation> {
+    const { number: from } = this.generation;
+    const deadlineMs = performance.now() + timeoutMs;
+    const response = await this.ask({ type: "seal", data: writeMove({ from, to }) }, timeoutMs);
+    // A follower also reports a lost leader if that has already switched.
+    const unknown = response.type === "rejected" && !response.definite;
+    if (response.type !== "sealed" && !unknown) throw failure(response);
+    const arrived = await this.leaves(from, deadlineMs - performance.now());
+    if (arrived && this.generation.engine === to) return this.generation;
+    throw unknown ? failure(response) : new HostError({ code: "timeout", afterMs: timeoutMs });
+  }
+
+  /** Resolves to whether this node has reached a later generation within that time. */
+  private leaves(generation: number, withinMs: number): Promise<boolean> {
+    const left = (): boolean => this.generation.number > generation;
+    if (left()) return Promise.resolve(true);
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clearTimeout(timer);
+        stop();
+        resolve(left());
+      };
+      const timer = setTimeout(end, withinMs);
+      // Each generation emits an output when it starts.
+      const stop = this.listen(() => {
+        if (left()) end();
+      });
+    });
+  }
+
+  /** The members that this node knows. */
+  get members(): readonly Member[] {
+    return membersOf(this.log.configuration);
+  }
+
+  /** The leader's replication state of the other members; empty on other nodes. */
+  get peers(): readonly PeerStatus[] {
+    return this.log.peers;
+  }
+
+  /** Reports to the log that this node's disk or event loop has become slow, or has recovered. */
+  reportHealth(slow: boolean): void {
+    this.driver.request({ type: "health", slow }, () => {});
+  }
+
+  /**
+   * Writes a checkpoint now instead of when the log has grown enough. If a snapshot is being received, the checkpoint
+   * follows its installation.
+   *
+   * @throws HostError `checkpointRefused` if too many requests wait already, or `timeout`.
+   */
+  async checkpoint(timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Index> {
+    const response = await this.ask({ type: "checkpoint" }, timeoutMs);
+    if (response.type === "checkpointed") return response.index;
+    throw failure(response);
+  }
+
+  /**
+   * Returns the space of released values on this node to the file system, while the group serves. It needs space for a copy.
+   * @throws HostError as {@link checkpoint}; StorageError if the copy fails, which changes nothing.
+   */
+  defragment(timeoutMs: number = 600_000): Promise<void> {
+    return defragment(this.machine, (ms) => this.checkpoint(ms), timeoutMs);
+  }
+
+  /**
+   * Discards the state on this node, which has a {@link fault} until the snapshot of another member has replaced it, also
+   * after a restart. Resolves when that is recorded.
+   *
+   * @throws HostError `configuration` if no other member has a usable state, or `timeout`.
+   */
+  async refresh(reason: string, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<void> {
+    const response = await this.ask({ type: "refresh", reason }, timeoutMs);
+    if (response.type === "noted") return;
+    if (response.type !== "rejected" || response.reason !== "stale") throw failure(response);
+    const lack = `no other member that is connected has a usable state of ${this.name}`;
+    throw new HostError({ code: "configuration", reason: lack });
+  }
+
+  /**
+   * Opens the present state on this node, from which the group of another cluster can begin.
+   * @throws HostError `rejected` if it is wrong.
+   */
+  openState(): OpenGroupState {
+    const reason = this.replica.fault;
+    if (reason !== "") throw new HostError({ code: "rejected", reason, definite: true });
+    return groupState(this.id, this.name, this.replica, this.generation);
+  }
+
+  status(): GroupStatus {
+    const { log, applied, execution, machine, receiver } = this.replica;
+    const { role, term, leader, commitIndex, lastIndex, configuration } = log;
+    const { voters, learners } = configuration;
+    const { name } = this;
+    const { engine, number: generation } = this.generation;
+    return {
+      name,
+      engine,
+      generation,
+      role: this.isStopped ? "follower" : role,
+      term,
+      leader: this.isStopped ? undefined : leader,
+      commitIndex,
+      appliedIndex: applied,
+      lastIndex,
+      voters,
+      learners,
+      version: execution.settings.version,
+      supportedVersion: execution.supported,
+      fault: this.fault,
+      values: machine.values?.sizes(),
+      receivedBytes: receiver.receivedBytes || undefined,
+    };
+  }
+
+  /**
+   * Calls `listener` for changes of role, applied entries and restored snapshots. Returns a
+   * function that ends this.
+   */
+  listen(listener: (output: ReplicaOutput) => void): () => void {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  }
+
+  /** For the node: passes an output of the replica to the listeners. */
+  emit(output: ReplicaOutput): void {
+    for (const listener of this.listeners) {
+      try {
+        listener(output);
+      } catch (error) {
+        this.onError(error);
+      }
+    }
+  }
+
+  private ask(
+    request: ReplicaVocabulary<VirtualLogVocabulary, Result>["Request"],
+    timeoutMs: number,
+  ): Promise<ReplicaResponse<Result>> {
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        reject(new HostError({ code: "timeout", afterMs: timeoutMs }));
+      }, timeoutMs);
+      this.driver.request(request, (response) => {
+        clearTimeout(timer);
+        resolve(response);
+      });
+    });
+  }
+}
+
+/** A client session. Its commands are numbered and run one at a time. */
+export class ClientSession<Result> {
+  readonly id: string;
+  private readonly group: Group<Result>;
+  private sequence = 0;
+  private busy = false;
+
+  constructor(group: Group<Result>, id: string) {
+    this.group = group;
+    this.id = id;
+  }
+
+  /**
+   * Executes the next command. After a `timeout`, call again with the same command: it is executed only once.
+   *
+   * @throws HostError as {@link Group.execute}.
+   */
+  async execute(command: Uint8Array, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Result> {
+    if (this.busy) {
+      const reason = "a session executes one command at a time; await the previous one";
+      throw new HostError({ code: "configuration", reason });
+    }
+    this.busy = true;
+    try {
+      const once = { session: this.id, sequence: this.sequence + 1 };
+      const result = await this.group.execute(command, { timeoutMs, once });
+      this.sequence++;
+      return result;
+    } finally {
+      this.busy = false;
+    }
+  }
+}
+
+function membersOf(configuration: Configuration): readonly Member[] {
+  const { voters, learners, promotable } = configuration;
+  return allMembers(configuration).map((node) => {
+    const { address, priority } = traitsOf(configuration, node);
+    const learner = promotable.includes(node) ? "promotable" : "learner";
+    const other = learners.includes(node) ? learner : "leaving";
+    return { node, part: voters.includes(node) ? "voter" : other, address, priority };
+  });
+}
+
+function failure(response: ReplicaResponse<unknown>): HostError {
+  if (response.type === "sessionLost") return new HostError({ code: "sessionLost" });
+  if (response.type === "changeRefused") {
+    const { problem, node } = response;
+    return new HostError({ code: "changeRefused", problem, node });
+  }
+  if (response.type === "checkpointRefused") {
+    return new HostError({ code: "checkpointRefused", waiting: response.waiting });
+  }
+  if (response.type === "rejected") {
+    const { reason, definite } = response;
+    if (reason === "overloaded") return new HostError({ code: "overloaded" });
+    return new HostError({ code: "rejected", reason, definite });
+  }
+  return new HostError({ code: "rejected", reason: response.type, definite: false });
+}

@@ -1,0 +1,162 @@
+/** A replicated group on this node: its process, its driver, and its interface for services. */
+
+import {
+  ComparingReplica,
+  type EngineName,
+  engines,
+  type LogSettings,
+  REPLICA_DEFAULTS,
+  type ReplicaConfig,
+  replicaMessageCodec,
+  type ReplicaOutput,
+  replicaPlaceholder,
+  type ReplicaVocabulary,
+  type StateMachine,
+  virtualLog,
+  virtualLogMessageCodec,
+  virtualLogPlaceholder,
+  type VirtualLogVocabulary,
+} from "@quorate/consensus";
+import type { Checkpoint, NodeId } from "@quorate/kernel";
+import { PeerWarnings, type Turn } from "@quorate/net";
+import type { Logger } from "@quorate/net/logging";
+
+import type { SharedLog, SharedTransport } from "../driver.ts";
+import { HostError } from "../errors.ts";
+import { Group } from "./group.ts";
+import { HostedProcess } from "../hosted-process.ts";
+import type { TimeSource } from "./log-clock.ts";
+import type { NodeMetrics } from "../metrics.ts";
+import { sentence } from "./notes.ts";
+import { groupRecordCodec } from "./records.ts";
+import { ValueDirectory } from "../values/value-directory.ts";
+
+export interface GroupOptions<Result> {
+  /** Between 1 and 1,000. The same on every node, and never changed. */
+  readonly id: number;
+  readonly name: string;
+  readonly machine: StateMachine<Result>;
+  /** The first voters of the group, the same on each of them. Default: the founders of the cluster. */
+  readonly founders?: readonly NodeId[] | undefined;
+  /**
+   * The protocol that orders commands when the group is founded, the same on each founder. Default
+   * `raft`. It has no effect on a group with data, which may have moved to another engine ({@link
+   * Group.move}).
+   */
+  readonly engine?: EngineName | undefined;
+  /** The quota that this member asks for: see {@link Group.quotaBytes}. */
+  readonly quotaBytes?: number | undefined;
+  /** The same for {@link Group.memoryQuotaBytes}. */
+  readonly memoryQuotaBytes?: number | undefined;
+  readonly log?: LogSettings;
+  readonly replica?: Partial<ReplicaConfig>;
+}
+
+/** A note of a group's protocol, such as an election, with the fields of its type; `slow` and `well` of a node. */
+export interface NodeEvent {
+  /** "" for the node itself. */
+  readonly group: string;
+  readonly note: { readonly type: string };
+}
+
+/** The parts of a node that its groups use. */
+export interface Surroundings {
+  readonly self: NodeId;
+  readonly founders: readonly NodeId[];
+  /** Without one, large values stay in memory. */
+  readonly dataDir?: string;
+  readonly log: SharedLog;
+  readonly transport: SharedTransport;
+  readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
+  readonly clock: TimeSource;
+  readonly metrics: Pick<NodeMetrics, "noted">;
+  readonly logger: Logger;
+  readonly onEvent: (event: NodeEvent) => void;
+  /** The members of the group have changed. */
+  readonly onMembers: (committed: boolean) => void;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** Notes that a peer can cause with each message: logged once a minute. */
+const PER_MESSAGE: ReadonlySet<string> = new Set([
+  "batchRejected",
+  "engineDiffers",
+  "quorumsDiffer",
+]);
+
+type GroupVocabulary<Result> = ReplicaVocabulary<VirtualLogVocabulary, Result>;
+
+/** Creates the process of a group, and its interface for services. */
+export function hostGroup<Result>(
+  options: GroupOptions<Result>,
+  node: Surroundings,
+): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
+  const { id, name, machine, engine = "raft", founders = node.founders } = options;
+  const initial = { voters: founders.includes(node.self) ? founders : [] };
+  // The first candidate rotates with the id, which spreads the leaders of new groups over the founders.
+  const firstCandidate = founders[(id - 1) % founders.length];
+  const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
+  const config = { ...REPLICA_DEFAULTS, ...options.replica };
+  const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
+  const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
+  const logger = node.logger.child({ group: name });
+  const { dataDir, onFatal: onFailure } = node;
+  const files = dataDir ? new ValueDirectory({ dataDir, group: id, logger, onFailure }) : undefined;
+  if (files !== undefined) replica.execution.attach(files);
+  const onError = (error: unknown): void => {
+    logger.error({ err: error }, "a call or a listener failed");
+  };
+  const repeated = new PeerWarnings((_type, text, fact) => logger.info(fact, text));
+  const onFault = (isPermanent: boolean): void => {
+    const { fault: reason } = group;
+    group.emit({ type: "fault", reason, isPermanent });
+    if (isPermanent) node.onFatal(new HostError({ code: "halted", group: name, reason }));
+    else if (reason === "") logger.info("serves clients again");
+    else logger.error(`serves no client: ${reason}`);
+  };
+  const hosted = new HostedProcess<GroupVocabulary<Result>>({
+    self: node.self,
+    group: id,
+    name,
+    process: replica,
+    files,
+    messages: replicaMessageCodec(virtualLogMessageCodec(engines)),
+    records: groupRecordCodec,
+    placeholderOf: replicaPlaceholder<VirtualLogVocabulary>(virtualLogPlaceholder),
+    log: node.log,
+    transport: node.transport,
+    turn: node.turn,
+    onOutput: (output: ReplicaOutput) => {
+      if (output.type === "configuration") node.onMembers(output.committed);
+      if (output.type === "fault") onFault(output.isPermanent);
+      else group.emit(output);
+    },
+    onFault: () => onFault(false),
+    onNote: (note) => {
+      const fact = note.type === "log" ? note.note : note;
+      node.metrics.noted(name, fact.type);
+      node.onEvent({ group: name, note: fact });
+      const text = sentence(fact) ?? fact.type;
+      if (PER_MESSAGE.has(fact.type)) repeated.warn(fact.type, text, fact);
+      else logger.info(fact, text);
+    },
+    onError,
+    onFatal: node.onFatal,
+    stopped: { type: "rejected", reason: "stopped", leader: undefined, definite: false },
+  });
+  const group = new Group(id, name, hosted.driver, replica, log, onError, node.clock);
+  return { group, hosted };
+}
+
+/** Replaces the data of a closed group by nothing. If the node restarts before it is complete, the data is recovered again. */
+export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
+  const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
+  const completed = (): void => {
+    try {
+      new ValueDirectory({ dataDir, group, onFailure }).removeOthers();
+    } catch (error) {
+      onFailure(error);
+    }
+  };
+  return Object.assign([], { completed });
+}

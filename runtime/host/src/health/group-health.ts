@@ -1,0 +1,51 @@
+/** The health of a group on this node, with the same result at the health checks of all ports. */
+
+import type { NodeId } from "@quorate/kernel";
+
+import { HostError } from "../errors.ts";
+import type { Group } from "../group/group.ts";
+
+type ObservedGroup = Pick<Group<unknown>, "name" | "members" | "hasEnded" | "status">;
+
+/** The local state that the health check uses. */
+export interface NodeView {
+  readonly name: NodeId;
+  readonly dataDir: string;
+  /** Duration of the current write of the disk, if it is too long. */
+  readonly stalledMs: number;
+}
+
+/** Time for the leader to confirm that it still leads. */
+const CONFIRM_MS = 1000;
+
+/** Returns the local reason why the group is unavailable, in one sentence; "" if there is none. */
+export function faultOf(node: NodeView, group: ObservedGroup): string {
+  const { name, members, hasEnded } = group;
+  if (node.stalledMs > 0) {
+    const seconds = Math.round(node.stalledMs / 1000);
+    return `the disk of ${node.dataDir} has not completed a write for ${seconds} s`;
+  }
+  const { fault, leader } = group.status();
+  if (fault !== "") return `${name} serves no client: ${fault}`;
+  if (members.every((member) => member.node !== node.name)) {
+    return `the node is not a member of ${name} yet`;
+  }
+  if (hasEnded) return `the log of ${name} has ended without a successor and takes no writes`;
+  return leader === undefined ? `${name} has no leader` : "";
+}
+
+/** As above, and confirmed by a linearizable read, since a partitioned node does not detect the partition at once. */
+export async function confirmedFaultOf(
+  node: NodeView,
+  group: ObservedGroup & Pick<Group<unknown>, "read">,
+): Promise<string> {
+  const fault = faultOf(node, group);
+  if (fault !== "") return fault;
+  try {
+    await group.read("linearizable", CONFIRM_MS);
+    return "";
+  } catch (error) {
+    if (!(error instanceof HostError)) throw error;
+    return `${group.name} does not answer reads: ${error.message}`;
+  }
+}

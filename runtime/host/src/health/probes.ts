@@ -1,0 +1,118 @@
+/**
+ * Measures the round-trip time to each peer and reads its clock, once a second. A probe and its echo use the connections
+ * of the groups, so the time includes waiting behind their messages and for both event loops.
+ */
+
+import { bool, type Codec, int, type NodeId, type Reader, struct, uint } from "@quorate/kernel";
+import type { Logger } from "@quorate/net/logging";
+
+import { CLOCK_TOLERANCE_MS, type ClusterClock } from "../cluster-clock.ts";
+import type { Receiver, Transport } from "../transport/transport.ts";
+
+interface Probe {
+  readonly isEcho: boolean;
+  /** By the monotonic clock of the node that measures. */
+  readonly sentMicros: number;
+  /** The time of day by the sender's own clock. */
+  readonly wallMs: number;
+}
+
+type Listener = (peer: NodeId, seconds: number) => void;
+
+/** Groups have lower ids. */
+const CHANNEL = 1002;
+const PROBE_MS = 1000;
+/** Number of round trips that are kept for each peer. */
+const KEPT = 15;
+const codec: Codec<Probe> = struct<Probe>({ isEcho: bool, sentMicros: uint, wallMs: int });
+
+export class Probes implements Receiver {
+  private readonly clock: ClusterClock;
+  private readonly logger: Logger;
+  private readonly listeners: Iterable<Listener>;
+  /** The last round trips in milliseconds, by peer. */
+  private readonly recent = new Map<NodeId, readonly number[]>();
+  private readonly wrong = new Set<NodeId>();
+  private transport: Transport | undefined;
+  private timer: NodeJS.Timeout | undefined;
+
+  /** @param listeners - Called for each round trip. */
+  constructor(clock: ClusterClock, logger: Logger, listeners: Iterable<Listener>) {
+    this.clock = clock;
+    this.logger = logger;
+    this.listeners = listeners;
+  }
+
+  /** The median of the last round trips to each connected peer, in milliseconds. */
+  get roundTripsMs(): ReadonlyMap<NodeId, number> {
+    const connected = [...this.recent].filter(([peer]) => this.isUp(peer));
+    return new Map(
+      connected.map(([peer, all]) => [peer, all.toSorted((a, b) => a - b)[all.length >> 1]!]),
+    );
+  }
+
+  /** The members with a wrong clock, and the milliseconds by which it is ahead; negative if behind. */
+  get wrongClocksMs(): ReadonlyMap<NodeId, number> {
+    return new Map([...this.clock.offsets()].filter(([member]) => this.wrong.has(member)));
+  }
+
+  /** Called before the transport connects. */
+  attach(transport: Transport): void {
+    this.transport = transport;
+    transport.register(CHANNEL, this);
+    this.timer = setInterval(() => {
+      this.clock.retain(transport.links);
+      for (const peer of transport.links.keys()) this.sendTo(peer);
+    }, PROBE_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.timer);
+  }
+
+  sendTo(peer: NodeId): void {
+    this.send(peer, false, nowMicros());
+  }
+
+  accept(from: NodeId, reader: Reader): void {
+    const { isEcho, sentMicros, wallMs } = codec.read(reader);
+    if (!isEcho) {
+      this.clock.record(from, wallMs);
+      return this.send(from, true, sentMicros);
+    }
+    const ms = Math.max(0, nowMicros() - sentMicros) / 1000;
+    this.clock.record(from, wallMs, ms);
+    this.recent.set(from, [...(this.recent.get(from) ?? []), ms].slice(-KEPT));
+    for (const listener of this.listeners) listener(from, ms / 1000);
+    this.judgeClocks();
+  }
+
+  /** Without a connection the message would wait for one, and that time would be measured. */
+  private send(peer: NodeId, isEcho: boolean, sentMicros: number): void {
+    if (!this.isUp(peer)) return;
+    this.transport?.send(peer, CHANNEL, codec, { isEcho, sentMicros, wallMs: Date.now() });
+  }
+
+  private isUp(peer: NodeId): boolean {
+    return this.transport?.links.get(peer)?.isUp === true;
+  }
+
+  private judgeClocks(): void {
+    for (const [member, offsetMs] of this.clock.offsets()) {
+      const differenceMs = Math.abs(offsetMs);
+      if (differenceMs > CLOCK_TOLERANCE_MS && !this.wrong.has(member)) {
+        this.wrong.add(member);
+        const error = `${(differenceMs / 1000).toFixed(1)} s ${offsetMs > 0 ? "ahead of" : "behind"}`;
+        this.logger.warn({ member, offsetMs }, `the clock of ${member} is ${error} the others`);
+      }
+      // The lower limit avoids repeated warnings.
+      if (differenceMs < CLOCK_TOLERANCE_MS / 2 && this.wrong.delete(member)) {
+        this.logger.info({ member }, `the clock of ${member} agrees with the others again`);
+      }
+    }
+  }
+}
+
+function nowMicros(): number {
+  return Math.round(performance.now() * 1000);
+}

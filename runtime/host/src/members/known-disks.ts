@@ -1,0 +1,132 @@
+/**
+ * Stores the latest known state of each other member's data directory. A member is rejected if its
+ * directory was wiped, replaced or restored from an older copy (kernel K21).
+ */
+
+import { readFileSync, renameSync } from "node:fs";
+import { open } from "node:fs/promises";
+import path from "node:path";
+
+import { crc32c, type DiskState, type NodeId, OneAtATime, utf8 } from "@quorate/kernel";
+import { replaceFile } from "@quorate/storage";
+
+import { HostError } from "../errors.ts";
+import type { KnownDisks } from "../transport/handshake.ts";
+
+const FILE = "members.json";
+/** Not a node's name. */
+const CHECKSUM = "#crc32c";
+
+type Disks = Readonly<Record<NodeId, DiskState>>;
+
+export class RecordedDisks implements KnownDisks {
+  private readonly directory: string;
+  private readonly known: Map<NodeId, DiskState>;
+  /** Counts changes. */
+  private version = 0;
+  /** The version on disk. */
+  private saved = 0;
+  private readonly saves = new OneAtATime();
+
+  /** @throws HostError if the file is damaged. */
+  constructor(directory: string) {
+    this.directory = directory;
+    this.known = new Map(Object.entries(read(path.join(directory, FILE))));
+  }
+
+  /** All members that this node has been connected to. */
+  get members(): readonly NodeId[] {
+    return [...this.known.keys()];
+  }
+
+  get(node: NodeId): DiskState | undefined {
+    return this.known.get(node);
+  }
+
+  /** Writes synchronously: once for each start of a member. */
+  set(node: NodeId, state: DiskState): void {
+    this.known.set(node, state);
+    this.version++;
+    replaceFile(path.join(this.directory, FILE), this.content());
+    this.saved = this.version;
+  }
+
+  /** Takes note of a later position, which is on disk after the next {@link save}. */
+  advance(node: NodeId, position: number): void {
+    const state = this.known.get(node);
+    if (state === undefined || position <= state.position) return;
+    this.known.set(node, { ...state, position });
+    this.version++;
+  }
+
+  /** Writes positions without blocking the event loop. */
+  save(): Promise<void> {
+    return this.saves.run(() => this.write());
+  }
+
+  private async write(): Promise<void> {
+    const { version } = this;
+    if (version === this.saved) return;
+    const file = path.join(this.directory, FILE);
+    const aside = `${file}.next.tmp`;
+    const handle = await open(aside, "w");
+    try {
+      await handle.writeFile(this.content());
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    // What was set meanwhile is on disk already and must not be replaced.
+    if (this.saved > version) return;
+    renameSync(aside, file);
+    this.saved = version;
+  }
+
+  private content(): string {
+    const disks = Object.fromEntries(this.known);
+    return `${JSON.stringify({ ...disks, [CHECKSUM]: checksumOf(disks) }, undefined, 2)}\n`;
+  }
+}
+
+function checksumOf(disks: object): string {
+  return crc32c(utf8(JSON.stringify(Object.entries(disks)))).toString(16);
+}
+
+function read(file: string): Disks {
+  let text: string;
+  try {
+    text = readFileSync(file, "utf8");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return {};
+    throw error;
+  }
+  const disks = parse(text);
+  if (disks !== undefined) return disks;
+  const reason = `${file} is damaged. It protects the cluster from members that lost their data: remove this node from the cluster and add a new one`;
+  throw new HostError({ code: "configuration", reason });
+}
+
+function parse(text: string): Disks | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
+  const { [CHECKSUM]: checksum, ...members } = value as Readonly<Record<string, unknown>>;
+  if (checksum !== checksumOf(members)) return undefined;
+  const disks = Object.entries(members).map(([node, state]) => [node, diskState(state)] as const);
+  if (!disks.every((entry): entry is [NodeId, DiskState] => entry[1] !== undefined)) {
+    return undefined;
+  }
+  return Object.fromEntries(disks);
+}
+
+function diskState(value: unknown): DiskState | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  const { directory, starts, start, position }: Partial<Record<keyof DiskState, unknown>> = value;
+  if (typeof directory !== "string" || typeof start !== "string") return undefined;
+  if (typeof starts !== "number" || typeof position !== "number") return undefined;
+  return { directory, starts, start, position };
+}

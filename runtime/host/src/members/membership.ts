@@ -1,0 +1,90 @@
+/** The members of a node's cluster, according to the logs of its groups. */
+
+import { members, traitsOf } from "@quorate/consensus";
+import type { NodeId } from "@quorate/kernel";
+import { type Address, parseAddress } from "@quorate/net";
+
+import type { Group } from "../group/group.ts";
+import type { NodeGroup } from "../group/node-group.ts";
+import type { SharedSetting } from "../transport/shared-settings.ts";
+import type { Departure } from "../transport/handshake.ts";
+import { isUnstartedMember } from "./unstarted-member.ts";
+
+/** The members of a group object that are needed here. */
+export interface Configured {
+  readonly log: Pick<Group<unknown>["log"], "configuration" | "configurationIndex" | "commitIndex">;
+}
+
+/**
+ * Parses a member's address in the log: `host:port`, optionally followed by `#` and data that a
+ * service stores with the member.
+ */
+export function memberAddress(text: string | undefined): Address | undefined {
+  return parseAddress((text ?? "").replace(/#.*$/, ""));
+}
+
+/** Whether no log contains members yet, so that this node waits to be added. */
+export function isJoining(groups: readonly Configured[]): boolean {
+  return groups.every(({ log }) => log.configuration.voters.length === 0);
+}
+
+/**
+ * The members and their addresses. A node that joins uses those it was configured with.
+ *
+ * @param configured - Addresses for members without one in the log.
+ */
+export function addressesOf(
+  groups: readonly Configured[],
+  configured: ReadonlyMap<NodeId, Address>,
+): ReadonlyMap<NodeId, Address> {
+  const configurations = groups
+    .map(({ log }) => log.configuration)
+    .filter(({ voters }) => voters.length > 0);
+  // Most groups have the same members.
+  const named = new Set(isJoining(groups) ? configured.keys() : configurations.flatMap(members));
+  const addresses = new Map<NodeId, Address>();
+  for (const member of named) {
+    if (isUnstartedMember(member)) continue;
+    const logged = configurations.map((each) => traitsOf(each, member).address);
+    const address = memberAddress(logged.find((text) => text !== "")) ?? configured.get(member);
+    if (address !== undefined) addresses.set(member, address);
+  }
+  return addresses;
+}
+
+/**
+ * The voters of all groups without this node.
+ *
+ * @param configured - Members of the cluster, for a node that joins.
+ */
+export function otherVoters(
+  self: NodeId,
+  groups: readonly Configured[],
+  configured: Iterable<NodeId>,
+): ReadonlySet<NodeId> {
+  const listed = groups.flatMap(({ log }) => log.configuration.voters);
+  const voters = new Set(isJoining(groups) ? configured : listed);
+  voters.delete(self);
+  return voters;
+}
+
+/** Whether a node was removed from all groups that it was a member of. */
+export function departureOf(node: NodeId, groups: readonly Configured[]): Departure {
+  const former = groups.filter(({ log }) => log.configuration.removed.includes(node));
+  const isMember = groups.some(
+    (group) => !former.includes(group) && members(group.log.configuration).includes(node),
+  );
+  if (former.length === 0 || isMember) return undefined;
+  // An uncommitted removal may be reverted.
+  const isCertain = former.every(({ log }) => log.configurationIndex <= log.commitIndex);
+  return isCertain ? "certain" : "pending";
+}
+
+/** The engines with which the groups were founded. A node that joins has none yet, and later ones follow from the log. */
+export function foundingEngines(groups: readonly NodeGroup[]): readonly SharedSetting[] {
+  return groups
+    .filter((group) => group.generation.number === 1 && group.members.length > 0)
+    .map(({ name, generation }) => {
+      return { name: `--consensus for ${name}`, value: generation.engine, isFixed: true };
+    });
+}

@@ -1,0 +1,156 @@
+/**
+ * etcd's gRPC services as JSON over HTTP: `POST /v3/kv/range` and so on, as Patroni and APISIX use them. The requests
+ * go to the same handlers as those over gRPC.
+ */
+
+import { setImmediate } from "node:timers/promises";
+
+import {
+  type CallHandler,
+  type CallObserver,
+  fromJson,
+  type GrpcServer,
+  type HttpRequest,
+  type HttpResponse,
+  parseJson,
+  ProtobufError,
+  Status,
+} from "@quorate/grpc";
+import { hasMoreValues } from "@quorate/net";
+
+import { JsonCall } from "./json-call.ts";
+import { ETCD_NAMES, JSON_METHODS, type JsonMethod } from "./json-methods.ts";
+import { requestsIn } from "./json-requests.ts";
+import { STREAMS } from "../method-types.ts";
+import { allowsOrigin } from "../web-access.ts";
+
+const PREFIX = /^\/v3(?:beta)?\//;
+/** Requests of a stream that are handled in one step. */
+const STEP_REQUESTS = 1000;
+/** Maximum number of JSON values in a request. They are parsed and converted in one step, which delays heartbeats. */
+const MOST_VALUES = 50_000;
+/** Raises that maximum with the operations of a transaction: a comparison and a request in each branch, with all fields. */
+const VALUES_PER_OPERATION = 40;
+
+export interface JsonLimits {
+  /** Maximum length of a request in JSON. */
+  readonly requestBytes: number;
+  /** Maximum number of operations in a transaction. */
+  readonly maxTxnOps: number;
+  /** Further calls wait. As in etcd, all calls in JSON count as those of one connection. */
+  readonly maxConcurrentStreams: number;
+}
+
+export class JsonGateway {
+  readonly requestBytes: number;
+  private readonly server: GrpcServer;
+  private readonly mostValues: number;
+  private readonly observer: CallObserver;
+  private readonly origins: readonly string[];
+  /** Number of calls that may still begin, and the calls that wait for that, in order. */
+  private free: number;
+  private readonly waiting = new Set<() => void>();
+
+  constructor(
+    server: GrpcServer,
+    { requestBytes, maxTxnOps, maxConcurrentStreams }: JsonLimits,
+    observer: CallObserver,
+    origins: readonly string[],
+  ) {
+    this.origins = origins;
+    this.server = server;
+    this.requestBytes = requestBytes;
+    this.mostValues = Math.max(MOST_VALUES, VALUES_PER_OPERATION * maxTxnOps);
+    this.observer = observer;
+    this.free = maxConcurrentStreams;
+  }
+
+  methodAt(url: string = ""): JsonMethod | undefined {
+    const [path = ""] = url.split("?", 1);
+    return PREFIX.test(path) ? JSON_METHODS.get(path.replace(PREFIX, "")) : undefined;
+  }
+
+  /** Answers a request for a method. */
+  async handle(method: JsonMethod, request: HttpRequest, response: HttpResponse): Promise<void> {
+    const { stream } = this.server.routeAt(method.path)!;
+    const call = new JsonCall(
+      request,
+      response,
+      method.response,
+      stream !== undefined,
+      this.server.queuedResponses,
+    );
+    // A web page could otherwise write to a node on its visitor's machine.
+    const { origin } = request.headers;
+    if (origin !== undefined && !allowsOrigin(this.origins, origin)) {
+      return call.finish(Status.permissionDenied, "web pages cannot use this port");
+    }
+    await this.admit(response);
+    try {
+      await this.serve(method, call, request);
+    } catch (error) {
+      if (request.readableAborted) return void response.destroy();
+      if (!(error instanceof SyntaxError || error instanceof ProtobufError)) throw error;
+      call.abort(Status.invalidArgument, error.message);
+    }
+    // Some clients read the response only after they have sent everything.
+    request.resume();
+  }
+
+  /** Resolves when a call may begin; never, if its client leaves before. */
+  private admit(response: HttpResponse): Promise<void> {
+    return new Promise((begin) => {
+      response.once("close", () => {
+        if (this.waiting.delete(begin)) return;
+        const [next] = this.waiting;
+        if (next === undefined) return void this.free++;
+        this.waiting.delete(next);
+        next();
+      });
+      if (this.free === 0) return void this.waiting.add(begin);
+      this.free--;
+      begin();
+    });
+  }
+
+  /** @throws SyntaxError, ProtobufError */
+  private async serve(method: JsonMethod, call: JsonCall, body: HttpRequest): Promise<void> {
+    const { path } = method;
+    const { unary, stream } = this.server.routeAt(path)!;
+    const texts = requestsIn(
+      body,
+      takesStream(method),
+      this.requestBytes,
+      this.server.partialMessages,
+    );
+    let handler: CallHandler | undefined;
+    let count = 0;
+    const isOpen = (): boolean => !call.done;
+    for await (const text of texts) {
+      const message = this.convert(method, text);
+      if (!isOpen()) return;
+      // As in etcd, a request that cannot be converted is not counted.
+      if (count++ === 0) call.reportTo(this.observer, path);
+      if (unary !== undefined) return unary(call, message);
+      handler ??= stream!(call);
+      if (isOpen()) handler.onMessage(message);
+      await call.released();
+      if (count % STEP_REQUESTS === 0) await setImmediate();
+    }
+    if (isOpen()) handler?.onEnd();
+  }
+
+  private convert({ request: codec }: JsonMethod, text: string): Buffer {
+    if (hasMoreValues(text, this.mostValues)) {
+      throw new SyntaxError(
+        `a request may contain at most ${this.mostValues} JSON values: split it, use gRPC, or raise --max-txn-ops`,
+      );
+    }
+    return codec.toBytes(fromJson(codec, parseJson(text), ETCD_NAMES));
+  }
+}
+
+/** Whether a call may have several requests. */
+export function takesStream({ path }: JsonMethod): boolean {
+  return STREAMS.get(path) === "bidi_stream";
+}

@@ -1,0 +1,79 @@
+/** Counts calls by method, status and duration. */
+
+import { type CallObserver, type StatusCode } from "@quorate/grpc";
+import { Buckets } from "@quorate/net/metrics";
+
+import { type MethodType, STREAMS } from "../method-types.ts";
+
+/** Counters of a method. */
+export interface MethodCounts {
+  readonly service: string;
+  readonly method: string;
+  readonly type: MethodType;
+  started: number;
+  /** Calls that have ended, by status code. */
+  readonly handled: number[];
+  /** The same calls by their duration in seconds. */
+  readonly durations: Buckets;
+}
+
+/** Upper bounds in seconds, as in etcd. */
+const DURATION_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
+/** Names of status codes by number, as in gRPC for Go and in etcd's metrics. */
+export const CODE_NAMES: readonly string[] = [
+  "OK",
+  "Canceled",
+  "Unknown",
+  "InvalidArgument",
+  "DeadlineExceeded",
+  "NotFound",
+  "AlreadyExists",
+  "PermissionDenied",
+  "ResourceExhausted",
+  "FailedPrecondition",
+  "Aborted",
+  "OutOfRange",
+  "Unimplemented",
+  "Internal",
+  "Unavailable",
+  "DataLoss",
+  "Unauthenticated",
+];
+
+export class CallCounts implements CallObserver {
+  private readonly byPath = new Map<string, MethodCounts>();
+  private readonly next: CallObserver | undefined;
+
+  /** @param next - Another observer for the same calls. */
+  constructor(next: CallObserver | undefined) {
+    this.next = next;
+  }
+
+  /** Methods that were called at least once. */
+  get methods(): Iterable<MethodCounts> {
+    return this.byPath.values();
+  }
+
+  onStarted(path: string): void {
+    (this.byPath.get(path) ?? this.meet(path)).started++;
+    this.next?.onStarted(path);
+  }
+
+  onHandled(path: string, code: StatusCode, durationMs: number): void {
+    const counts = this.byPath.get(path) ?? this.meet(path);
+    counts.handled[code]!++;
+    counts.durations.observe(durationMs / 1000);
+    this.next?.onHandled(path, code, durationMs);
+  }
+
+  private meet(path: string): MethodCounts {
+    const [, service = "", method = ""] = path.split("/");
+    const type = STREAMS.get(path) ?? "unary";
+    const handled = CODE_NAMES.map(() => 0);
+    const durations = new Buckets(DURATION_BOUNDS);
+    const counts = { service, method, type, started: 0, handled, durations };
+    this.byPath.set(path, counts);
+    return counts;
+  }
+}

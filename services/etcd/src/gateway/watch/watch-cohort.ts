@@ -1,0 +1,225 @@
+/**
+ * Watchers at the same position in the history. Each change is read once for all of them, and costs nothing for those of
+ * other keys. Watchers with the same target share one list of events.
+ */
+
+import type { Work } from "@quorate/consensus";
+
+import { Events } from "../../state/changes.ts";
+import { isPut, type Place } from "../../state/log.ts";
+import type { Pin } from "../../state/pin.ts";
+import { STEP_COST } from "../../state/segment.ts";
+import type { EtcdStore } from "../../state/store.ts";
+import { type KeyRange, limitOf } from "../../state/view.ts";
+import { type Interval, RangeTree } from "./range-tree.ts";
+
+export interface WatchTarget extends KeyRange {
+  readonly prevKv: boolean;
+  readonly hidePuts: boolean;
+  readonly hideDeletes: boolean;
+}
+
+export interface Watcher {
+  readonly target: WatchTarget;
+  /** No event before this revision is missing, nor any before the position of its cohort. Only the hub changes this. */
+  next: number;
+  /** Delivers complete revisions up to `revision`. A watcher that reads them after this call needs a copy of their pin. */
+  deliver(events: Events, revision: number): void;
+  /** Events for this watcher were compacted before they were delivered. Called once, after its removal. */
+  lost(compactRevision: number): void;
+  /** Whether the watcher can accept more events now. If not, `WatchHub.resume` must follow. */
+  readonly ready: boolean;
+}
+
+/** The watchers of one target. */
+interface Audience extends Interval {
+  readonly target: WatchTarget;
+  readonly watchers: Set<Watcher>;
+}
+
+/** A batch ends at the next end of a revision after so many changes, or when one list of events is a step of work. */
+const BATCH_CHANGES = 4096;
+/** The work of one step. Examining a change is 1, and so is sending a kilobyte. */
+const STEP_WORK = 1024;
+/** Each delivery may cause a write to a socket at the end of the turn. */
+const DELIVERY_WORK = 8;
+/** Follows all keys, since their characters are bytes. */
+const LAST = "\u0100";
+
+export class Cohort {
+  /** The position: all earlier events are delivered. */
+  next: number;
+  /** The first revision after the current batch. A watcher can join if it needs no earlier one. */
+  limit: number;
+  private readonly store: EtcdStore;
+  private readonly onStalled: (watcher: Watcher) => void;
+  /** Keeps the changes from {@link next} on, so the watchers receive them although they are compacted meanwhile. */
+  private pin: Pin;
+  private readonly members = new Map<Watcher, Audience>();
+  private readonly audiences = new Map<string, Audience>();
+  private readonly tree = new RangeTree<Audience>();
+  private batch: Work<void> | undefined;
+  /** Of the current step. */
+  private work = 0;
+  /** The last compacted revision that the cohort has noticed. */
+  private compacted: number;
+
+  /**
+   * @param next - Must not be compacted.
+   * @param onStalled - Receives a watcher that has left because it could not accept its events.
+   */
+  constructor(store: EtcdStore, next: number, onStalled: (watcher: Watcher) => void) {
+    this.store = store;
+    this.next = next;
+    this.limit = next;
+    this.onStalled = onStalled;
+    this.pin = store.pin();
+    this.compacted = store.compactRevision;
+  }
+
+  get size(): number {
+    return this.members.size;
+  }
+
+  get isBehind(): boolean {
+    return this.next <= this.store.revision;
+  }
+
+  /**
+   * Whether the changes that it needs next are gone: a snapshot has replaced them, or a second compaction has overtaken the
+   * cohort, which must not keep history for ever.
+   */
+  get isLost(): boolean {
+    const { compactRevision } = this.store;
+    if (this.pin.isLost) return this.next < compactRevision;
+    return this.next < this.compacted && this.compacted < compactRevision;
+  }
+
+  has(watcher: Watcher): boolean {
+    return this.members.has(watcher);
+  }
+
+  add(watcher: Watcher): void {
+    const { target } = watcher;
+    const { key, rangeEnd, prevKv, hidePuts, hideDeletes } = target;
+    const id = `${+prevKv}${+hidePuts}${+hideDeletes}${key.length} ${key}${rangeEnd}`;
+    let audience = this.audiences.get(id);
+    if (audience === undefined) {
+      audience = { id, key, end: limitOf(target) ?? LAST, target, watchers: new Set() };
+      this.audiences.set(id, audience);
+      this.tree.add(audience);
+    }
+    audience.watchers.add(watcher);
+    this.members.set(watcher, audience);
+  }
+
+  /** Returns whether the watcher was a member. */
+  remove(watcher: Watcher): boolean {
+    const audience = this.members.get(watcher);
+    if (audience === undefined) return false;
+    this.members.delete(watcher);
+    audience.watchers.delete(watcher);
+    if (audience.watchers.size === 0) {
+      this.audiences.delete(audience.id);
+      this.tree.remove(audience);
+    }
+    return true;
+  }
+
+  /** Does a bounded part of the work that is due, and returns how much. The cohort must not be lost. */
+  step(): number {
+    const { store } = this;
+    this.work = 1;
+    this.compacted = store.compactRevision;
+    if (this.size === 0) this.next = store.revision + 1;
+    if (this.size === 0 || this.pin.isLost) this.batch = undefined;
+    if (this.pin.isLost) this.renewPin();
+    // A batch that has thrown is repeated, without what it has delivered.
+    const batch = this.batch ?? (this.isBehind ? this.deliverBatch() : undefined);
+    this.batch = undefined;
+    if (batch?.next().done === false) this.batch = batch;
+    else {
+      this.limit = this.next;
+      if (this.pin.isInTheWay && this.next > store.compactRevision) this.renewPin();
+    }
+    return this.work;
+  }
+
+  /** Ends the cohort, and returns its watchers with their positions. */
+  dissolve(): readonly Watcher[] {
+    const watchers = [...this.members.keys()];
+    for (const watcher of watchers) watcher.next = Math.max(watcher.next, this.next);
+    for (const { watchers: each } of this.audiences.values()) each.clear();
+    this.members.clear();
+    this.pin.release();
+    return watchers;
+  }
+
+  private renewPin(): void {
+    this.pin.release();
+    this.pin = this.store.pin();
+  }
+
+  private *deliverBatch(): Work<void> {
+    const lists = yield* this.collect();
+    let cost = 0;
+    for (const [{ watchers }, events] of lists) {
+      if (cost >= STEP_COST) {
+        cost = 0;
+        yield;
+      }
+      cost += events.cost;
+      for (const watcher of watchers) {
+        if (watcher.next > events.last) continue;
+        this.deliver(watcher, events.since(watcher.next));
+        if (this.spend(DELIVERY_WORK + (events.isSmall ? events.bytes >> 10 : 0))) yield;
+      }
+    }
+    this.next = this.limit;
+  }
+
+  /** The events of the next batch. Sets {@link limit} to its end. */
+  private *collect(): Work<ReadonlyMap<Audience, Events>> {
+    const lists = new Map<Audience, Events>();
+    this.limit = this.store.revision + 1;
+    let [revision, changes, isFull] = [this.next, 0, false];
+    let place: Place;
+    const add = (audience: Audience): void => {
+      const { prevKv, hidePuts, hideDeletes } = audience.target;
+      if (isPut(place) ? hidePuts : hideDeletes) return;
+      let events = lists.get(audience);
+      if (events === undefined) lists.set(audience, (events = new Events(this.pin, prevKv)));
+      events.add(place);
+      isFull ||= events.cost >= STEP_COST;
+      this.work++;
+    };
+    for (place of this.pin.keyspace.log.from(this.next)) {
+      const mod = place.segment.modAt(place.slot);
+      if (mod > revision && (isFull || changes >= BATCH_CHANGES))
+        this.limit = Math.min(mod, this.limit);
+      if (mod >= this.limit) break;
+      revision = mod;
+      changes++;
+      this.tree.around(place.segment.keyAt(place.slot), add);
+      if (this.spend(1)) yield;
+    }
+    return lists;
+  }
+
+  private deliver(watcher: Watcher, events: Events): void {
+    if (watcher.ready) {
+      watcher.next = this.limit;
+      watcher.deliver(events, this.limit - 1);
+    } else {
+      watcher.next = events.first;
+      this.remove(watcher);
+      this.onStalled(watcher);
+    }
+  }
+
+  /** Returns whether the step must end. */
+  private spend(work: number): boolean {
+    this.work += work;
+    return this.work >= STEP_WORK;
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * Delivers changes of the store to watchers, in rounds of a few milliseconds.
+ *
+ * Most watchers are *synced*: they form the cohort that follows the store. Watchers that started at an earlier revision or
+ * read slowly are *lagging*: their cohorts read the history until they have caught up. A watcher that cannot accept more is
+ * *stalled*, and in no cohort until it is ready again. So no watcher delays another, and the server buffers no events.
+ */
+
+import type { Clock } from "@quorate/service";
+
+import { type EtcdStore } from "../../state/store.ts";
+import { Cohort, type Watcher } from "./watch-cohort.ts";
+
+/** A round ends after this time, or this work, which has a limit of its own since sockets are written later. */
+const ROUND_MS = 5;
+const ROUND_WORK = 8192;
+/** Watchers that are behind get as much time as the rest of a busy turn has taken, up to so many rounds. */
+const MOST_ROUNDS = 8;
+/** A lagging watcher joins a cohort that is at most so many revisions behind it. */
+const NEAR_REVISIONS = 16_384;
+
+export class WatchHub {
+  private readonly store: EtcdStore;
+  private readonly onSettled: () => void;
+  private readonly clock: Clock;
+  private synced: Cohort;
+  /** In the order of their turns. */
+  private readonly lagging = new Set<Cohort>();
+  private readonly stalled = new Set<Watcher>();
+  private cancelRound: (() => void) | undefined;
+  /** Whether the synced watchers had more work than one round, and wait for the next. */
+  private isOverdue = false;
+  private isClosed = false;
+
+  /** @param onSettled - Called after deliveries, when {@link hasSeenAll} may have changed. */
+  constructor(store: EtcdStore, onSettled: () => void, clock: Clock) {
+    this.clock = clock;
+    this.store = store;
+    this.onSettled = onSettled;
+    this.synced = this.cohortAt(store.revision + 1);
+  }
+
+  /** All watchers. */
+  get size(): number {
+    return this.synced.size + this.slow;
+  }
+
+  /** Number of lagging and stalled watchers. */
+  get slow(): number {
+    let slow = this.stalled.size;
+    for (const cohort of this.lagging) slow += cohort.size;
+    return slow;
+  }
+
+  add(watcher: Watcher): void {
+    const { next } = watcher;
+    const { compactRevision } = this.store;
+    if (next < compactRevision) return watcher.lost(compactRevision);
+    const cohort = next >= this.synced.limit ? this.synced : this.laggingAt(next);
+    cohort.add(watcher);
+    if (cohort.isBehind) this.scheduleRound();
+  }
+
+  remove(watcher: Watcher): void {
+    if (this.synced.remove(watcher) || this.stalled.delete(watcher)) return;
+    for (const cohort of this.lagging) if (cohort.remove(watcher)) return;
+  }
+
+  /** Whether a watcher has received all events up to the current revision. */
+  hasSeenAll(watcher: Watcher): boolean {
+    // A watcher of a future revision is not up to date.
+    const isFuture = watcher.next > this.store.revision + 1;
+    return !isFuture && !this.synced.isBehind && this.synced.has(watcher);
+  }
+
+  /** A stalled watcher is ready again. */
+  resume(watcher: Watcher): void {
+    if (this.stalled.delete(watcher)) this.add(watcher);
+  }
+
+  /** Delivers new changes of the store to the synced watchers, now or in the next rounds. */
+  advance(): void {
+    if (this.isOverdue || this.isClosed) return;
+    this.feedSynced(1);
+    this.onSettled();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.cancelRound?.();
+    for (const cohort of [this.synced, ...this.lagging]) cohort.dissolve();
+    this.lagging.clear();
+    this.stalled.clear();
+  }
+
+  private cohortAt(next: number): Cohort {
+    return new Cohort(this.store, next, (watcher) => this.stalled.add(watcher));
+  }
+
+  private laggingAt(next: number): Cohort {
+    for (const cohort of this.lagging) {
+      if (cohort.limit <= next && next - cohort.next <= NEAR_REVISIONS) return cohort;
+    }
+    const cohort = this.cohortAt(next);
+    this.lagging.add(cohort);
+    return cohort;
+  }
+
+  private scheduleRound(): void {
+    if (this.isClosed || this.cancelRound !== undefined) return;
+    const since = this.clock.now();
+    this.cancelRound = this.clock.soon(() => {
+      this.cancelRound = undefined;
+      const rounds = Math.min(Math.max(1, (this.clock.now() - since) / ROUND_MS), MOST_ROUNDS);
+      this.feedSynced(rounds);
+      this.feedLagging(rounds);
+      this.onSettled();
+    });
+  }
+
+  private feedSynced(rounds: number): void {
+    this.isOverdue = false;
+    if (this.synced.isLost) {
+      const lost = this.synced;
+      this.synced = this.cohortAt(this.store.revision + 1);
+      for (const watcher of lost.dissolve()) this.add(watcher);
+    }
+    const { synced } = this;
+    synced.step();
+    if (synced.isBehind) this.repeat(rounds, () => (synced.isBehind ? synced.step() : Infinity));
+    this.isOverdue = synced.isBehind;
+    if (this.isOverdue) this.scheduleRound();
+  }
+
+  private feedLagging(rounds: number): void {
+    this.repeat(rounds, () => {
+      const [cohort] = this.lagging;
+      if (cohort === undefined) return Infinity;
+      const work = cohort.isLost ? 1 : cohort.step();
+      // It moves to the end of the queue, so that all have a turn.
+      this.lagging.delete(cohort);
+      const hasArrived = cohort.next >= this.synced.limit;
+      if (!hasArrived && !cohort.isLost) this.lagging.add(cohort);
+      else for (const watcher of cohort.dissolve()) this.add(watcher);
+      return work;
+    });
+    if (this.lagging.size > 0) this.scheduleRound();
+  }
+
+  /** @param step - Returns its work; Infinity if there was none left. */
+  private repeat(rounds: number, step: () => number): void {
+    const end = this.clock.now() + rounds * ROUND_MS;
+    let left = rounds * ROUND_WORK;
+    do left -= step();
+    while (left > 0 && this.clock.now() < end);
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * One stream of the Watch service: it carries many watchers, created and
+ * cancelled by the client. Events of one revision stay together.
+ *
+ * While a client does not read, its watchers are paused, and no further requests of it are handled.
+ */
+
+import { type ServerCall, Status } from "@quorate/grpc";
+import type { SharedBudget } from "@quorate/net";
+
+import { type Events } from "../../state/changes.ts";
+import { FAILURES } from "../../state/errors.ts";
+import { type EtcdStore } from "../../state/store.ts";
+import { binaryOf, NO_END } from "../../wire/binary.ts";
+import {
+  type WatchCreateRequest,
+  watchRequest,
+  type WatchResponse,
+  watchResponse,
+} from "../../wire/watch-messages.ts";
+import { type Callers } from "../auth/callers.ts";
+import { StreamUser } from "../auth/stream-user.ts";
+import { CODE_NAMES } from "../metrics/call-counts.ts";
+import { type Headers } from "../headers.ts";
+import { type StreamHandler } from "../leader-gate.ts";
+import type { Responder } from "../responder.ts";
+import { type Watcher, type WatchTarget } from "./watch-cohort.ts";
+import { sendEvents, sendInSteps } from "./watch-events.ts";
+import { type WatchHub } from "./watch-hub.ts";
+
+export interface WatchStreamOptions {
+  readonly store: EtcdStore;
+  readonly callers: Callers;
+  readonly hub: WatchHub;
+  readonly headers: Headers;
+  readonly responder: Responder;
+  /** For the watchers of all streams. */
+  readonly heap: SharedBudget;
+  /** Size in bytes at which responses are split, for clients that requested it. */
+  readonly fragmentBytes: number;
+  /** Called with errors during delivery. They end the stream, since it has lost events. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** Receives events of a stream: the service that it belongs to. */
+export interface StreamOwner {
+  /** A progress request must be answered once all watchers of the stream are up to date. */
+  onProgressWanted(stream: WatchStream): void;
+  onClosed(stream: WatchStream): void;
+}
+
+/** Unsent bytes above which a stream receives no new events. */
+const UNSENT_BYTES = 1 << 20;
+/** Approximate size of a watcher in the heap, without its keys. */
+const WATCHER_BYTES = 800;
+const FILTER_NO_PUT = 0;
+const FILTER_NO_DELETE = 1;
+
+const DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream";
+const EMPTY_RANGE = "mvcc: watcher range is empty";
+const TOO_MANY = "etcdserver: too many watchers for the heap of this member";
+
+/** A watcher and the stream it belongs to. */
+class StreamWatcher implements Watcher {
+  readonly id: number;
+  readonly target: WatchTarget;
+  readonly fragment: boolean;
+  readonly progressNotify: boolean;
+  next: number;
+  /** Whether the watcher has received no event since the last round of progress notifications. */
+  quiet = true;
+  private readonly stream: WatchStream;
+
+  constructor(stream: WatchStream, id: number, request: WatchCreateRequest, next: number) {
+    this.stream = stream;
+    this.id = id;
+    this.fragment = request.fragment;
+    this.progressNotify = request.progressNotify;
+    this.next = next;
+    this.target = {
+      key: keyOf(request),
+      rangeEnd: binaryOf(request.rangeEnd),
+      prevKv: request.prevKv,
+      hidePuts: request.filters.includes(FILTER_NO_PUT),
+      hideDeletes: request.filters.includes(FILTER_NO_DELETE),
+    };
+  }
+
+  get ready(): boolean {
+    return this.stream.hasRoom;
+  }
+
+  deliver(events: Events, revision: number): void {
+    this.quiet = false;
+    this.stream.deliver(this, events, revision);
+  }
+
+  lost(compactRevision: number): void {
+    this.stream.lost(this, compactRevision);
+  }
+}
+
+export class WatchStream implements StreamHandler {
+  private readonly call: ServerCall;
+  private readonly options: WatchStreamOptions;
+  private readonly owner: StreamOwner;
+  private readonly user: StreamUser;
+  private readonly watchers = new Map<number, StreamWatcher>();
+  private heldBytes = 0;
+  /** Lower ids are in use, or were chosen by the client. */
+  private nextId = 0;
+  /** Defined while a large list of events is being sent: the responses that follow it. */
+  private queued: Uint8Array[] | undefined;
+  private closed = false;
+
+  constructor(call: ServerCall, options: WatchStreamOptions, owner: StreamOwner) {
+    this.call = call;
+    this.options = options;
+    this.owner = owner;
+    this.user = new StreamUser(call, options.callers, options.store);
+    call.onCancel = () => this.close();
+    call.onDrain = () => this.resume();
+    call.sendHeaders();
+  }
+
+  get hasRoom(): boolean {
+    return this.queued === undefined && this.call.writableBytes() < UNSENT_BYTES;
+  }
+
+  onMessage(message: Buffer): void {
+    try {
+      this.onRequest(message);
+    } catch (error) {
+      // The call is ended because of it.
+      this.close();
+      throw error;
+    }
+    if (!this.hasRoom) this.call.hold();
+  }
+
+  /** The client can still receive events after it has ended its half of the stream. */
+  onEnd(): void {}
+
+  end(message: string): void {
+    this.call.finish(Status.unavailable, message);
+    this.close();
+  }
+
+  private onRequest(message: Buffer): void {
+    const { requestUnion: request } = watchRequest.decode(message);
+    switch (request?.type) {
+      case "createRequest":
+        return this.create(request.value);
+      case "cancelRequest":
+        return this.cancel(request.value.watchId);
+      case "progressRequest":
+        if (!this.answerProgress()) this.owner.onProgressWanted(this);
+        return;
+      case undefined:
+    }
+  }
+
+  private create(request: WatchCreateRequest): void {
+    const { store, hub, heap } = this.options;
+    if (request.startRevision < 0) return this.refuse(FAILURES.compacted.message);
+    const end = binaryOf(request.rangeEnd);
+    const denial = this.denialOf({ key: keyOf(request), rangeEnd: end });
+    if (denial !== undefined) return this.refuse(denial);
+    if (end !== "" && end !== NO_END && keyOf(request) >= end) return this.refuse(EMPTY_RANGE);
+    if (this.watchers.has(request.watchId) && request.watchId !== 0) {
+      return this.refuse(DUPLICATE_ID);
+    }
+    const bytes = heapBytesOf({ key: keyOf(request), rangeEnd: end });
+    if (!heap.take(bytes, this.heldBytes)) return this.refuse(TOO_MANY);
+    this.heldBytes += bytes;
+    const id = request.watchId === 0 ? this.freeId() : request.watchId;
+    const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
+    const watcher = new StreamWatcher(this, id, request, next);
+    this.watchers.set(id, watcher);
+    // npm etcd3 resumes after the revision of the confirmation, so that must precede the unsent events. Revision 1 has none.
+    const header = this.options.headers.at(Math.min(store.revision, Math.max(1, next - 1)));
+    this.send({ header, watchId: id, created: true });
+    hub.add(watcher);
+  }
+
+  private refuse(cancelReason: string): void {
+    this.send({ watchId: -1, created: true, canceled: true, cancelReason });
+  }
+
+  /** Why the keys of a watcher must not be read, as etcd's clients expect it. */
+  private denialOf({ key, rangeEnd }: Pick<WatchTarget, "key" | "rangeEnd">): string | undefined {
+    const denial = this.user.denialOf((access) => access.read(key, rangeEnd));
+    return denial && `rpc error: code = ${CODE_NAMES[denial.code]} desc = ${denial.message}`;
+  }
+
+  private freeId(): number {
+    while (this.watchers.has(this.nextId)) this.nextId++;
+    return this.nextId++;
+  }
+
+  private cancel(id: number): void {
+    const watcher = this.watchers.get(id);
+    if (watcher === undefined) return;
+    this.remove(watcher);
+    this.send({ watchId: id, canceled: true });
+  }
+
+  private remove(watcher: StreamWatcher): void {
+    const bytes = heapBytesOf(watcher.target);
+    this.heldBytes -= bytes;
+    this.options.heap.give(bytes);
+    this.watchers.delete(watcher.id);
+    this.options.hub.remove(watcher);
+  }
+
+  lost(watcher: StreamWatcher, compactRevision: number): void {
+    if (!this.watchers.has(watcher.id)) return;
+    this.remove(watcher);
+    this.send({ watchId: watcher.id, canceled: true, compactRevision });
+  }
+
+  deliver({ id: watchId, fragment }: StreamWatcher, events: Events, revision: number): void {
+    if (this.closed) return;
+    const { call } = this;
+    const { headers, responder } = this.options;
+    const fragmentBytes = fragment ? this.options.fragmentBytes : Infinity;
+    const to = { call, header: headers.encodedAt(revision), watchId, fragmentBytes };
+    if (!events.isSmall) {
+      this.queued = [];
+      return responder.start(call, events.pin.copy(), sendInSteps(to, events), () => this.onSent());
+    }
+    try {
+      sendEvents(to, events);
+    } catch (error) {
+      this.options.onError(error);
+      this.end("etcdserver: events could not be sent");
+    }
+  }
+
+  /** A large list is sent, or the call has ended. */
+  private onSent(): void {
+    if (this.call.done) return this.close();
+    for (const response of this.queued ?? []) this.call.send(response);
+    this.queued = undefined;
+    if (this.hasRoom) this.resume();
+  }
+
+  /**
+   * Sends the current revision if all watchers of the stream are up to date (etcd's issue 15220).
+   * Returns false if they are not.
+   */
+  answerProgress(): boolean {
+    for (const watcher of this.watchers.values()) {
+      if (!this.options.hub.hasSeenAll(watcher)) return false;
+    }
+    this.send({ watchId: -1 });
+    return true;
+  }
+
+  /** Cancels the watchers of keys that the user must not read any more. */
+  checkAccess(): void {
+    for (const watcher of this.watchers.values()) {
+      const cancelReason = this.denialOf(watcher.target);
+      if (cancelReason === undefined) continue;
+      this.remove(watcher);
+      this.send({ watchId: watcher.id, canceled: true, cancelReason });
+    }
+  }
+
+  /** Sends the current revision to idle watchers that requested progress notifications. */
+  notifyProgress(): void {
+    for (const watcher of this.watchers.values()) {
+      if (!watcher.progressNotify) continue;
+      const { quiet } = watcher;
+      watcher.quiet = true;
+      if (quiet && this.hasRoom && this.options.hub.hasSeenAll(watcher)) {
+        this.send({ watchId: watcher.id });
+      }
+    }
+  }
+
+  private resume(): void {
+    this.call.release();
+    for (const watcher of this.watchers.values()) this.options.hub.resume(watcher);
+  }
+
+  private send(response: Partial<WatchResponse>): void {
+    const { headers, store } = this.options;
+    const header = headers.at(store.revision);
+    const bytes = watchResponse.toBytes(watchResponse.create({ header, ...response }));
+    if (this.queued === undefined) this.call.send(bytes);
+    else this.queued.push(bytes);
+  }
+
+  private close(): void {
+    if (this.closed) return;
+    this.closed = true;
+    for (const watcher of this.watchers.values()) this.remove(watcher);
+    this.owner.onClosed(this);
+  }
+}
+
+/** The index of watchers has the keys once more. */
+function heapBytesOf({ key, rangeEnd }: Pick<WatchTarget, "key" | "rangeEnd">): number {
+  return WATCHER_BYTES + 2 * (key.length + rangeEnd.length);
+}
+
+/** An empty key stands for the lowest one. */
+function keyOf({ key }: WatchCreateRequest): string {
+  return key.length === 0 ? "\0" : binaryOf(key);
+}

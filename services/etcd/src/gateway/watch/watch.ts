@@ -1,0 +1,89 @@
+/** The Watch service: all watch streams of a server. */
+
+import { type ServerCall } from "@quorate/grpc";
+import { heapPart, SharedBudget } from "@quorate/net";
+
+import { type EtcdStore } from "../../state/store.ts";
+import { type Clock } from "@quorate/service";
+import { type LeaderGate, type StreamHandler } from "../leader-gate.ts";
+import { WatchHub } from "./watch-hub.ts";
+import { type StreamOwner, WatchStream, type WatchStreamOptions } from "./watch-stream.ts";
+
+export interface WatchLimits extends Pick<WatchStreamOptions, "fragmentBytes" | "onError"> {
+  /** Interval of progress notifications to idle watchers. */
+  readonly watchProgressMs: number;
+}
+
+export class WatchService implements StreamOwner {
+  readonly hub: WatchHub;
+  private readonly store: EtcdStore;
+  private readonly options: WatchStreamOptions;
+  private readonly streams = new Set<WatchStream>();
+  /** Streams with an unanswered progress request. */
+  private readonly owing = new Set<WatchStream>();
+  private readonly stopNotifying: () => void;
+  /** The revision of users and roles for which the permissions of watchers were checked; 0 while they are not. */
+  private checkedFor = 0;
+
+  constructor(
+    parts: Pick<WatchStreamOptions, "store" | "callers" | "headers" | "responder">,
+    limits: WatchLimits,
+    clock: Clock,
+  ) {
+    const { store } = parts;
+    this.store = store;
+    this.hub = new WatchHub(store, () => this.onSettled(), clock);
+    // One stream can take four fifths.
+    const heap = new SharedBudget(heapPart(1 / 4), 4);
+    this.options = { ...limits, ...parts, hub: this.hub, heap };
+    this.stopNotifying = clock.every(limits.watchProgressMs, () => {
+      for (const stream of this.streams) stream.notifyProgress();
+    });
+  }
+
+  register(gate: LeaderGate): void {
+    gate.stream("/etcdserverpb.Watch/Watch", (call) => this.open(call));
+  }
+
+  /** Delivers new changes of the store. */
+  advance(): void {
+    const { enabled, revision } = this.store.accounts;
+    const current = enabled ? revision : 0;
+    if (current !== this.checkedFor) {
+      this.checkedFor = current;
+      for (const stream of this.streams) stream.checkAccess();
+    }
+    this.hub.advance();
+  }
+
+  /** Number of open streams. */
+  get size(): number {
+    return this.streams.size;
+  }
+
+  onProgressWanted(stream: WatchStream): void {
+    this.owing.add(stream);
+  }
+
+  onClosed(stream: WatchStream): void {
+    this.streams.delete(stream);
+    this.owing.delete(stream);
+  }
+
+  /** @param message - The reason for the clients. */
+  close(message: string): void {
+    this.stopNotifying();
+    for (const stream of this.streams) stream.end(message);
+    this.hub.close();
+  }
+
+  private open(call: ServerCall): StreamHandler {
+    const stream = new WatchStream(call, this.options, this);
+    this.streams.add(stream);
+    return stream;
+  }
+
+  private onSettled(): void {
+    for (const stream of this.owing) if (stream.answerProgress()) this.owing.delete(stream);
+  }
+}
