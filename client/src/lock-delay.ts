@@ -7,7 +7,7 @@
 import { hasCode, pause } from "@quorate/calls";
 
 import { busy, lockKeyName, waitsFor } from "./queue.ts";
-import type { LockRequest, Place, Service, Session } from "./service.ts";
+import type { LockRequest, HeldLock, Service, Session } from "./service.ts";
 import { lostLock } from "./validity.ts";
 
 const POLL_MS = 100;
@@ -17,7 +17,7 @@ const MARKER = /\/quorate-lock-(?:shared-)?(\d+)-running$/;
 export async function awaitMarkers(
   service: Service,
   request: LockRequest,
-  place: Place,
+  place: HeldLock,
 ): Promise<void> {
   const { name, isShared, ifFree, delay, signal } = request;
   const isEarlier = ({ key }: { readonly key: string }): boolean => {
@@ -42,7 +42,7 @@ export async function putMarker(
   service: Service,
   session: Session,
   { name, isShared }: LockRequest,
-  place: Place,
+  place: HeldLock,
 ): Promise<void> {
   await session.put(prefixOf(name) + lockKeyName(`${place.token}-running`, isShared), "");
   const { type } = await service.commit({ changes: [], place });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { type Locking, withLock } from "./lock.ts";
-import type { Place, Service, Session } from "./service.ts";
+import type { HeldLock, Service, Session } from "./service.ts";
 
 /** A session that gets every lock at once. */
 class TestSession implements Session {
@@ -14,7 +14,7 @@ class TestSession implements Session {
     return Promise.resolve(1);
   }
 
-  acquire(): Promise<Place> {
+  acquire(): Promise<HeldLock> {
     return Promise.resolve({ token: 1, proof: "" });
   }
 

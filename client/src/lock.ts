@@ -4,7 +4,7 @@ import { hasCode, QuorateError } from "@quorate/calls";
 
 import { checkKey, type Keys } from "./keys.ts";
 import { awaitMarkers, putMarker } from "./lock-delay.ts";
-import type { LockRequest, Place, Service, Session } from "./service.ts";
+import type { LockRequest, HeldLock, Service, Session } from "./service.ts";
 import { anyOf, orAborted } from "./signals.ts";
 import { checkTtl, lostLock, TTL_SECONDS } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
@@ -91,7 +91,7 @@ export class Holder {
   /** That of the lock, then that of the lock-delay's marker if there is one. */
   private readonly sessions: Session[] = [];
   /** Known once the lock is held. */
-  private place: Place | undefined;
+  private place: HeldLock | undefined;
   private readonly loss = new AbortController();
   /** Releases the lock if the work runs on beyond the lock-delay. */
   private timer: NodeJS.Timeout | undefined;
@@ -162,7 +162,7 @@ export class Holder {
     await Promise.all(this.sessions.toReversed().map((session) => session.end()));
   }
 
-  private async enter(ttl: number): Promise<Place> {
+  private async enter(ttl: number): Promise<HeldLock> {
     const { request } = this;
     const { service } = this.locking;
     const { signal, delay } = request;
@@ -174,7 +174,7 @@ export class Holder {
     return place;
   }
 
-  private lockAt(place: Place): Lock {
+  private lockAt(place: HeldLock): Lock {
     const { name } = this.request;
     const onLost = (isPartial: boolean): QuorateError => {
       this.lose();

@@ -23,7 +23,7 @@ export interface Condition {
 }
 
 /** A lock that a session holds, as the service recognises it. */
-export interface Place {
+export interface HeldLock {
   /** Higher for each later holder. */
   readonly token: number;
   readonly proof: string;
@@ -34,7 +34,7 @@ export interface Commit {
   readonly changes: readonly KeyChange[];
   readonly conditions?: readonly Condition[];
   /** The lock must be held at that moment. */
-  readonly place?: Place | undefined;
+  readonly place?: HeldLock | undefined;
 }
 
 export type Committed =
@@ -134,7 +134,7 @@ export interface Session extends Lease {
    * Waits for the lock, behind the sessions that have asked before. The session's signal aborts if the lock is taken away.
    * @throws QuorateError `lost` if the session ends meanwhile
    */
-  acquire(request: LockRequest): Promise<Place>;
+  acquire(request: LockRequest): Promise<HeldLock>;
 }
 
 /** All methods throw a QuorateError if the service does not execute them. */

@@ -5,7 +5,7 @@ import type { QuorateError } from "@quorate/calls";
 import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkKey, type Keys, textOf } from "./keys.ts";
 import { checkDataKey } from "./queue.ts";
-import type { Committed, Condition, KeyChange, Place, Service, State } from "./service.ts";
+import type { Committed, Condition, KeyChange, HeldLock, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
 
 /** Reads and changes of a transaction. The changes are made together at its end, or not at all. */
@@ -32,7 +32,7 @@ export interface Transaction {
 
 /** The lock under which changes are made. */
 export interface Guard {
-  readonly place: Place;
+  readonly place: HeldLock;
   /** Called when a server has found that the lock is lost, perhaps after a part of the changes. Returns the error to throw. */
   readonly onLost: (isPartial: boolean) => QuorateError;
 }

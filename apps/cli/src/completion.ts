@@ -15,7 +15,7 @@ interface Word {
 }
 
 /** Completions after the commands in `path`. */
-interface Place {
+interface CompletionContext {
   readonly path: readonly string[];
   readonly words: readonly Word[];
   /** Flags with a file or a directory as their value. */
@@ -41,7 +41,7 @@ export function completion(shell: string, root: Command): string {
   }
 }
 
-function placesOf(command: Command, path: readonly string[]): readonly Place[] {
+function placesOf(command: Command, path: readonly string[]): readonly CompletionContext[] {
   const help = command.createHelp();
   const options = help.visibleOptions(command);
   const flags = options.map(({ long, description }) => ({ text: long ?? "", description }));
@@ -51,7 +51,7 @@ function placesOf(command: Command, path: readonly string[]): readonly Place[] {
   const files = options
     .filter(({ flags }) => /<(file|dir)>/.test(flags))
     .map(({ long }) => long ?? "");
-  const here: Place = { path, words: [...commands, ...shells, ...flags], files };
+  const here: CompletionContext = { path, words: [...commands, ...shells, ...flags], files };
   const deeper = below
     .filter((each) => each.name() !== "help")
     .flatMap((each) => placesOf(each, [...path, each.name()]));
@@ -62,7 +62,7 @@ function placesOf(command: Command, path: readonly string[]): readonly Place[] {
  * Sets `place` to the commands so far. `words` is the shell's expression for the words on the
  * command line.
  */
-function bash(places: readonly Place[]): string {
+function bash(places: readonly CompletionContext[]): string {
   const known = places.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
   const cases = places.map(
     ({ path, words }) =>
@@ -91,7 +91,7 @@ complete -F _quorate quorate
 `;
 }
 
-function zsh(places: readonly Place[]): string {
+function zsh(places: readonly CompletionContext[]): string {
   const known = places.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));
   const cases = places.map(({ path, words }) => {
     const list = words.map(({ text, description }) => quoted(`${text}:${description}`)).join(" ");
@@ -120,7 +120,7 @@ compdef _quorate quorate
 `;
 }
 
-function fish(places: readonly Place[]): string {
+function fish(places: readonly CompletionContext[]): string {
   const lines = places.flatMap(({ path, words, files }) => {
     const depth = words.filter(({ text }) => !text.startsWith("-")).map(({ text }) => text);
     const seen = path.map((word) => `__fish_seen_subcommand_from ${word}`);

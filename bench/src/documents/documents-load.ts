@@ -38,7 +38,7 @@ export interface LoadSettings {
 }
 
 /** The ids of the letters on both sides of a cursor, all by one client. */
-type Place = readonly [left: number, right: number];
+type Cursor = readonly [left: number, right: number];
 
 /** What each document contains before. */
 export interface Content {
@@ -46,7 +46,7 @@ export interface Content {
   readonly client: number;
   readonly update: Uint8Array;
   /** Where people type. */
-  readonly places: readonly Place[];
+  readonly places: readonly Cursor[];
 }
 
 class Person {
@@ -96,7 +96,7 @@ class Person {
   }
 
   /** Types a letter, as an editor for Yjs sends it. Returns the key of the update. */
-  type({ client: author }: Content, [left, right]: Place): number {
+  type({ client: author }: Content, [left, right]: Cursor): number {
     const { client } = this;
     const clock = this.clock++;
     const origin = clock === 0 ? [author, left] : [client, clock - 1];
@@ -135,7 +135,7 @@ export function writtenText(people: number, edits: number): Content {
   const clockAt = (index: number): number => {
     return Y.createRelativePositionFromTypeIndex(text, index).item!.clock;
   };
-  const places = Array.from({ length: people }, (_, person): Place => {
+  const places = Array.from({ length: people }, (_, person): Cursor => {
     const at = Math.floor(((person + 0.5) * text.length) / people);
     return [clockAt(at - 1), clockAt(at)];
   });

@@ -6,7 +6,7 @@ import { QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason } from "@quorate/chubby/client";
 
 import { busy } from "../queue.ts";
-import type { LockRequest, Place, Session } from "../service.ts";
+import type { LockRequest, HeldLock, Session } from "../service.ts";
 import { anyOf } from "../signals.ts";
 import { lostLease, lostLock } from "../validity.ts";
 import { EphemeralFile } from "./ephemeral-file.ts";
@@ -51,7 +51,7 @@ export class ChubbyLease implements Session {
     }
   }
 
-  async acquire({ name, value, isShared, ifFree, delay, signal }: LockRequest): Promise<Place> {
+  async acquire({ name, value, isShared, ifFree, delay, signal }: LockRequest): Promise<HeldLock> {
     const path = lockPath(name);
     const mode = isShared ? "shared" : "exclusive";
     const open = { create: "may", lockDelayMs: 1000 * delay } as const;

@@ -16,7 +16,7 @@ import {
 
 import { textOf } from "../keys.ts";
 import { isData } from "../queue.ts";
-import { afterPart, type Committed, type Place } from "../service.ts";
+import { afterPart, type Committed, type HeldLock } from "../service.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { deleteOf, type KeyRange, rangeOf } from "./messages.ts";
 import { transact } from "./transaction.ts";
@@ -28,7 +28,7 @@ const ATTEMPTS = 3;
 export async function deletePrefix(
   endpoints: Endpoints,
   prefix: string,
-  place: Place | undefined,
+  place: HeldLock | undefined,
 ): Promise<Committed> {
   const all = rangeOf({ prefix });
   const whole = await transact(endpoints, [hasNoLease(all)], [deleteOf(all)], place);
@@ -46,7 +46,7 @@ export async function deletePrefix(
 async function deleteEach(
   endpoints: Endpoints,
   kvs: readonly KeyValueMessage[],
-  place: Place | undefined,
+  place: HeldLock | undefined,
 ): Promise<Committed> {
   const deletions = kvs.filter(holdsData).map(({ key }) => deleteOf({ key, rangeEnd: after(key) }));
   let deleted = 0;

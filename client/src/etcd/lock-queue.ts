@@ -8,7 +8,7 @@ import { type KeyValueMessage, METHODS, SORT_ORDER, SORT_TARGET } from "@quorate
 
 import { type Keys, textOf } from "../keys.ts";
 import { busy, lockKeyName, queuesOf, statusOf, waitsFor } from "../queue.ts";
-import type { FollowOptions, LockRequest, LockStatus, Place } from "../service.ts";
+import type { FollowOptions, LockRequest, LockStatus, HeldLock } from "../service.ts";
 import { anyOf } from "../signals.ts";
 import { lostLock, type Validity } from "../validity.ts";
 import type { Endpoints } from "./endpoints.ts";
@@ -23,7 +23,7 @@ export async function enterQueue(
   request: LockRequest,
   lease: string,
   validity: Validity,
-): Promise<Place> {
+): Promise<HeldLock> {
   const { name, value, isShared, ifFree } = request;
   const queue = new LockQueue(endpoints, name, `${name}/${lockKeyName(lease, isShared)}`);
   const token = await queue.enter(value, lease);

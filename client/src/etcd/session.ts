@@ -5,7 +5,7 @@
 import { QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
 
-import type { LockRequest, Place, Session } from "../service.ts";
+import type { LockRequest, HeldLock, Session } from "../service.ts";
 import { lostLease, Validity } from "../validity.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { enterQueue } from "./lock-queue.ts";
@@ -68,7 +68,7 @@ class EtcdSession implements Session {
     }
   }
 
-  acquire(request: LockRequest): Promise<Place> {
+  acquire(request: LockRequest): Promise<HeldLock> {
     return enterQueue(this.endpoints, request, this.id, this.validity);
   }
 

@@ -2,7 +2,7 @@
 
 import { type CompareMessage, METHODS, type RequestOpMessage } from "@quorate/etcd/wire";
 
-import type { Committed, Place } from "../service.ts";
+import type { Committed, HeldLock } from "../service.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { isAt, rangeIn, rangeOf, rangeOperation } from "./messages.ts";
 
@@ -10,7 +10,7 @@ export async function transact(
   endpoints: Endpoints,
   conditions: readonly CompareMessage[],
   operations: readonly RequestOpMessage[],
-  place: Place | undefined,
+  place: HeldLock | undefined,
 ): Promise<Committed> {
   const held = place && isAt("createRevision", place.proof, place.token);
   const { header, succeeded, responses } = await endpoints.call(METHODS.txn, {

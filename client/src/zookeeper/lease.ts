@@ -14,7 +14,7 @@ import {
 } from "@quorate/zookeeper/client";
 
 import { isData, lockKeyName } from "../queue.ts";
-import type { LockRequest, Place, Session } from "../service.ts";
+import type { LockRequest, HeldLock, Session } from "../service.ts";
 import { anyOf, atMost } from "../signals.ts";
 import { lostLease, lostLock } from "../validity.ts";
 import { commit } from "./changes.ts";
@@ -58,7 +58,7 @@ export class ZooKeeperLease implements Session {
     return result.type === "committed" ? result.revision : 0;
   }
 
-  async acquire(request: LockRequest): Promise<Place> {
+  async acquire(request: LockRequest): Promise<HeldLock> {
     const name = `${lockKeyName(randomUUID(), request.isShared)}-lock-`;
     const start = childOf(pathOf(this.session, request.name), name);
     const { signal } = anyOf(request.signal, this.signal);

@@ -18,7 +18,7 @@ import {
 
 import { type Keys, textOf } from "../keys.ts";
 import { busy, queuesOf, statusOf, waitsFor } from "../queue.ts";
-import type { LockRequest, LockStatus, Place } from "../service.ts";
+import type { LockRequest, LockStatus, HeldLock } from "../service.ts";
 import { lostLock } from "../validity.ts";
 import { makeDirectory } from "./changes.ts";
 import type { EnsembleSession } from "./session.ts";
@@ -36,7 +36,7 @@ export async function enterQueue(
   session: EnsembleSession,
   { name, value, isShared, ifFree, signal }: LockRequest,
   start: string,
-): Promise<Place> {
+): Promise<HeldLock> {
   for (let hasEntered = false; ;) {
     const queue = await readQueue(session, parentOf(start)!);
     signal.throwIfAborted();

@@ -3,19 +3,19 @@
 import { unreachable } from "@quorate/kernel";
 
 /** Position in the history: index of the operation from 0, and line from 1 if there are lines. */
-export interface Place {
+export interface HistoryPosition {
   readonly operation: number;
   readonly line?: number;
 }
 
 export type HistoryFault =
   /** The text, or one of its lines, is not JSON. */
-  | { readonly code: "malformedJson"; readonly place?: Place }
+  | { readonly code: "malformedJson"; readonly place?: HistoryPosition }
   | { readonly code: "notAHistory"; readonly found: string }
-  | { readonly code: "notAnOperation"; readonly place: Place; readonly found: string }
+  | { readonly code: "notAnOperation"; readonly place: HistoryPosition; readonly found: string }
   | {
       readonly code: "badField";
-      readonly place: Place;
+      readonly place: HistoryPosition;
       readonly field: string;
       readonly expected: string;
       readonly found: string;
@@ -60,7 +60,7 @@ function describe(fault: HistoryFault): string {
   }
 }
 
-function at({ line, operation }: Place): string {
+function at({ line, operation }: HistoryPosition): string {
   return line === undefined ? `operation ${operation}` : `line ${line}`;
 }
 

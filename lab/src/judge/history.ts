@@ -5,7 +5,7 @@
  * The parser validates the fields that affect the result, and ignores all others.
  */
 
-import { HistoryError, kindOf, type Place } from "./errors.ts";
+import { HistoryError, kindOf, type HistoryPosition } from "./errors.ts";
 import type { Value } from "./models/key-value.ts";
 
 /**
@@ -74,7 +74,7 @@ export function readHistory(input: unknown, limits: Limits = LIMITS): readonly O
 export function readEach<T>(
   input: unknown,
   limits: Limits,
-  read: (value: unknown, place: Place) => T,
+  read: (value: unknown, place: HistoryPosition) => T,
 ): readonly T[] {
   const { values, lines } = typeof input === "string" ? parse(input, limits) : { values: input };
   if (!Array.isArray(values))
@@ -114,7 +114,7 @@ function parse(text: string, limits: Limits): Parsed {
   return { values, lines };
 }
 
-function parseJson(text: string, place?: Place): unknown {
+function parseJson(text: string, place?: HistoryPosition): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -131,7 +131,7 @@ function tooMany({ operations }: Limits): HistoryError {
 /** Unverified fields of an operation. */
 type Fields = { readonly [field: string]: unknown };
 
-function check(value: unknown, place: Place): Operation {
+function check(value: unknown, place: HistoryPosition): Operation {
   const { fields, expect, answered } = checkTiming(value, place);
   expect("key", "a string", typeof fields["key"] === "string");
   checkRequest(fields, answered, expect);
@@ -143,7 +143,7 @@ type Expect = (field: string, expected: string, holds: boolean) => void;
 /** Checks the common fields. `answered`: whether a result is required. */
 export function checkTiming(
   value: unknown,
-  place: Place,
+  place: HistoryPosition,
 ): { readonly fields: Fields; readonly expect: Expect; readonly answered: boolean } {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new HistoryError({ code: "notAnOperation", place, found: kindOf(value) });

@@ -1,4 +1,4 @@
-export { HistoryError, type HistoryFault, type Place } from "./errors.ts";
+export { HistoryError, type HistoryFault, type HistoryPosition } from "./errors.ts";
 export {
   type Limits,
   LIMITS,

@@ -37,7 +37,7 @@ interface Step {
 }
 
 /** A state of the search. */
-interface Place {
+interface SearchState {
   readonly at: readonly number[];
   readonly store: ReadonlyMap<string, Value>;
   readonly order: Chain | undefined;
@@ -64,8 +64,8 @@ export function judgeSequential(
 ): SequentialVerdict {
   const clients = clientsOf(readHistory(history, limits));
   const visited = new Set<string>();
-  const stack: Place[] = [{ at: clients.map(() => 0), store: new Map(), order: undefined }];
-  let best: Place = stack[0]!;
+  const stack: SearchState[] = [{ at: clients.map(() => 0), store: new Map(), order: undefined }];
+  let best: SearchState = stack[0]!;
   for (let place = stack.pop(); place !== undefined; place = stack.pop()) {
     const settled = takeReads(clients, place);
     if ((settled.order?.length ?? 0) > (best.order?.length ?? 0)) best = settled;
@@ -95,7 +95,7 @@ function clientsOf(operations: readonly Operation[]): readonly (readonly Step[])
 }
 
 /** Places all next operations that read the current value. */
-function takeReads(clients: readonly (readonly Step[])[], from: Place): Place {
+function takeReads(clients: readonly (readonly Step[])[], from: SearchState): SearchState {
   let place = from;
   for (let moved = true; moved;) {
     moved = false;
@@ -115,8 +115,8 @@ function isRead(operation: Operation): boolean {
   return operation.type === "get" || (operation.type === "cas" && operation.result === false);
 }
 
-function moves(clients: readonly (readonly Step[])[], place: Place): readonly Place[] {
-  const next: Place[] = [];
+function moves(clients: readonly (readonly Step[])[], place: SearchState): readonly SearchState[] {
+  const next: SearchState[] = [];
   for (const [client, steps] of clients.entries()) {
     const step = steps[place.at[client]!];
     if (step === undefined) continue;
@@ -151,7 +151,7 @@ function outcome(before: Value, operation: Operation): { readonly value: Value }
   }
 }
 
-function placed(place: Place, client: number, { index }: Step): Place {
+function placed(place: SearchState, client: number, { index }: Step): SearchState {
   const { order } = place;
   const longer = { index, before: order, length: (order?.length ?? 0) + 1 };
   return { at: advanced(place.at, client), store: place.store, order: longer };
@@ -162,18 +162,18 @@ function advanced(at: readonly number[], client: number): readonly number[] {
 }
 
 /** Whether all remaining operations are optional. */
-function isOver(clients: readonly (readonly Step[])[], { at }: Place): boolean {
+function isOver(clients: readonly (readonly Step[])[], { at }: SearchState): boolean {
   return clients.every((steps, client) =>
     steps.slice(at[client]).every(({ optional }) => optional),
   );
 }
 
-function keyOf({ at, store }: Place): string {
+function keyOf({ at, store }: SearchState): string {
   const entries = [...store].toSorted(([a], [b]) => (a < b ? -1 : 1));
   return `${at.join(" ")} ${JSON.stringify(entries)}`;
 }
 
-function orderOf({ order }: Place): readonly number[] {
+function orderOf({ order }: SearchState): readonly number[] {
   const indices: number[] = [];
   for (let at = order; at !== undefined; at = at.before) indices.push(at.index);
   return indices.toReversed();
@@ -182,7 +182,7 @@ function orderOf({ order }: Place): readonly number[] {
 function stuckAt(
   verdict: "illegal" | "unknown",
   clients: readonly (readonly Step[])[],
-  place: Place,
+  place: SearchState,
 ): SequentialVerdict {
   const stuck = clients.flatMap((steps, client) => steps[place.at[client]!]?.index ?? []);
   return { verdict, order: orderOf(place), stuck };

@@ -39,7 +39,7 @@ function checkSize(what: string, text: string, limit: number): string {
 }
 
 /** One named value at the local member. */
-export class Place {
+export class NamedValue {
   readonly member: LocalMember;
   readonly collection: Collection;
 
@@ -90,10 +90,10 @@ export class Place {
 
 /** A sum to which all members add. */
 export class MeshCounter {
-  private readonly place: Place;
+  private readonly place: NamedValue;
 
   /** @internal */
-  constructor(place: Place) {
+  constructor(place: NamedValue) {
     this.place = place;
   }
 
@@ -120,10 +120,10 @@ export class MeshCounter {
 
 /** A set of strings of up to 1 KiB each. An add wins over a concurrent delete. */
 export class MeshSet {
-  private readonly place: Place;
+  private readonly place: NamedValue;
 
   /** @internal */
-  constructor(place: Place) {
+  constructor(place: NamedValue) {
     this.place = place;
   }
 
@@ -168,10 +168,10 @@ export class MeshSet {
 
 /** A JSON value of up to 64 KiB. Concurrent writes stay as siblings until a later write replaces them. */
 export class MeshRegister<T = Json> {
-  private readonly place: Place;
+  private readonly place: NamedValue;
 
   /** @internal */
-  constructor(place: Place) {
+  constructor(place: NamedValue) {
     this.place = place;
   }
 
@@ -213,10 +213,10 @@ export interface Tracked<T = Json> {
 
 /** Keys that are listed while the process that tracks them is a member, such as the users in a room. */
 export class MeshPresence<T = Json> {
-  private readonly place: Place;
+  private readonly place: NamedValue;
 
   /** @internal */
-  constructor(place: Place) {
+  constructor(place: NamedValue) {
     this.place = place;
   }
 

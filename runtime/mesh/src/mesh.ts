@@ -16,7 +16,7 @@ import {
   MeshPresence,
   MeshRegister,
   MeshSet,
-  Place,
+  NamedValue,
 } from "./data-types.ts";
 import { MeshError } from "./errors.ts";
 import { LocalMember } from "./local-member.ts";
@@ -218,8 +218,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     await member.stop();
   }
 
-  private place(type: DataType, name: string): Place {
-    const place = new Place(this.member, collectionOf(type, checkKey("a name", name)));
+  private place(type: DataType, name: string): NamedValue {
+    const place = new NamedValue(this.member, collectionOf(type, checkKey("a name", name)));
     place.checkType();
     return place;
   }
@@ -228,7 +228,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (output.type === "pruned") return this.later(() => this.emit("pruned"));
     if (output.type !== "change") return this.later(() => this.emit(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
-    const conflict = new Place(this.member, output.collection).conflict();
+    const conflict = new NamedValue(this.member, output.collection).conflict();
     if (conflict !== undefined && !this.conflicts.has(name)) this.warn(conflict);
     if (conflict === undefined) this.conflicts.delete(name);
     else this.conflicts.add(name);

@@ -10,22 +10,22 @@ export interface PendingCall {
   expire(): void;
 }
 
-/** The place of a call in the list. */
-export interface Place<Call> {
+/** A node of the doubly linked list of pending calls. */
+export interface PendingEntry<Call> {
   readonly call: Call;
   /** Number of ticks before the call began. */
   readonly tick: number;
   isPending: boolean;
-  earlier: Place<Call> | undefined;
-  later: Place<Call> | undefined;
+  earlier: PendingEntry<Call> | undefined;
+  later: PendingEntry<Call> | undefined;
 }
 
 const TICKS_PER_TIMEOUT = 3;
 
 export class PendingCalls<Call extends PendingCall> {
   size = 0;
-  private oldest: Place<Call> | undefined;
-  private newest: Place<Call> | undefined;
+  private oldest: PendingEntry<Call> | undefined;
+  private newest: PendingEntry<Call> | undefined;
   private ticks = 0;
   private readonly stopTicks: () => void;
 
@@ -33,7 +33,7 @@ export class PendingCalls<Call extends PendingCall> {
     this.stopTicks = clock.every(Math.ceil(timeoutMs / TICKS_PER_TIMEOUT), () => this.onTick());
   }
 
-  add(call: Call): Place<Call> {
+  add(call: Call): PendingEntry<Call> {
     const { newest: earlier, ticks: tick } = this;
     const place = { call, tick, isPending: true, earlier, later: undefined };
     if (earlier === undefined) this.oldest = place;
@@ -44,7 +44,7 @@ export class PendingCalls<Call extends PendingCall> {
   }
 
   /** Removes a call that has ended. Returns false if it was removed before. */
-  settle(place: Place<Call>): boolean {
+  settle(place: PendingEntry<Call>): boolean {
     if (!place.isPending) return false;
     const { earlier, later } = place;
     if (earlier === undefined) this.oldest = later;

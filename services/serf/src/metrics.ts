@@ -66,7 +66,7 @@ export function registerMetrics(
     () => serviceCounters().clients,
   );
   metrics.gauge(
-    "quorate_gossip_figure",
+    "quorate_gossip_agent_stats",
     "Stats of the agent, as serf info shows them.",
     (report) => {
       for (const [name, value] of Object.entries(agent.stats())) report(value, { name });

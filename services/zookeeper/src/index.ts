@@ -11,7 +11,7 @@ export { jvmOptions } from "./compat/jvm-options.ts";
 export {
   INITIALIZE,
   otherEnsemble,
-  type Place,
+  type ServerPlacement,
   queryPlace,
   type Retained,
   savedPlace,

@@ -63,7 +63,7 @@ export const MINE_MS = 50;
 const ARCHIVED_AT_ONCE = 4;
 
 /** The settings of a single node. */
-export interface Place {
+export interface LedgerNodeSettings {
   readonly peers: readonly NodeId[];
   /** In a network with followers: the nodes through which this one finds neighbours. */
   readonly contacts?: readonly NodeId[];
@@ -90,7 +90,7 @@ export class Ledger<E extends Engine = Engine>
   readonly gossip: LedgerGossip | undefined;
   /** The block that is being mined. */
   private mined: Extract<EngineOutput, { readonly type: "mine" }> | undefined;
-  private readonly place: Place;
+  private readonly place: LedgerNodeSettings;
   private readonly pool: Set<string> = new Set();
   private readonly waiting: Map<string, RequestId> = new Map();
   /** Whether the engine has reported its first block. */
@@ -101,7 +101,7 @@ export class Ledger<E extends Engine = Engine>
   /** Results of execution for the engine, which are delivered after `executionMs`. */
   private executing: EngineRequest[] = [];
 
-  constructor(engine: E, execution: Execution, place: Place) {
+  constructor(engine: E, execution: Execution, place: LedgerNodeSettings) {
     this.isFaulty = place.isFaulty ?? place.withholds ?? false;
     this.engine = engine;
     this.execution = execution;

@@ -14,14 +14,14 @@ import type { Bug, Cluster, Mark, Parameters, Settings, Subject } from "@quorate
 
 import { EngineInvariant } from "./engine-invariant.ts";
 import { Execution } from "./execution.ts";
-import { Ledger, ledgerFormat, type LedgerVocabulary, type Place } from "./ledger.ts";
+import { Ledger, ledgerFormat, type LedgerVocabulary, type LedgerNodeSettings } from "./ledger.ts";
 import { ChainWorkload, MARKS } from "./workload.ts";
 
 /** The settings of a node that do not depend on its engine. */
 type Common = Omit<ChainConfig, "genesis" | "finalityDepth">;
 
 /** An engine with the settings of its node. */
-interface Made<E> extends Omit<Place, "peers"> {
+interface Made<E> extends Omit<LedgerNodeSettings, "peers"> {
   readonly engine: E;
   readonly genesis: ChainConfig["genesis"];
 }

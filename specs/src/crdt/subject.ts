@@ -18,13 +18,13 @@ import {
 } from "./shop.ts";
 import { CrdtWorkload, INVARIANTS, MARKS } from "./workload.ts";
 
-interface Place {
+interface ReplicaSettings {
   readonly self: NodeId;
   readonly nodes: readonly NodeId[];
   readonly gossipMs: number;
 }
 
-function replicaAt({ self, nodes, gossipMs }: Place): ShopReplica {
+function replicaAt({ self, nodes, gossipMs }: ReplicaSettings): ShopReplica {
   return new DeltaSync(shop, editor, self, nodes, { ...SYNC_DEFAULTS, gossipMs });
 }
 
@@ -41,7 +41,7 @@ class AcknowledgesBeforeDurable extends DeltaSync<Shop, ShopHandle, ShopCommand>
   }
 }
 
-const BUGS: readonly Planted<Place, ShopReplica>[] = [
+const BUGS: readonly Planted<ReplicaSettings, ShopReplica>[] = [
   planted(
     "acknowledges-before-durable",
     "edits that a node acknowledges are durable (crdt-Y2)",

@@ -16,7 +16,7 @@ interface Written {
   readonly replacedBy: Dot[];
 }
 
-interface Place {
+interface KeyHistory {
   readonly collection: string;
   readonly key: string;
   readonly writes: Written[];
@@ -26,7 +26,7 @@ interface Place {
 const PLACES = 40;
 
 export class MeshModel {
-  private readonly places: Map<string, Place> = new Map();
+  private readonly places: Map<string, KeyHistory> = new Map();
   private readonly unchecked: Set<string> = new Set();
   /** The changes of all pruned actors that each generation keeps, by its id. */
   private readonly generations: Map<number, History> = new Map([[0, new Map()]]);
@@ -78,7 +78,7 @@ export class MeshModel {
     return undefined;
   }
 
-  private placeOf(collection: string, key: string): Place | undefined {
+  private placeOf(collection: string, key: string): KeyHistory | undefined {
     const name = `${collection}/${key}`;
     if (this.places.has(name) || this.unchecked.has(name)) return this.places.get(name);
     for (const oldest of [...this.places.keys()].slice(0, 1 - PLACES)) {
@@ -89,7 +89,7 @@ export class MeshModel {
   }
 }
 
-function expectedAt(place: Place, history: History, generation: Generation): string {
+function expectedAt(place: KeyHistory, history: History, generation: Generation): string {
   const type = typeOf(place.collection);
   if (type === "counter") {
     return `${place.writes.reduce((sum, each) => sum + (has(history, each.dot) ? each.amount : 0), 0)}`;
@@ -100,7 +100,7 @@ function expectedAt(place: Place, history: History, generation: Generation): str
   );
 }
 
-function live({ writes }: Place, history: History): readonly Written[] {
+function live({ writes }: KeyHistory, history: History): readonly Written[] {
   return writes.filter(
     ({ dot, value, replacedBy }) =>
       value !== undefined && has(history, dot) && !replacedBy.some((by) => has(history, by)),

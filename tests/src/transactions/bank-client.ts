@@ -9,18 +9,18 @@ import { type Transaction, Transactions } from "@quorate/transactions/client";
 
 export const ACCOUNTS = 50;
 const PLACES = ["orders", "stock", "etcd"] as const;
-type Place = (typeof PLACES)[number];
+type Store = (typeof PLACES)[number];
 
 /** A line that the client prints. */
 export interface ReportedTransfer {
   readonly tx: string;
   readonly outcome: "committed" | "unknown";
-  readonly places: readonly Place[];
+  readonly places: readonly Store[];
 }
 
 const WORKERS = 4;
 
-async function add(tx: Transaction, place: Place, account: number, amount: number): Promise<void> {
+async function add(tx: Transaction, place: Store, account: number, amount: number): Promise<void> {
   if (place === "etcd") {
     const keys = tx.keyspace(place);
     const balance = Number(await keys.get(`account/${account}`)) + amount;

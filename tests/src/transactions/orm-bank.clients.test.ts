@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-import { OrmBank, type Place } from "./orm-bank.ts";
+import { OrmBank, type Database } from "./orm-bank.ts";
 
 /** Duration of the transfers, during which processes are killed. */
 const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 15);
@@ -29,7 +29,7 @@ test("without a cluster, a bank with two ORMs keeps its sum while its copies and
     await copy.killed();
     copies.push(await bank.startCopy());
   };
-  const killServer = async (place: Place): Promise<void> => {
+  const killServer = async (place: Database): Promise<void> => {
     await bank.servers[place].kill();
     await bank.startServer(place);
   };

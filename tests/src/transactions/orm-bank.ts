@@ -31,10 +31,10 @@ interface Line {
   readonly recovered?: string;
 }
 
-export type Place = "checking" | "savings" | "loans";
+export type Database = "checking" | "savings" | "loans";
 
 export class OrmBank {
-  readonly servers: Readonly<Record<Place, PostgresServer | MariaDbServer>> = {
+  readonly servers: Readonly<Record<Database, PostgresServer | MariaDbServer>> = {
     checking: new PostgresServer(),
     savings: new PostgresServer(),
     loans: new MariaDbServer(),
@@ -53,7 +53,7 @@ export class OrmBank {
   }
 
   /** `checking` has PostgreSQL's default settings. */
-  startServer(place: Place): Promise<void> {
+  startServer(place: Database): Promise<void> {
     return this.servers[place].start(place === "checking" ? ["max_prepared_transactions=0"] : []);
   }
 

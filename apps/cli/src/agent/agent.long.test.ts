@@ -136,6 +136,6 @@ test("metrics are served at the configured address", async (t) => {
   const agent = start(t, "-node=n1", "-metrics-addr=127.0.0.1:0");
   const [, at = ""] = await agent.prints(/Metrics addr: '(.*)'/);
   const text = await (await fetch(`http://${at}/metrics`)).text();
-  assert.match(text, /^quorate_gossip_figure\{name="members"\} 1$/m);
+  assert.match(text, /^quorate_gossip_agent_stats\{name="members"\} 1$/m);
   assert.equal((await fetch(`http://${at}/`)).status, 404);
 });

@@ -3,7 +3,12 @@
 import { RenewableTls } from "@quorate/net";
 import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/server";
 import { reasonOf, ServerError } from "@quorate/server/settings";
-import { type FromZooConfig, type Place, translate, type ZooConfig } from "@quorate/zookeeper";
+import {
+  type FromZooConfig,
+  type ServerPlacement,
+  translate,
+  type ZooConfig,
+} from "@quorate/zookeeper";
 
 export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
 
@@ -13,7 +18,7 @@ export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
  * @throws ServerError, also the function.
  */
 export function settingsReader(
-  place: Place,
+  place: ServerPlacement,
   zooConfig: ZooConfig,
   read: () => ZooConfig,
   hooks: Hooks,

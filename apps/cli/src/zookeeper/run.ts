@@ -18,7 +18,7 @@ import {
   INITIALIZE,
   markConverted,
   otherEnsemble,
-  type Place,
+  type ServerPlacement,
   queryPlace,
   type Retained,
   savedPlace,
@@ -44,7 +44,7 @@ const REMEDY = "delete it and start again while the other servers run";
 class Outvoted extends Error {}
 
 /** The final place of a server; undefined if it has none. @throws ZooConfigError, ServerError */
-export function finalPlace(config: ZooConfig): Place | undefined {
+export function finalPlace(config: ZooConfig): ServerPlacement | undefined {
   return savedPlace(config, (dataDir) => readSavedCluster(dataDir, REMEDY));
 }
 
@@ -87,7 +87,7 @@ export class ZooKeeperProcess {
   }
 
   /** Resolves to undefined after the signal. */
-  private async findPlace(): Promise<Place | undefined> {
+  private async findPlace(): Promise<ServerPlacement | undefined> {
     const { config, retained, signal } = this;
     const saved = finalPlace(config);
     for (let reported = ""; !signal.aborted; await pause(REJOIN_MS, { signal })) {
@@ -107,7 +107,7 @@ export class ZooKeeperProcess {
     return undefined;
   }
 
-  private async withData(place: Place): Promise<Place> {
+  private async withData(place: ServerPlacement): Promise<ServerPlacement> {
     if (place.source !== undefined || unconvertedFiles(this.config).length === 0) return place;
     const converted = await convert(this.config, place);
     this.terminal.warn(
@@ -116,7 +116,7 @@ export class ZooKeeperProcess {
     return converted;
   }
 
-  private async runAt(place: Place): Promise<void> {
+  private async runAt(place: ServerPlacement): Promise<void> {
     const { config, terminal, signal } = this;
     if (signal.aborted) return;
     const failed = new AbortController();
@@ -154,8 +154,12 @@ export class ZooKeeperProcess {
   }
 
   /** Founders that accept each other would wait forever if they are a minority. */
-  private async watch(place: Place, signal: AbortSignal, { onFatal }: Hooks): Promise<void> {
-    const identityOf = ({ clusterToken, founders }: Place) => [
+  private async watch(
+    place: ServerPlacement,
+    signal: AbortSignal,
+    { onFatal }: Hooks,
+  ): Promise<void> {
+    const identityOf = ({ clusterToken, founders }: ServerPlacement) => [
       clusterToken,
       founders.map(({ name }) => name).toSorted(),
     ];
@@ -170,7 +174,7 @@ export class ZooKeeperProcess {
   }
 
   /** Gives up a place after an error. @throws the error if the server must stop. */
-  private leave(place: Place, error: unknown): void {
+  private leave(place: ServerPlacement, error: unknown): void {
     const { isSaved, source, dataDir } = place;
     const cause = error instanceof ServerError ? (error.cause ?? error) : error;
     const refusal =
@@ -189,7 +193,7 @@ export class ZooKeeperProcess {
   }
 
   /** Whether a directory can only be that of an attempt to found an ensemble. */
-  private isOutdated({ isSaved, source }: Place): boolean {
+  private isOutdated({ isSaved, source }: ServerPlacement): boolean {
     return !isSaved && (source?.hasLog === true || unconvertedFiles(this.config).length > 0);
   }
 }

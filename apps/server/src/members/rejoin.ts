@@ -108,7 +108,7 @@ async function attempt(
   return waiting(`the replacement of ${former}, which has lost its data: ${reason}`);
 }
 
-type Place = Return | Extract<Attempt<never>, { type: "waiting" }> | Lost;
+type RejoinOutcome = Return | Extract<Attempt<never>, { type: "waiting" }> | Lost;
 
 /** The data of `former` is lost, and `name` is free for its successor. */
 interface Lost {
@@ -118,7 +118,7 @@ interface Lost {
 }
 
 /** Decides by the reports of the other members which place a node without data has. */
-export function placeOf(self: Member, reports: readonly NodeReport[]): Place {
+export function placeOf(self: Member, reports: readonly NodeReport[]): RejoinOutcome {
   const [newest] = reports.toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a));
   // Without a log no leader has been elected yet.
   if (newest === undefined || lastIndexOf(newest) === 0) return { type: "founder" };

@@ -40,22 +40,22 @@ export interface NodeHistory {
   readonly events: readonly PastEvent[];
 }
 
-const figure = v.pipe(v.number(), v.finite());
+const finiteNumber = v.pipe(v.number(), v.finite());
 const text = v.pipe(v.string(), v.maxLength(1000));
 const historySchema: v.GenericSchema<unknown, NodeHistory> = v.object({
   name: text,
-  memoryBytes: figure,
+  memoryBytes: finiteNumber,
   samples: v.array(
     v.object({
-      atMs: figure,
-      entries: figure,
-      medianMs: v.nullable(figure),
-      p99Ms: v.nullable(figure),
-      syncMs: v.nullable(figure),
-      residentBytes: figure,
+      atMs: finiteNumber,
+      entries: finiteNumber,
+      medianMs: v.nullable(finiteNumber),
+      p99Ms: v.nullable(finiteNumber),
+      syncMs: v.nullable(finiteNumber),
+      residentBytes: finiteNumber,
     }),
   ),
-  events: v.array(v.object({ atMs: figure, group: text, text })),
+  events: v.array(v.object({ atMs: finiteNumber, group: text, text })),
 });
 
 /** Undefined if it is not the history of a node. */

@@ -68,7 +68,7 @@ export class Supervisor {
     return Object.fromEntries(pairs);
   }
 
-  /** Updates the figures of the services in threads. Resolves to their metrics. */
+  /** Updates the stats of the services in threads. Resolves to their metrics. */
   async refresh(): Promise<string> {
     const all = Array.from(this.services.values(), async ({ refresh }) => refresh?.() ?? "");
     return (await Promise.all(all)).join("");

@@ -38,7 +38,7 @@ export interface PlainTls {
 }
 
 /** What the status and the metrics of the node show of the service. */
-export interface Figures {
+export interface ThreadStats {
   readonly stats: Readonly<Record<string, number>>;
   readonly stall: string;
   readonly size: StateSize | undefined;
@@ -68,7 +68,7 @@ export interface ServiceMethods {
   }>;
   listen(): Promise<Readonly<Record<string, Address>>>;
   close(graceMs: number): Promise<void>;
-  figures(): Promise<Figures>;
+  stats(): Promise<ThreadStats>;
   operate(path: string, body: unknown): Promise<OperationOutcome>;
   answer(request: Request): Promise<HttpResponse>;
   upgrade(upgrade: Upgrade): void;

@@ -22,7 +22,7 @@ import {
 
 import {
   ERRORS,
-  type Figures,
+  type ThreadStats,
   type PlainTls,
   type ServiceMethods,
   type ThreadPlan,
@@ -33,8 +33,8 @@ import { Tunnel } from "./tunnel.ts";
 const HEAP_SHARE = 1 / 4;
 /** With more room for new objects a busy thread takes more memory, but no less processor time. */
 const YOUNG_MB = 24;
-/** Time for a busy thread to send its figures; then the last ones are used. */
-const FIGURES_MS = 250;
+/** How long to wait for a busy thread to send its stats. After that, the previous ones are reported. */
+const STATS_MS = 250;
 /** Time for a busy thread to close its service, besides that for running calls. */
 const CLOSE_MS = 3000;
 /** A thread that has not answered for this long fails `/health`. */
@@ -43,7 +43,7 @@ const STALLED_MS = 30_000;
 /** The running threads that this thread has started. */
 const threads = new Set<Channel>();
 
-/** A service with figures that are not at hand. */
+/** A service whose stats have to be fetched from its worker thread. */
 export interface RunningService extends PreparedService {
   /** Updates what `stats`, `stall`, `size` and the group of the service return. Resolves to its metrics, in the format of Prometheus. */
   readonly refresh?: () => Promise<string>;
@@ -70,7 +70,7 @@ class ServiceThread {
   private readonly processes: ThreadProcesses;
   private readonly tunnel: Tunnel;
   private readonly terminate: () => Promise<void>;
-  private figures: Figures = { stats: {}, stall: "", size: undefined, metrics: "" };
+  private latest: ThreadStats = { stats: {}, stall: "", size: undefined, metrics: "" };
   private refreshing: Promise<unknown> | undefined;
   private closing: Promise<void> | undefined;
   private isPrepared = false;
@@ -132,10 +132,10 @@ class ServiceThread {
       listen: () => far.call("listen"),
       close: (graceMs) => (this.closing ??= this.close(graceMs)),
       refresh: () => this.refresh(),
-      stats: () => this.figures.stats,
-      size: () => this.figures.size,
+      stats: () => this.latest.stats,
+      size: () => this.latest.size,
       stall: () => {
-        if (processes.busyMs < STALLED_MS) return this.figures.stall;
+        if (processes.busyMs < STALLED_MS) return this.latest.stall;
         return `${name} has been busy with one task for ${Math.round(processes.busyMs / 1000)} s`;
       },
       operations: operations.map(({ path, isOpen }) => ({ path, isOpen, run: this.operate(path) })),
@@ -147,12 +147,12 @@ class ServiceThread {
   }
 
   private async refresh(): Promise<string> {
-    this.refreshing ??= Promise.all([this.processes.poll(), this.far.call("figures")])
-      .then(([, figures]) => (this.figures = figures))
+    this.refreshing ??= Promise.all([this.processes.poll(), this.far.call("stats")])
+      .then(([, stats]) => (this.latest = stats))
       .catch(() => {})
       .finally(() => (this.refreshing = undefined));
-    await within(FIGURES_MS, this.refreshing);
-    return this.figures.metrics;
+    await within(STATS_MS, this.refreshing);
+    return this.latest.metrics;
   }
 
   private operate(path: string): Operation["run"] {

@@ -47,7 +47,7 @@ channel.serve<ServiceMethods>({
   },
   listen: () => service.listen(),
   close: (graceMs) => service.close(graceMs),
-  figures: async () => ({
+  stats: async () => ({
     stats: service.stats(),
     stall: service.stall?.() ?? "",
     size: service.size?.(),

@@ -16,7 +16,7 @@ interface Rule {
 }
 
 /** A state in words. */
-export interface Place {
+export interface WalkState {
   /** The steps so far. */
   readonly taken: readonly string[];
   readonly nodes: readonly { readonly id: NodeId; readonly text: string }[];
@@ -33,7 +33,7 @@ export interface Walk {
   readonly summary: string;
   readonly rules: readonly Rule[];
   /** @throws RangeError if there is no such step. */
-  at(choices: readonly number[]): Place;
+  at(choices: readonly number[]): WalkState;
   /** The shortest way to a violation, if the model checker finds one among so many states. */
   violation(maxStates: number): readonly number[] | undefined;
 }

@@ -8,7 +8,7 @@ import { decodeRun, type Run, RunError, subjectOf } from "@quorate/lab";
 import { loadDisplay } from "../protocols/catalogue.ts";
 import type { Display } from "../protocols/display.ts";
 
-export interface Place {
+export interface LabRoute {
   readonly display: Display;
   readonly run: Run;
 }
@@ -17,7 +17,7 @@ export interface Place {
  * Reads the part of an address after the `#`.
  * @throws RunError with the reason if it is invalid.
  */
-export async function placeAt(hash: string): Promise<Place> {
+export async function routeAt(hash: string): Promise<LabRoute> {
   const line = unescaped(hash.replace(/^#/, ""));
   const name = subjectOf(line);
   const display = await loadDisplay(name);

@@ -5,7 +5,7 @@ import { render } from "preact";
 import { loadLessons, PROTOCOLS } from "../protocols/catalogue.ts";
 import type { Lesson } from "../protocols/lesson.ts";
 import { Session } from "../play/session.ts";
-import { placeAt } from "./address.ts";
+import { routeAt } from "./address.ts";
 import { Animation, prefersStillness } from "./animation.ts";
 import { type Chapter, Contents } from "./contents.tsx";
 import { LessonPage } from "./lesson-page.tsx";
@@ -46,7 +46,7 @@ export class Book {
       this.draw();
       return focus(`#lessons-${CSS.escape(name ?? "")}`);
     }
-    const { display, run } = await placeAt(lesson.run);
+    const { display, run } = await routeAt(lesson.run);
     const session = new Session(display, run);
     const index = Math.min(lesson.steps.length, Math.max(0, (Number(step) || 1) - 1));
     session.seek(lesson.steps[index]?.atMs ?? lesson.endMs);

@@ -2,7 +2,7 @@
 
 import { type ComponentChildren, render } from "preact";
 
-import type { Place, Walk } from "../explore/walk.ts";
+import type { WalkState, Walk } from "../explore/walk.ts";
 import { WALKS } from "../explore/walks.ts";
 import { Navigation } from "./navigation.tsx";
 
@@ -67,7 +67,7 @@ interface ExploredProps {
 }
 
 function Explored({ walk, choices }: ExploredProps): ComponentChildren {
-  let place: Place;
+  let place: WalkState;
   try {
     place = walk.at(choices);
   } catch (error) {
@@ -131,7 +131,7 @@ function Explored({ walk, choices }: ExploredProps): ComponentChildren {
   );
 }
 
-function State({ place: { nodes, taken } }: { readonly place: Place }): ComponentChildren {
+function State({ place: { nodes, taken } }: { readonly place: WalkState }): ComponentChildren {
   return (
     <section class="card" aria-label="State">
       <h2>{taken.length === 0 ? "The first state" : `The state after step ${taken.length}`}</h2>

@@ -8,7 +8,7 @@ import { newRun, Session } from "../play/session.ts";
 import { loadDisplay } from "../protocols/catalogue.ts";
 import type { ActionButton, Display, Operation } from "../protocols/display.ts";
 import { actsOf, buttonsOf, targetOf } from "./acts.tsx";
-import { placeAt } from "./address.ts";
+import { routeAt } from "./address.ts";
 import { Header } from "./header.tsx";
 import { saveAddress, type Saving } from "./location.ts";
 import { PlayPage } from "./play-page.tsx";
@@ -35,7 +35,7 @@ export class Lab {
     const named = await loadDisplay(hash.slice(1) || FIRST_PROTOCOL);
     if (named !== undefined) return this.begin(named, {}, "replace");
     try {
-      const { display, run } = await placeAt(hash);
+      const { display, run } = await routeAt(hash);
       this.load(new Session(display, run));
       this.draw();
     } catch (error) {

@@ -7,7 +7,7 @@ import { Session } from "../play/session.ts";
 import { Causes, Verdict } from "../runs/explained.tsx";
 import { explain, type Explanation } from "../runs/explanation.ts";
 import { Picture } from "../stage/picture.tsx";
-import { type Place, placeAt } from "./address.ts";
+import { type LabRoute, routeAt } from "./address.ts";
 import { Controls } from "./controls.tsx";
 import { Navigation } from "./navigation.tsx";
 import { Player } from "./player.ts";
@@ -16,7 +16,7 @@ import { Events, Moment } from "./story.tsx";
 
 const PREFIX = "#run/";
 
-interface Shown extends Place {
+interface Shown extends LabRoute {
   readonly explanation: Explanation;
   /** The run, or the same one without its planted bug. */
   readonly session: Session;
@@ -37,7 +37,7 @@ export class RunViewer {
   async open(hash: string): Promise<void> {
     try {
       if (hash.length > PREFIX.length) {
-        const place = await placeAt(hash.slice(PREFIX.length));
+        const place = await routeAt(hash.slice(PREFIX.length));
         return this.show(place, explain(place.display.subject, place.run), false);
       }
     } catch (error) {
@@ -55,7 +55,7 @@ export class RunViewer {
     return this.shown !== undefined && this.player.press(key);
   }
 
-  private show({ display, run }: Place, explanation: Explanation, isWithoutBug: boolean): void {
+  private show({ display, run }: LabRoute, explanation: Explanation, isWithoutBug: boolean): void {
     const bug = isWithoutBug ? undefined : run.bug;
     const session = new Session(display, { ...run, bug, until: explanation.endMs });
     this.shown = { display, run, explanation, session, selected: undefined };

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import { test } from "node:test";
 
 import { PICTURED } from "../index.ts";
-import { placeAt } from "../page/address.ts";
+import { routeAt } from "../page/address.ts";
 import { newRun, Session } from "../play/session.ts";
 import { loadDisplay, loadLessons, PROTOCOLS } from "./catalogue.ts";
 import type { Lesson } from "./lesson.ts";
@@ -38,7 +38,7 @@ function linesOf(states: readonly (readonly [id: string, state: string])[]): rea
 }
 
 async function textOf(lesson: Lesson): Promise<string> {
-  const { display, run } = await placeAt(lesson.run);
+  const { display, run } = await routeAt(lesson.run);
   const session = new Session(display, run);
   const parts = [`${lesson.title} (${lesson.run})`];
   let sinceMs = -1;

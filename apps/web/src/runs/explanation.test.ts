@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { placeAt } from "../page/address.ts";
+import { routeAt } from "../page/address.ts";
 import { EXAMPLES } from "../page/run-examples.ts";
 import { LONGEST_MS } from "../play/session.ts";
 import { explain } from "./explanation.ts";
 
 const TOO_LONG = /it has \d+ steps in \d+ ms; quorate replay --shrink makes it shorter/;
 
-const { display, run } = await placeAt(EXAMPLES[0]![1]);
+const { display, run } = await routeAt(EXAMPLES[0]![1]);
 const whole = explain(display.subject, run);
 
 test("a run that lasts too long is refused", async () => {
-  const idle = await placeAt("two-phase@1,seed=1,scenario=manual");
+  const idle = await routeAt("two-phase@1,seed=1,scenario=manual");
   const explainUntil = (until: number) => explain(idle.display.subject, { ...idle.run, until });
   assert.equal(explainUntil(LONGEST_MS).endMs, LONGEST_MS);
   assert.throws(() => explainUntil(LONGEST_MS + 1), TOO_LONG);

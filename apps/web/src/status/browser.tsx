@@ -4,7 +4,7 @@ import type { Entry } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
-import { linkTo, type Place } from "./address.ts";
+import { linkTo, type StatusRoute } from "./address.ts";
 import { Watch } from "./changes.tsx";
 import { useHeaders } from "./credentials.ts";
 import { Chosen, Previewed } from "./details.tsx";
@@ -14,7 +14,7 @@ import { useView } from "./requests.ts";
 import { Access } from "./sign-in.tsx";
 import { isEtcd } from "./summary.ts";
 
-export function Browser({ place }: { readonly place: Place }): ComponentChildren {
+export function Browser({ place }: { readonly place: StatusRoute }): ComponentChildren {
   const { tab: group } = place;
   const isTree = !isEtcd(group);
   const path = isTree ? `/${(place.path ?? "").replaceAll(/^\/|\/$/g, "")}` : (place.path ?? "");
@@ -122,7 +122,7 @@ function Row({
   place,
 }: {
   readonly entry: Entry;
-  readonly place: Place;
+  readonly place: StatusRoute;
 }): ComponentChildren {
   const { path, value, revision, owner, children = 0 } = entry;
   const { tab } = place;

@@ -4,7 +4,7 @@ import type { Preview } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
-import { linkTo, type Place } from "./address.ts";
+import { linkTo, type StatusRoute } from "./address.ts";
 import { useHeaders } from "./credentials.ts";
 import { size } from "./format.ts";
 import { type Answer, post, useView } from "./requests.ts";
@@ -29,7 +29,7 @@ export function Previewed({
 }
 
 interface ChosenProps {
-  readonly place: Place;
+  readonly place: StatusRoute;
   readonly path: string;
 }
 

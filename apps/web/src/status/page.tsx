@@ -4,7 +4,7 @@ import { type ComponentChildren, render } from "preact";
 import { useState } from "preact/hooks";
 
 import { Actions } from "./actions.tsx";
-import { currentPlace, linkTo, type Place } from "./address.ts";
+import { currentRoute, linkTo, type StatusRoute } from "./address.ts";
 import { Browser } from "./browser.tsx";
 import { NO_CREDENTIALS, SignedIn } from "./credentials.ts";
 import { duration } from "./format.ts";
@@ -26,7 +26,7 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
     ? { tone: "bad", text: `Not known: ${answeredBy} does not answer` }
     : verdictOf(members);
   const tabs = tabsOf(groups.map(({ name }) => name));
-  const wanted = currentPlace();
+  const wanted = currentRoute();
   const place = tabs.has(wanted.tab) ? wanted : { tab: "" };
   return (
     <SignedIn.Provider value={credentials}>
@@ -88,7 +88,11 @@ function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
   return tabs;
 }
 
-function contentOf(place: Place, monitor: Monitor, cluster: ClusterStatus): ComponentChildren {
+function contentOf(
+  place: StatusRoute,
+  monitor: Monitor,
+  cluster: ClusterStatus,
+): ComponentChildren {
   const { groups, nowMs } = monitor;
   const names = groups.map(({ name }) => name);
   if (place.tab === "locks") return <Locks groups={names.filter(hasLocks)} />;

@@ -4,7 +4,7 @@
  * transactions.
  */
 
-import { HistoryError, type Place } from "../errors.ts";
+import { HistoryError, type HistoryPosition } from "../errors.ts";
 import {
   checkTiming,
   type Limits,
@@ -49,7 +49,7 @@ export function readTransactions(input: unknown, limits: Limits = LIMITS): reado
   });
 }
 
-function checkTransaction(value: unknown, place: Place): Transaction {
+function checkTransaction(value: unknown, place: HistoryPosition): Transaction {
   const { fields, expect, answered } = checkTiming(value, place);
   expect("type", '"txn"', fields["type"] === "txn");
   const steps = fields["value"];

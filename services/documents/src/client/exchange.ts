@@ -14,8 +14,8 @@ export class Exchange {
   private readonly partBytes: number;
   /** Edits that were sent, or will be, and that the cluster has not acknowledged. */
   private unstored = 0;
-  /** Whether the cluster has asked for missing edits on this connection. The first answer is counted when it begins. */
-  private wasAsked = false;
+  /** Whether the cluster has sent a SyncStep1 on this connection. Our first SyncStep2 is already counted by `begin`. */
+  private hasSyncStep1 = false;
 
   constructor(doc: Replica, send: (message: Uint8Array) => void, partBytes: number = PART_BYTES) {
     this.doc = doc;
@@ -30,7 +30,7 @@ export class Exchange {
 
   /** Opens the document on a new connection. */
   begin(token: string): void {
-    this.wasAsked = false;
+    this.hasSyncStep1 = false;
     this.unstored = 1;
     this.send(authMessage(AUTH.token, token));
     this.send(syncMessage(SYNC.step1, this.doc.stateVector()));
@@ -50,8 +50,8 @@ export class Exchange {
   onSync(type: number, payload: Uint8Array, origin: unknown): void {
     if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
     if (type !== SYNC.step1) return this.doc.apply(payload, origin);
-    if (this.wasAsked) this.unstored++;
-    this.wasAsked = true;
+    if (this.hasSyncStep1) this.unstored++;
+    this.hasSyncStep1 = true;
     this.sendUpdate(SYNC.step2, this.doc.encode(payload));
   }
 

@@ -58,24 +58,24 @@ function share(t: TestContext, options: Partial<SharedDocumentOptions> = {}) {
     ...options,
   });
   t.after(() => notes.close());
-  const question = syncMessage(SYNC.step1, doc.stateVector());
-  return { notes, sockets, question, text: doc.root("text", SharedText) };
+  const syncStep1 = syncMessage(SYNC.step1, doc.stateVector());
+  return { notes, sockets, syncStep1, text: doc.root("text", SharedText) };
 }
 
 test("the late token of an earlier connection does not make an edit count as stored", async (t) => {
   const tokens: ((token: string) => void)[] = [];
   const token = () => new Promise<string>((resolve) => tokens.push(resolve));
-  const { notes, sockets, question, text } = share(t, { token });
+  const { notes, sockets, syncStep1, text } = share(t, { token });
   await sockets[0]!.open();
   notes.reconnect();
   await sockets[1]!.open();
   tokens[1]!("second");
   await turn();
-  sockets[1]!.receive(question);
+  sockets[1]!.receive(syncStep1);
   text.insert(0, "a");
   tokens[0]!("first");
   await turn();
-  // For the answer to the question.
+  // This acknowledges the SyncStep2 that answered the SyncStep1.
   sockets[1]!.receive(syncStatus(true));
   assert.ok(!notes.isStored);
   sockets[1]!.receive(syncStatus(true));

@@ -53,7 +53,7 @@ const FAILED_MS = 1000;
 /** Failures of a hook after which that happens to a connection without open documents. */
 const ATTEMPTS = 4;
 /** Encoding a part of a document costs as much as receiving a message with this fraction of its size. */
-const ASKED = 16;
+const SYNC_STEP2_COST_DIVISOR = 16;
 /** Time without a message after which a client gets an empty one. */
 const QUIET_MS = 20_000;
 
@@ -252,7 +252,7 @@ export class Connection {
       clock,
       onShown: (clients, isFirst) => rooms.tell(room, clients, isFirst),
       onStateless: (payload) => this.options.onStateless(session, payload),
-      onAsked: (bytes) => this.limit(bytes / ASKED),
+      onSyncStep2Sent: (bytes) => this.limit(bytes / SYNC_STEP2_COST_DIVISOR),
       onInvalid: (reason) => this.refuse(address, reason, CLOSE.malformed),
     });
     this.sessions.set(address, session);

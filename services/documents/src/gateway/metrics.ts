@@ -12,7 +12,7 @@ const HELP = {
   undelivered: "Documents with changes that the hook has not confirmed.",
 } as const;
 
-export type DocumentStats = { readonly [figure in keyof typeof HELP]: number };
+export type DocumentStats = { readonly [stat in keyof typeof HELP]: number };
 
 export class DocumentMetrics {
   private readonly sampled: SampledMetrics;
@@ -21,10 +21,10 @@ export class DocumentMetrics {
 
   constructor(registry: Registry, stats: () => DocumentStats) {
     this.sampled = new SampledMetrics(registry);
-    for (const [figure, help] of Object.entries(HELP)) {
+    for (const [stat, help] of Object.entries(HELP)) {
       // The keys of HELP are those of the stats.
-      const read = (): number => stats()[figure as keyof DocumentStats];
-      this.sampled.gauge(`quorate_documents_${figure}`, help, read);
+      const read = (): number => stats()[stat as keyof DocumentStats];
+      this.sampled.gauge(`quorate_documents_${stat}`, help, read);
     }
     this.sampled.counter(
       "quorate_documents_edits_total",

@@ -5,12 +5,12 @@ import { Acknowledgements } from "./acknowledgements.ts";
 
 test("acknowledgements wait for the answer to each step 1 and for edits in progress, later ones do not", () => {
   const acknowledgements = new Acknowledgements();
-  acknowledgements.onAsked();
-  acknowledgements.onAsked();
+  acknowledgements.onSyncStep1Sent();
+  acknowledgements.onSyncStep1Sent();
   acknowledgements.onStored();
-  acknowledgements.onAnswered();
+  acknowledgements.onSyncStep2Received();
   assert.equal(acknowledgements.take(0), 0);
-  acknowledgements.onAnswered();
+  acknowledgements.onSyncStep2Received();
   assert.equal(acknowledgements.take(1), 0);
   assert.equal(acknowledgements.take(0), 1);
   acknowledgements.onStored();
@@ -19,7 +19,7 @@ test("acknowledgements wait for the answer to each step 1 and for edits in progr
 
 test("a client that never answers step 1 gets its acknowledgements at the limit", () => {
   const acknowledgements = new Acknowledgements();
-  acknowledgements.onAsked();
+  acknowledgements.onSyncStep1Sent();
   for (let i = 0; i < 10_000; i++) acknowledgements.onStored();
   assert.equal(acknowledgements.take(0), 10_000);
 });

@@ -3,7 +3,7 @@
  *
  * An acknowledgement names no edit: the client counts down, and reports everything as stored at zero. It sets the count
  * to one when it synchronises, and then sends the edits that it has queued without a connection. The acknowledgement of
- * the first would stand for all. So acknowledgements are withheld from sync step 1 of this node until the client has
+ * the first would stand for all. So acknowledgements are withheld from SyncStep1 of this node until the client has
  * answered it and none of its edits is in progress.
  */
 
@@ -11,17 +11,17 @@
 const WITHHELD = 10_000;
 
 export class Acknowledgements {
-  /** Messages with sync step 1 that the client has not answered. */
+  /** Messages with SyncStep1 that the client has not answered. */
   private unanswered = 0;
   private isWithholding = false;
   private due = 0;
 
-  onAsked(): void {
+  onSyncStep1Sent(): void {
     this.unanswered++;
     this.isWithholding = true;
   }
 
-  onAnswered(): void {
+  onSyncStep2Received(): void {
     if (this.unanswered > 0) this.unanswered--;
   }
 

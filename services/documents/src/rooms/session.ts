@@ -1,9 +1,12 @@
 /**
- * A client's copy of a document: the messages of its provider, whichever protocol carries them.
+ * One client's session with one document. It handles the messages of a y-websocket or Hocuspocus provider.
+ *
+ * Both use the sync protocol of y-protocols: each side sends its state vector in a SyncStep1, and the other side replies
+ * with a SyncStep2 that contains everything the sender lacks. After that, edits travel as single updates.
  *
  * The updates of a writer keep their order in both directions. Yjs applies the deletions of an early update at once, and
  * then deletes format marks that the missing one needs. So a client gets no update before the document. And its own
- * updates count only after its answer to sync step 1, which has those that an earlier connection has lost.
+ * updates count only after its SyncStep2, which contains those that an earlier connection has lost.
  */
 
 import { type Doc, DocumentError } from "@quorate/crdt/document";
@@ -39,8 +42,8 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
   readonly clock: Clock;
   /** The client has shown a state for the first time, or changed it. */
   readonly onShown: (clients: readonly number[], isFirst: boolean) => void;
-  /** The client has asked for this part of the document. */
-  readonly onAsked: (bytes: number) => void;
+  /** Called with the size of each SyncStep2 for the client, so that encoding it counts towards the rate limit. */
+  readonly onSyncStep2Sent: (bytes: number) => void;
   readonly onStateless: (payload: string) => void;
   /** The client has sent what can never be stored, and must not go on as if it were. */
   readonly onInvalid: (reason: string) => void;
@@ -66,10 +69,10 @@ export class Session implements Member {
   private readonly options: SessionOptions;
   private readonly acknowledgements = new Acknowledgements();
   private readonly edits: SessionEdits;
-  /** Whether the client may have edits that are not stored, and that its answer to sync step 1 will contain. */
-  private awaitsAnswer: boolean;
-  private hasAnswered = false;
-  /** Whether an edit was refused since the last answer, because the client could only read. */
+  /** Whether the client may have edits that are not stored, and that its next SyncStep2 will contain. */
+  private awaitsSyncStep2: boolean;
+  private hasSyncStep2 = false;
+  /** Whether an edit was refused since the client's last SyncStep2, because the client could only read. */
   private hasGap = false;
   private hasEdited = false;
   private hasEnded = false;
@@ -82,7 +85,7 @@ export class Session implements Member {
     this.prefix = options.prefix;
     this.permission = options.permission;
     this.edits = new SessionEdits(options.editing, options.socket);
-    this.awaitsAnswer = this.isAcknowledged;
+    this.awaitsSyncStep2 = this.isAcknowledged;
   }
 
   /** Whether the client expects an acknowledgement of stored edits. */
@@ -114,24 +117,25 @@ export class Session implements Member {
     return false;
   }
 
-  /** Ignores further messages and outcomes: a later session on the same connection would count their answers. */
+  /** Ignores further messages and outcomes: a later session on the same connection would count their acknowledgements. */
   end(): void {
     this.hasEnded = true;
     this.edits.dropParts();
   }
 
   /**
-   * Sends what the client needs to begin: a question for its edits, and the states of the others.
+   * Sends what the client needs to begin: a SyncStep1 to fetch its edits, and the awareness states of the others.
    *
-   * @param isLate - The client does not ask for the document, since its question was refused.
+   * @param isLate - The client's SyncStep1 was refused earlier and it sends no other, so it gets the document unasked.
    */
   begin(isLate: boolean): void {
     const { presence } = this.room;
     const present = presence.present();
     const messages: Uint8Array[] = [];
-    // Others are asked with the answer to their own question.
+    // A y-websocket client gets our SyncStep1 now. A Hocuspocus client gets it later, together with
+    // the SyncStep2 that answers its own SyncStep1.
     if (isLate || !this.isAcknowledged) {
-      messages.push(this.ask());
+      messages.push(this.nextSyncStep1());
     }
     if (isLate) messages.push(syncMessage(SYNC.step2, this.doc.encode()), QUERY_AWARENESS);
     this.isLoading = !isLate;
@@ -168,40 +172,40 @@ export class Session implements Member {
   }
 
   private onSync(type: number, payload: Uint8Array): void {
-    if (type === SYNC.step1) return this.onQuestion(payload);
+    if (type === SYNC.step1) return this.onSyncStep1(payload);
     if (type === SYNC.part) return this.onPart(payload);
     if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
-    // A program that speaks the protocol of y-websocket may write without asking for the document.
+    // A program that speaks the protocol of y-websocket may write without sending a SyncStep1.
     if (!this.isAcknowledged) this.isLoading = false;
     const update = this.edits.complete(payload);
     if (type === SYNC.step2) {
-      this.acknowledgements.onAnswered();
-      this.hasAnswered = true;
-      this.awaitsAnswer = this.hasGap = false;
-    } else if (this.hasGap && this.permission.canWrite && !this.awaitsAnswer) {
-      this.awaitsAnswer = true;
-      this.send([this.ask()]);
+      this.acknowledgements.onSyncStep2Received();
+      this.hasSyncStep2 = true;
+      this.awaitsSyncStep2 = this.hasGap = false;
+    } else if (this.hasGap && this.permission.canWrite && !this.awaitsSyncStep2) {
+      this.awaitsSyncStep2 = true;
+      this.send([this.nextSyncStep1()]);
     }
-    if (this.awaitsAnswer) return this.skip();
+    if (this.awaitsSyncStep2) return this.skip();
     if (!this.isNew(type, update)) return this.acknowledge();
     if (!this.permission.canWrite) return this.refuse(update, READ_ONLY);
     this.store(update, type === SYNC.update);
   }
 
-  private onQuestion(stateVector: Uint8Array): void {
+  private onSyncStep1(stateVector: Uint8Array): void {
     if (stateVector.length > VECTOR_BYTES) throw new MalformedInput("the state vector is too long");
     const missing = this.doc.encode(stateVector);
-    this.options.onAsked(missing.length);
-    const answer = [syncMessage(SYNC.step2, missing)];
-    // A hocuspocus client that asks again waits for a question, too.
-    if (this.isAcknowledged) answer.push(this.ask());
-    this.send(answer);
+    this.options.onSyncStep2Sent(missing.length);
+    const messages = [syncMessage(SYNC.step2, missing)];
+    // A Hocuspocus client waits for our SyncStep1 after each of its own, not only after the first.
+    if (this.isAcknowledged) messages.push(this.nextSyncStep1());
+    this.send(messages);
     this.isLoading = false;
     // An empty copy has no earlier edits.
-    if (!this.hasAnswered && stateVector[0] !== 0) this.awaitsAnswer = true;
+    if (!this.hasSyncStep2 && stateVector[0] !== 0) this.awaitsSyncStep2 = true;
   }
 
-  /** Ignores an update that the answer will contain. It is acknowledged with that. */
+  /** Ignores an update that the client's SyncStep2 will contain. Both are acknowledged together. */
   private skip(): void {
     this.acknowledgements.onStored();
   }
@@ -213,9 +217,9 @@ export class Session implements Member {
     if (refusal !== undefined) this.onStored(refusal);
   }
 
-  /** Returns sync step 1, which must be sent. */
-  private ask(): Uint8Array {
-    this.acknowledgements.onAsked();
+  /** Returns a SyncStep1. The caller must send it, because acknowledgements are withheld until its SyncStep2 arrives. */
+  private nextSyncStep1(): Uint8Array {
+    this.acknowledgements.onSyncStep1Sent();
     return syncMessage(SYNC.step1, this.doc.stateVector());
   }
 
@@ -223,7 +227,7 @@ export class Session implements Member {
   private isNew(type: number, update: Uint8Array): boolean {
     if (isEmptyUpdate(update)) return false;
     const isTyped = type === SYNC.update && update.length <= TYPED_BYTES;
-    // The answer to step 1 repeats all deletions, most of which are known.
+    // A SyncStep2 repeats all deletions, most of which are known.
     const { room, permission, options } = this;
     return (isTyped && permission.canWrite) || !options.editing.includes(room.name, update);
   }
@@ -235,7 +239,7 @@ export class Session implements Member {
     const { author } = this.permission;
     this.edits.store({ name: this.room.name, schema, isFirst, update, author }, (outcome) => {
       if (this.hasEnded) return;
-      // The answer to step 1 is complete: the client lacks what is still missing, too.
+      // A SyncStep2 holds all that the client has, so another SyncStep1 could not fetch what is still missing.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();
       else if (outcome.type === "refused") this.refuse(update, outcome.reason);
       else this.onStored(outcome);
@@ -247,7 +251,7 @@ export class Session implements Member {
     switch (outcome.type) {
       case "stored":
         // The client has edits that this node lacks: it may have shared them with another tab only.
-        if (outcome.isWaiting) this.send([this.ask()]);
+        if (outcome.isWaiting) this.send([this.nextSyncStep1()]);
         return this.acknowledge();
       case "full":
         // The client connects again until there is room.
@@ -263,7 +267,7 @@ export class Session implements Member {
   private acknowledge(): void {
     if (!this.isAcknowledged) return;
     this.acknowledgements.onStored();
-    if (this.awaitsAnswer) return;
+    if (this.awaitsSyncStep2) return;
     let due = this.acknowledgements.take(this.edits.storing);
     while (due-- > 0 && this.socket.isOpen) this.send([syncStatus(true)]);
   }

@@ -4,7 +4,7 @@
  */
 
 import { type Event, eventLengthOf } from "../wire/watch-responses.ts";
-import { isPut, type Place } from "./log.ts";
+import { isPut, type LogPosition } from "./log.ts";
 import type { Pin } from "./pin.ts";
 import { STEP_COST } from "./segment.ts";
 import { lengthAt, type Pages, pagesOf } from "./selection.ts";
@@ -38,7 +38,7 @@ export class Events {
   }
 
   /** Appends a change that follows the earlier ones in the log. */
-  add(place: Place): void {
+  add(place: LogPosition): void {
     const { runs } = this;
     const { segment, slot } = place;
     const sequence = segment.sequenceAt(slot);
@@ -73,7 +73,7 @@ export class Events {
   }
 
   pages(): Pages<Event> {
-    const valuesOf = (place: Place): readonly Place[] => {
+    const valuesOf = (place: LogPosition): readonly LogPosition[] => {
       const previous = this.previousOf(place);
       return previous === undefined ? [place] : [place, previous];
     };
@@ -88,14 +88,14 @@ export class Events {
     }
   }
 
-  private *places(): Iterable<Place> {
+  private *places(): Iterable<LogPosition> {
     const { runs, pin } = this;
     for (let at = 0; at < runs.length; at += 2) {
       for (let each = runs[at]!; each < runs[at + 1]!; each++) yield pin.keyspace.log.at(each);
     }
   }
 
-  private eventAt(place: Place): Event {
+  private eventAt(place: LogPosition): Event {
     const { keyspace } = this.pin;
     const previous = this.previousOf(place);
     return {
@@ -106,7 +106,7 @@ export class Events {
   }
 
   /** The put of the key before a change, if it is requested, existed and is not compacted. */
-  private previousOf(place: Place): Place | undefined {
+  private previousOf(place: LogPosition): LogPosition | undefined {
     if (!this.prevKv) return undefined;
     const revision = place.segment.modAt(place.slot);
     // A key that was just created has no previous value, even if it had one earlier in the same transaction.

@@ -10,7 +10,7 @@
  */
 
 import { type Keyspace } from "./keyspace.ts";
-import { type Place } from "./log.ts";
+import { type LogPosition } from "./log.ts";
 import { Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
 /** A segment is rewritten when at least one slot in this many is unreadable, or such large values take that part of its size. */
@@ -75,7 +75,7 @@ export class Sweeper {
   /** Replaces the next segment by one with its readable changes, merged with the one before if both are small. */
   private rewrite(keyspace: Keyspace, segment: Segment): void {
     const { log, compactRevision } = keyspace;
-    const kept: Place[] = [];
+    const kept: LogPosition[] = [];
     for (const place of placesOf(segment)) {
       const { slot } = place;
       if (isReadable(segment, slot, compactRevision)) kept.push(place);
@@ -96,11 +96,11 @@ function isWorthwhile({ superseded, supersededBytes, count, footprint }: Segment
   return superseded * WORTHWHILE >= count || supersededBytes * WORTHWHILE >= footprint;
 }
 
-function placesOf(segment: Segment): readonly Place[] {
+function placesOf(segment: Segment): readonly LogPosition[] {
   return Array.from({ length: segment.count }, (_, slot) => ({ segment, slot }));
 }
 
-function fits(before: Segment, places: readonly Place[]): boolean {
+function fits(before: Segment, places: readonly LogPosition[]): boolean {
   return (
     before.sequences !== undefined &&
     before.count + places.length <= SEGMENT_SLOTS &&
@@ -109,13 +109,13 @@ function fits(before: Segment, places: readonly Place[]): boolean {
 }
 
 /** Copies changes into a segment of exactly their size: buffers that grow would leave several times as much garbage. */
-function segmentOf(places: readonly Place[], compactRevision: number): Segment {
+function segmentOf(places: readonly LogPosition[], compactRevision: number): Segment {
   const copy = new Segment(places[0]!.segment.first, places.length, byteLengthOf(places));
   for (const { segment, slot } of places) copy.adopt(segment, slot, compactRevision);
   return copy;
 }
 
-function byteLengthOf(places: readonly Place[]): number {
+function byteLengthOf(places: readonly LogPosition[]): number {
   let bytes = 0;
   for (const { segment, slot } of places) {
     bytes += segment.keyLengthAt(slot) + segment.smallLengthAt(slot);

@@ -9,7 +9,7 @@ import { writeBinary } from "../wire/binary.ts";
 import { writeRevision, writeStoredPair } from "./backend-pairs.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
-import { isPut, type Place } from "./log.ts";
+import { isPut, type LogPosition } from "./log.ts";
 import type { Segment } from "./segment.ts";
 import { isPause, type Pause, walk } from "./walk.ts";
 
@@ -70,7 +70,7 @@ function anyLiving(keyspace: Keyspace, revision: number): boolean {
   return any;
 }
 
-function writeBackendPair(writer: Writer, keyspace: Keyspace, place: Place): void {
+function writeBackendPair(writer: Writer, keyspace: Keyspace, place: LogPosition): void {
   const kv = keyspace.keyValueAt(place);
   writeRevision(writer, kv.modRevision, place.segment.subAt(place.slot));
   if (kv.version === 0) writer.byte(0x74);

@@ -9,7 +9,7 @@
 import { randomInt } from "node:crypto";
 
 import { type Binary } from "../wire/binary.ts";
-import { type ChangeLog, type Place } from "./log.ts";
+import { type ChangeLog, type LogPosition } from "./log.ts";
 
 /** Ids are small integers. Those of removed keys are used again. */
 export type KeyId = number;
@@ -45,7 +45,7 @@ export class KeyTable {
   }
 
   /** The newest change of a key, deletions included. */
-  newestOf(id: KeyId): Place {
+  newestOf(id: KeyId): LogPosition {
     return this.log.at(this.parts[id % PARTS]!.newest[id >>> PART_BITS]!);
   }
 

@@ -16,7 +16,7 @@ import { AuthTable } from "./auth/auth-table.ts";
 import { hashBytes, hashText, mix } from "./checksum.ts";
 import { type KeyId, KeyTable } from "./key-table.ts";
 import { LeaseTable } from "./leases.ts";
-import { ChangeLog, isPut, type Place } from "./log.ts";
+import { ChangeLog, isPut, type LogPosition } from "./log.ts";
 import { PreparedTable } from "./prepared.ts";
 import { type Change, STEP_COST } from "./segment.ts";
 import { KeyTree } from "./tree.ts";
@@ -62,7 +62,7 @@ export class Keyspace {
   }
 
   /** As {@link spend}, for reading the value of a change. */
-  spendOnValue({ segment, slot }: Place): boolean {
+  spendOnValue({ segment, slot }: LogPosition): boolean {
     return this.spend((segment.readCostAt(slot) / STEP_COST) * SLICE_KEYS);
   }
 
@@ -91,12 +91,12 @@ export class Keyspace {
   }
 
   /** The newest change of a key, deletions included. */
-  newest(key: Binary): Place | undefined {
+  newest(key: Binary): LogPosition | undefined {
     return this.newestOf(this.keys.find(key));
   }
 
   /** The newest change of a key, if the key exists now. */
-  living(key: Binary): Place | undefined {
+  living(key: Binary): LogPosition | undefined {
     const newest = this.newest(key);
     return newest !== undefined && isPut(newest) ? newest : undefined;
   }
@@ -151,7 +151,7 @@ export class Keyspace {
   }
 
   /** Loads the large values of these changes without blocking. Undefined if there is nothing to wait for. */
-  readAhead(places: readonly Place[]): Promise<void> | undefined {
+  readAhead(places: readonly LogPosition[]): Promise<void> | undefined {
     const refs = places.map(({ segment, slot }) => segment.refAt(slot)).filter((ref) => ref !== 0);
     return refs.length === 0 ? undefined : this.values.prefetch(refs);
   }
@@ -160,7 +160,7 @@ export class Keyspace {
    * Adds keys of a snapshot, after its changes.
    * @param keys - A leaf of the tree: keys in order, after all others, with their newest changes.
    */
-  index(keys: readonly { readonly key: Binary; readonly newest: Place }[]): void {
+  index(keys: readonly { readonly key: Binary; readonly newest: LogPosition }[]): void {
     let live = 0;
     const ids = keys.map(({ key, newest }) => {
       if (isPut(newest)) live++;
@@ -174,7 +174,7 @@ export class Keyspace {
    * The key-value pair at a position of the log. A large value is read from the disk.
    * @throws ValueLost
    */
-  keyValueAt(place: Place, keysOnly: boolean = false): KeyValue {
+  keyValueAt(place: LogPosition, keysOnly: boolean = false): KeyValue {
     const { segment, slot } = place;
     return {
       key: segment.keyAt(slot),
@@ -187,7 +187,7 @@ export class Keyspace {
   }
 
   /** @throws ValueLost */
-  valueAt({ segment, slot }: Place): Uint8Array {
+  valueAt({ segment, slot }: LogPosition): Uint8Array {
     const ref = segment.refAt(slot);
     return ref === 0 ? segment.smallValueAt(slot) : this.values.read(ref);
   }
@@ -211,12 +211,16 @@ export class Keyspace {
     this.keys.remove(this.keys.find(key)!);
   }
 
-  private newestOf(id: KeyId | undefined): Place | undefined {
+  private newestOf(id: KeyId | undefined): LogPosition | undefined {
     return id === undefined ? undefined : this.keys.newestOf(id);
   }
 
   /** As {@link record}, with the id and the last change of the key, if it has any. */
-  private recordAfter(change: Change, id: KeyId | undefined, last: Place | undefined): number {
+  private recordAfter(
+    change: Change,
+    id: KeyId | undefined,
+    last: LogPosition | undefined,
+  ): number {
     const { key, version, value } = change;
     const hash = hashChange(change);
     const wasLive = last !== undefined && isPut(last);
@@ -234,7 +238,7 @@ export class Keyspace {
     return hash;
   }
 
-  private noteNewest(key: Binary, { segment, slot }: Place): void {
+  private noteNewest(key: Binary, { segment, slot }: LogPosition): void {
     if (segment.versionAt(slot) === 0) return;
     this.liveHash = (this.liveHash + segment.hashAt(slot)) | 0;
     this.liveBytes += key.length + segment.valueLengthAt(slot);
@@ -242,7 +246,7 @@ export class Keyspace {
     if (lease !== "") this.leases.attach(lease, key, segment.createAt(slot));
   }
 
-  private noteGone(key: Binary, { segment, slot }: Place): void {
+  private noteGone(key: Binary, { segment, slot }: LogPosition): void {
     this.liveHash = (this.liveHash - segment.hashAt(slot)) | 0;
     this.liveBytes -= key.length + segment.valueLengthAt(slot);
     const lease = segment.leaseAt(slot);

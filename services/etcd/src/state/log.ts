@@ -14,13 +14,13 @@ import { type Binary } from "../wire/binary.ts";
 import { type Ancestry, type Change, Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
 /** Position of a change in the log. Valid until changes are removed. */
-export interface Place {
+export interface LogPosition {
   readonly segment: Segment;
   readonly slot: number;
 }
 
 /** Whether a change is a put. */
-export function isPut({ segment, slot }: Place): boolean {
+export function isPut({ segment, slot }: LogPosition): boolean {
   return segment.versionAt(slot) !== 0;
 }
 
@@ -43,7 +43,7 @@ export class ChangeLog {
    * @param last - The last change to the same key.
    * @param ref - That of the value, if it is large; else 0.
    */
-  append(change: Change, hash: number, last: Place | undefined, ref: ValueRef): Place {
+  append(change: Change, hash: number, last: LogPosition | undefined, ref: ValueRef): LogPosition {
     const ancestry = last && this.ancestryAfter(last);
     if (last !== undefined) this.supersede(last, change.revision);
     const stored = ref === 0 ? 0 : change.value.length;
@@ -82,13 +82,13 @@ export class ChangeLog {
   }
 
   /** Records that a change has a successor. */
-  private supersede({ segment, slot }: Place, revision: number): void {
+  private supersede({ segment, slot }: LogPosition, revision: number): void {
     const before = segment.footprint;
     segment.supersede(slot, revision);
     if (segment !== this.tail) this.fullBytes += segment.footprint - before;
   }
 
-  private ancestryAfter(last: Place): Ancestry {
+  private ancestryAfter(last: LogPosition): Ancestry {
     const { segment, slot } = last;
     return {
       previous: segment.sequenceAt(slot),
@@ -98,7 +98,7 @@ export class ChangeLog {
   }
 
   /** Finds a change by its sequence number; `undefined` if it was removed. */
-  find(sequence: number): Place | undefined {
+  find(sequence: number): LogPosition | undefined {
     const segment = this.directory.get(Math.floor(sequence / SEGMENT_SLOTS));
     if (segment === undefined) return undefined;
     const slot = segment.slotOf(sequence);
@@ -106,7 +106,7 @@ export class ChangeLog {
   }
 
   /** As {@link find}, for a change that was not removed. */
-  at(sequence: number): Place {
+  at(sequence: number): LogPosition {
     const place = this.find(sequence);
     invariant(place !== undefined, "a readable change is in the log");
     return place;
@@ -119,7 +119,7 @@ export class ChangeLog {
   }
 
   /** The target of the long pointer of the next change to the same key. */
-  private jumpFrom(place: Place): number {
+  private jumpFrom(place: LogPosition): number {
     const { segment, slot } = place;
     const sequence = segment.sequenceAt(slot);
     const jump = this.find(segment.jumpAt(slot));
@@ -134,7 +134,7 @@ export class ChangeLog {
   }
 
   /** The previous change to the same key. */
-  before(place: Place): Place | undefined {
+  before(place: LogPosition): LogPosition | undefined {
     const previous = place.segment.previousAt(place.slot);
     return previous === 0 ? undefined : this.find(previous);
   }
@@ -144,10 +144,10 @@ export class ChangeLog {
    * revisions that are not compacted.
    * @param last - The last change to the key.
    */
-  newestAt(last: Place, revision: number): Place | undefined {
-    let place: Place | undefined = last;
+  newestAt(last: LogPosition, revision: number): LogPosition | undefined {
+    let place: LogPosition | undefined = last;
     while (place !== undefined && place.segment.modAt(place.slot) > revision) {
-      const jump: Place | undefined = this.find(place.segment.jumpAt(place.slot));
+      const jump: LogPosition | undefined = this.find(place.segment.jumpAt(place.slot));
       const far = jump !== undefined && jump.segment.modAt(jump.slot) > revision;
       place = far ? jump : this.before(place);
     }
@@ -179,7 +179,7 @@ export class ChangeLog {
   }
 
   /** The changes from a revision on, also those that are appended meanwhile. Earlier ones may be removed meanwhile. */
-  *from(revision: number): Iterable<Place> {
+  *from(revision: number): Iterable<LogPosition> {
     const { segments } = this;
     let { index, slot } = this.startOf(revision);
     for (let segment = segments[index]; segment !== undefined; segment = segments[++index]) {

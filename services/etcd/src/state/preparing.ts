@@ -2,7 +2,7 @@
 
 import { endOf } from "../wire/binary.ts";
 import { type Keyspace } from "./keyspace.ts";
-import { type Place } from "./log.ts";
+import { type LogPosition } from "./log.ts";
 import { type PreparedRead, type PreparedWork } from "./prepared.ts";
 
 /**
@@ -28,7 +28,7 @@ export function prepare(keyspace: Keyspace, work: PreparedWork): boolean {
  */
 function hasChanged(keyspace: Keyspace, { key, rangeEnd, revision }: PreparedRead): boolean {
   if (revision < keyspace.compactRevision) return true;
-  const isLater = ({ segment, slot }: Place): boolean => segment.modAt(slot) > revision;
+  const isLater = ({ segment, slot }: LogPosition): boolean => segment.modAt(slot) > revision;
   if (rangeEnd === "") {
     const newest = keyspace.newest(key);
     return newest !== undefined && isLater(newest);

@@ -5,7 +5,7 @@ import type { Work } from "@quorate/consensus";
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
 import { type Failure, FAILURES } from "./errors.ts";
 import { type Keyspace } from "./keyspace.ts";
-import type { Place } from "./log.ts";
+import type { LogPosition } from "./log.ts";
 import { type KeyValues, type Room, select, selectOne } from "./selection.ts";
 import { sortInSteps } from "./sort.ts";
 import { type Stepwise, View } from "./view.ts";
@@ -59,13 +59,13 @@ export function* range(now: View, request: RangeRequest, room: Room): Work<Range
   return { type: "range", revision, kvs, more, count };
 }
 
-function* filtered(view: View, request: RangeRequest): Stepwise<Place> {
+function* filtered(view: View, request: RangeRequest): Stepwise<LogPosition> {
   for (const place of view.walk(request)) {
     if (place === undefined || passes(request, place)) yield place;
   }
 }
 
-function* paced(keyspace: Keyspace, places: readonly Place[]): Stepwise<Place> {
+function* paced(keyspace: Keyspace, places: readonly LogPosition[]): Stepwise<LogPosition> {
   for (const place of places) {
     if (keyspace.spend(1)) yield undefined;
     yield place;
@@ -81,7 +81,7 @@ function filters(request: RangeRequest): boolean {
   );
 }
 
-function passes(request: RangeRequest, { segment, slot }: Place): boolean {
+function passes(request: RangeRequest, { segment, slot }: LogPosition): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const [mod, create] = [segment.modAt(slot), segment.createAt(slot)];
   if (maxModRevision !== 0 && mod > maxModRevision) return false;
@@ -90,18 +90,18 @@ function passes(request: RangeRequest, { segment, slot }: Place): boolean {
   return minCreateRevision === 0 || create >= minCreateRevision;
 }
 
-type Order = (a: Place, b: Place) => number;
+type Order = (a: LogPosition, b: LogPosition) => number;
 
 /** The first `most` puts in the requested order. Equal ones stay in key order. */
 function* sorted(
   keyspace: Keyspace,
   request: RangeRequest,
-  places: Stepwise<Place>,
+  places: Stepwise<LogPosition>,
   most: number,
-): Work<readonly Place[]> {
+): Work<readonly LogPosition[]> {
   // With a sort target but no order and no filter, etcd sorts only the keys that it would return unsorted, and one more.
   const fetched = request.sortOrder === SORT_ORDER.none && !filters(request) ? most : Infinity;
-  const all: Place[] = [];
+  const all: LogPosition[] = [];
   for (const place of places) {
     if (place === undefined) yield;
     else if (all.push(place) === fetched) break;
@@ -111,7 +111,7 @@ function* sorted(
   if (ascending === undefined) return (isDescending ? all.toReversed() : all).slice(0, most);
   const order: Order = isDescending ? (a, b) => ascending(b, a) : ascending;
   // Values are read for each comparison, since all of them may not fit into memory.
-  const spend = (a: Place, b: Place): boolean =>
+  const spend = (a: LogPosition, b: LogPosition): boolean =>
     keyspace.spendOnValue(a) || keyspace.spendOnValue(b);
   const mustPause = request.sortTarget === SORT_TARGET.value ? spend : undefined;
   return (yield* sortInSteps(all, order, mustPause)).slice(0, most);

@@ -8,7 +8,7 @@ import type { Work } from "@quorate/consensus";
 import type { KeyValue } from "../wire/kv.ts";
 import { fieldLength, pairLength } from "../wire/kv-codecs.ts";
 import type { Keyspace } from "./keyspace.ts";
-import type { Place } from "./log.ts";
+import type { LogPosition } from "./log.ts";
 import { STEP_COST } from "./segment.ts";
 import type { Stepwise } from "./view.ts";
 import type { Pause } from "./walk.ts";
@@ -32,7 +32,7 @@ export class Room {
   private cost: number = STEP_COST;
 
   /** Whether a further pair fits. */
-  take({ segment, slot }: Place, keysOnly: boolean): boolean {
+  take({ segment, slot }: LogPosition, keysOnly: boolean): boolean {
     this.bytes -= PAIR_BYTES + segment.keyLengthAt(slot);
     if (!keysOnly) {
       this.bytes -= segment.valueLengthAt(slot);
@@ -45,7 +45,7 @@ export class Room {
 export interface Source {
   readonly keyspace: Keyspace;
   /** The same puts at every call. */
-  readonly places: () => Stepwise<Place>;
+  readonly places: () => Stepwise<LogPosition>;
   readonly keysOnly: boolean;
 }
 
@@ -71,11 +71,11 @@ export class Selection {
 
   pages(): Pages<KeyValue> {
     const { keyspace, keysOnly } = this.source;
-    const read = (place: Place): KeyValue => keyspace.keyValueAt(place, keysOnly);
+    const read = (place: LogPosition): KeyValue => keyspace.keyValueAt(place, keysOnly);
     return pagesOf(keyspace, this.places(), (place) => (keysOnly ? [] : [place]), read);
   }
 
-  private *places(): Stepwise<Place> {
+  private *places(): Stepwise<LogPosition> {
     let left = this.length;
     for (const place of this.source.places()) {
       yield place;
@@ -90,11 +90,11 @@ export class Selection {
  */
 export function* pagesOf<T>(
   keyspace: Keyspace,
-  changes: Stepwise<Place>,
-  valuesOf: (place: Place) => readonly Place[],
-  read: (place: Place) => T,
+  changes: Stepwise<LogPosition>,
+  valuesOf: (place: LogPosition) => readonly LogPosition[],
+  read: (place: LogPosition) => T,
 ): Pages<T> {
-  let pages: Place[][] = [];
+  let pages: LogPosition[][] = [];
   let [bytes, pairs, pageEnd] = [0, 0, 0];
   function* flush(): Pages<T> {
     yield keyspace.readAhead(pages.flat().flatMap(valuesOf));
@@ -125,7 +125,7 @@ export function* select(
   room: Room,
 ): Work<{ readonly kvs: KeyValues; readonly more: boolean }> {
   const { keyspace, keysOnly } = source;
-  const fitting: Place[] = [];
+  const fitting: LogPosition[] = [];
   let [length, byteLength, more] = [0, 0, false];
   for (const place of source.places()) {
     if (place === undefined) {
@@ -144,7 +144,7 @@ export function* select(
 /** As {@link select}, for one pair. */
 export function selectOne(
   keyspace: Keyspace,
-  put: Place,
+  put: LogPosition,
   keysOnly: boolean,
   room: Room,
 ): KeyValues {
@@ -159,7 +159,7 @@ export function listOf(kvs: KeyValues): readonly KeyValue[] {
 }
 
 /** The encoded length of the pair of a change, for which its value is not read. */
-export function lengthAt({ segment, slot }: Place, keysOnly: boolean = false): number {
+export function lengthAt({ segment, slot }: LogPosition, keysOnly: boolean = false): number {
   return pairLength(
     segment.keyLengthAt(slot),
     segment.createAt(slot),

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "@quorate/kernel";
 import { Keyspace } from "./keyspace.ts";
-import { isPut, type Place } from "./log.ts";
+import { isPut, type LogPosition } from "./log.ts";
 
 function keysOf({ tree }: Keyspace): readonly string[] {
   const keys: string[] = [];
-  tree.scan("", undefined, ({ segment, slot }: Place) => {
+  tree.scan("", undefined, ({ segment, slot }: LogPosition) => {
     keys.push(segment.keyAt(slot));
     return true;
   });

@@ -10,7 +10,7 @@
 import { invariant } from "@quorate/kernel";
 import { type Binary } from "../wire/binary.ts";
 import { type KeyId, type KeyTable } from "./key-table.ts";
-import { isPut, type Place } from "./log.ts";
+import { isPut, type LogPosition } from "./log.ts";
 
 const MOST = 64;
 /** Keys in a leaf that was filled in ascending order. */
@@ -123,12 +123,12 @@ export class KeyTree {
    * Calls `visit` with the newest change of each key from `from` up to `end`, if there is one, until it returns false.
    * The tree must not change during the call.
    */
-  scan(from: Binary, end: Binary | undefined, visit: (newest: Place) => boolean): void {
+  scan(from: Binary, end: Binary | undefined, visit: (newest: LogPosition) => boolean): void {
     this.scanNode(this.root, from, end, visit);
   }
 
   /** The put of the first existing key that is not less than `from`. Nodes with only deleted keys are skipped. */
-  firstLive(from: Binary, node: Node = this.root): Place | undefined {
+  firstLive(from: Binary, node: Node = this.root): LogPosition | undefined {
     if (node.live === 0) return undefined;
     if (node.children === undefined) {
       const id = node.ids
@@ -210,7 +210,7 @@ export class KeyTree {
     node: Node,
     from: Binary,
     end: Binary | undefined,
-    visit: (newest: Place) => boolean,
+    visit: (newest: LogPosition) => boolean,
   ): boolean {
     if (node.children === undefined) {
       const { ids } = node;

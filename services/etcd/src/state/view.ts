@@ -7,7 +7,7 @@ import type { Work } from "@quorate/consensus";
 
 import { type Binary, endOf } from "../wire/binary.ts";
 import type { Keyspace } from "./keyspace.ts";
-import { isPut, type Place } from "./log.ts";
+import { isPut, type LogPosition } from "./log.ts";
 import { STEP_KEYS } from "./sort.ts";
 
 /** As in requests: `rangeEnd` is "" for one key, and "\0" for no end. */
@@ -46,13 +46,13 @@ export class View {
   }
 
   /** The put of a key, if the key exists. */
-  get(key: Binary): Place | undefined {
+  get(key: Binary): LogPosition | undefined {
     const newest = this.keyspace.newest(key);
     return newest && this.putOf(newest);
   }
 
   /** The puts of the keys that exist in a range, in the order of the keys. */
-  walk({ key, rangeEnd }: KeyRange): Stepwise<Place> {
+  walk({ key, rangeEnd }: KeyRange): Stepwise<LogPosition> {
     if (rangeEnd !== "") return this.scan(key, endOf(rangeEnd));
     const put = this.get(key);
     return put === undefined ? [] : [put];
@@ -76,10 +76,10 @@ export class View {
     return count;
   }
 
-  private *scan(key: Binary, end: Binary | undefined): Stepwise<Place> {
+  private *scan(key: Binary, end: Binary | undefined): Stepwise<LogPosition> {
     let from: Binary | undefined = key;
     for (let most = FIRST_KEYS; from !== undefined; most = Math.min(4 * most, STEP_KEYS)) {
-      const places: Place[] = [];
+      const places: LogPosition[] = [];
       let next: Binary | undefined;
       let keys = 0;
       this.keyspace.tree.scan(from, end, (newest) => {
@@ -103,12 +103,12 @@ export class View {
     return count;
   }
 
-  private contains({ segment, slot }: Place): boolean {
+  private contains({ segment, slot }: LogPosition): boolean {
     const mod = segment.modAt(slot);
     return mod === this.complete + 1 ? segment.subAt(slot) < this.changes : mod <= this.complete;
   }
 
-  private putOf(newest: Place): Place | undefined {
+  private putOf(newest: LogPosition): LogPosition | undefined {
     const { log } = this.keyspace;
     let place = log.newestAt(newest, this.revision);
     while (place !== undefined && !this.contains(place)) place = log.before(place);
@@ -128,7 +128,11 @@ export function limitOf({ key, rangeEnd }: KeyRange): Binary | undefined {
 }
 
 /** Whether the key of a change is at least `key`, and less than `end`. */
-export function isWithin({ segment, slot }: Place, key: Binary, end: Binary | undefined): boolean {
+export function isWithin(
+  { segment, slot }: LogPosition,
+  key: Binary,
+  end: Binary | undefined,
+): boolean {
   if (segment.compareKey(slot, key) < 0) return false;
   return end === undefined || segment.compareKey(slot, end) < 0;
 }

@@ -1,7 +1,7 @@
 /** Reads the whole log in steps, for hashes and for etcd's snapshots. */
 
 import type { Keyspace } from "./keyspace.ts";
-import type { Place } from "./log.ts";
+import type { LogPosition } from "./log.ts";
 import { type Segment, STEP_COST } from "./segment.ts";
 
 /** Between two steps of a long read. A promise resolves when the next values have been loaded from the disk. */
@@ -23,10 +23,10 @@ export function* walk(
   revision: number,
   isWanted: (segment: Segment, slot: number) => boolean,
   readsValues: boolean = true,
-): Generator<Place | Pause, void> {
+): Generator<LogPosition | Pause, void> {
   for (const segment of keyspace.log.segments) {
     for (let slot = 0; slot < segment.count && segment.modAt(slot) <= revision;) {
-      const places: Place[] = [];
+      const places: LogPosition[] = [];
       for (let bytes = 0; bytes < AHEAD_BYTES && slot < segment.count; slot++) {
         if (segment.modAt(slot) > revision || !isWanted(segment, slot)) continue;
         places.push({ segment, slot });

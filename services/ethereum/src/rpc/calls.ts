@@ -30,7 +30,7 @@ export function gasOf({ gas = CALL_GAS }: Message): bigint {
 export type Context = readonly unknown[];
 
 /** Where a call runs: on the state after a block, and with its header but for these fields. */
-export interface Place {
+export interface CallContext {
   readonly executed: ExecutedBlock;
   readonly header?: HeaderData;
 }
@@ -43,14 +43,14 @@ export async function onBlock<T>(
   work: (vm: VM, block: Block) => Promise<T>,
 ): Promise<T> {
   const executed = await stateBlock(client, context[0]);
-  return atPlace(client, message, { executed }, context, work);
+  return inContext(client, message, { executed }, context, work);
 }
 
 /** The same, at another place than the block in `context`. */
-export async function atPlace<T>(
+export async function inContext<T>(
   client: ExecutionClient,
   message: Message,
-  { executed, header }: Place,
+  { executed, header }: CallContext,
   [, overrides, blockOverrides]: Context,
   work: (vm: VM, block: Block) => Promise<T>,
 ): Promise<T> {

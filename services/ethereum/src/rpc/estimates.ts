@@ -18,7 +18,7 @@ import {
 import { beginBlock } from "../execution/system-contracts.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import { stateBlock } from "./block-parameter.ts";
-import { atPlace, CALL_GAS, type Context, lowest, outputOf, type Place } from "./calls.ts";
+import { inContext, CALL_GAS, type Context, lowest, outputOf, type CallContext } from "./calls.ts";
 import { refused } from "./errors.ts";
 
 /** @throws RpcError if the transaction fails with any gas limit. */
@@ -27,8 +27,8 @@ export async function estimate(
   message: Message,
   context: Context,
 ): Promise<bigint> {
-  const searchAt = (place: Place) => {
-    return atPlace(client, message, place, context, async (vm, block) => {
+  const searchAt = (place: CallContext) => {
+    return inContext(client, message, place, context, async (vm, block) => {
       if (place.header !== undefined) await beginBlock(vm, block.header, []);
       return search(client, message, vm, block);
     });
@@ -51,7 +51,7 @@ async function placesOf(
   client: ExecutionClient,
   { from, nonce }: Message,
   reference: unknown,
-): Promise<readonly [Place, Place?]> {
+): Promise<readonly [CallContext, CallContext?]> {
   const isDefault = reference === undefined || reference === null;
   if (!isDefault && reference !== "latest" && reference !== "pending") {
     return [{ executed: await stateBlock(client, reference) }];

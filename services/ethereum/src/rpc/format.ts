@@ -83,7 +83,7 @@ function laterFields(header: BlockHeader): Readonly<Record<string, unknown>> {
   };
 }
 
-export interface Place {
+export interface TransactionPosition {
   readonly executed: ExecutedBlock;
   readonly index: number;
   readonly pending?: boolean;
@@ -92,7 +92,7 @@ export interface Place {
 /** @param place - Undefined for a transaction in the pool. */
 export function formatTransaction(
   tx: TypedTransaction,
-  place?: Place,
+  place?: TransactionPosition,
 ): Readonly<Record<string, unknown>> {
   const isPending = place === undefined || place.pending === true;
   const { header } = place?.executed.block ?? {};

@@ -7,13 +7,14 @@ import { test, type TestContext } from "node:test";
 import { HttpPort } from "@quorate/http";
 
 import { markConverted } from "../migration/conversion.ts";
-import { type Place, queryPlace, savedPlace } from "./place.ts";
+import { type ServerPlacement, queryPlace, savedPlace } from "./place.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
 
 const HOST = "127.0.0.1";
 const listed = (...ids: number[]) =>
   ids.map((id) => ({ name: `${id}`, peer: `${HOST}:${9 + id}` }));
-const foundersOf = ({ founders }: Place): string => founders.map(({ name }) => name).join();
+const foundersOf = ({ founders }: ServerPlacement): string =>
+  founders.map(({ name }) => name).join();
 
 /** The election port of a server with this status. */
 async function answering(t: TestContext, status: object): Promise<number> {
@@ -51,12 +52,16 @@ const outdated = {
 const current = { ...outdated, removed: ["3"] };
 const withoutLog = { ...current, groups: [{ lastIndex: 0, leader: null }] };
 
-async function placeFor(...given: Parameters<typeof queryPlace>): Promise<Place> {
+async function placeFor(...given: Parameters<typeof queryPlace>): Promise<ServerPlacement> {
   const found = await queryPlace(...given);
   return "waitingFor" in found ? assert.fail(`waiting for ${found.waitingFor}`) : found;
 }
 
-async function placeAmong(t: TestContext, first: object, second: object = {}): Promise<Place> {
+async function placeAmong(
+  t: TestContext,
+  first: object,
+  second: object = {},
+): Promise<ServerPlacement> {
   return placeFor(configure(t, [await answering(t, first), await answering(t, second)]));
 }
 

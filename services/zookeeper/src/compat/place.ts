@@ -39,7 +39,7 @@ interface Found extends Cluster {
   readonly hasLog: boolean;
 }
 
-export interface Place extends Cluster {
+export interface ServerPlacement extends Cluster {
   readonly name: string;
   /** The node's directory. */
   readonly dataDir: string;
@@ -88,7 +88,7 @@ export const INITIALIZE = "initialize";
 export function savedPlace(
   config: ZooConfig,
   read: (dataDir: string) => Cluster | undefined,
-): Place | undefined {
+): ServerPlacement | undefined {
   const { id, dataLogDir, servers } = config;
   for (const directory of existsSync(dataLogDir) ? readdirSync(dataLogDir) : []) {
     const dataDir = path.join(dataLogDir, directory);
@@ -122,7 +122,10 @@ export function savedPlace(
  * Queries the other servers. A founder with ZooKeeper's files still has to convert them.
  * @throws ZooConfigError if the server cannot join the ensemble that it has found.
  */
-export async function queryPlace(config: ZooConfig, retained?: Retained): Promise<Place | Waiting> {
+export async function queryPlace(
+  config: ZooConfig,
+  retained?: Retained,
+): Promise<ServerPlacement | Waiting> {
   const { id, servers, dataDir, createsTree } = config;
   const others = [...servers, ...(retained?.servers ?? [])].filter((server) => server.id !== id);
   const answers = await Promise.all(others.map((server) => ask(config, server)));
@@ -152,7 +155,11 @@ export async function queryPlace(config: ZooConfig, retained?: Retained): Promis
   return placeIn(config, undefined, []);
 }
 
-function placeIn(config: ZooConfig, source: Found | undefined, reports: readonly Found[]): Place {
+function placeIn(
+  config: ZooConfig,
+  source: Found | undefined,
+  reports: readonly Found[],
+): ServerPlacement {
   const { id, servers, groups, file } = config;
   const voters = servers.filter(({ isObserver }) => !isObserver).map((each) => memberOf(each));
   const alone = { name: `${id}`, host: "127.0.0.1", port: 0 };

@@ -330,7 +330,7 @@ decision("a string has a character beyond U+FFFF", async (t) => {
 });
 
 decision(
-  "monitoring asks for figures of ZooKeeper's queues, caches, handshakes or JVM",
+  "monitoring asks for stats of ZooKeeper's queues, caches, handshakes or JVM",
   async (t) => {
     const { port } = await serve(t);
     assert.doesNotMatch(await answerTo(port, "mntr"), /processor|cache|jvm/);

@@ -10,13 +10,13 @@ import type { ServerView } from "./view.ts";
 /** Returns a function that removes them from the registry. */
 export function registerMetrics(registry: Registry, view: () => ServerView): () => void {
   const metrics = new SampledMetrics(registry);
-  for (const figure of STATS) {
-    if (figure.type === "text") continue;
-    const { name, help } = figure;
-    if (figure.type !== "summary") metrics[figure.type](name, help, () => figure.read(view()));
+  for (const stat of STATS) {
+    if (stat.type === "text") continue;
+    const { name, help } = stat;
+    if (stat.type !== "summary") metrics[stat.type](name, help, () => stat.read(view()));
     else {
       metrics.summary(name, help, () => {
-        const { count = 0, sum = 0, quantiles = new Map() } = figure.read(view()) ?? {};
+        const { count = 0, sum = 0, quantiles = new Map() } = stat.read(view()) ?? {};
         return { count, sum, quantiles };
       });
     }

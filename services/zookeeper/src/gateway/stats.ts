@@ -11,8 +11,8 @@ import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.
 
 type Read<T> = (view: ServerView) => T | undefined;
 
-/** The current value of a figure; undefined if it does not apply, such as a leader's figure on a follower. */
-export type Figure =
+/** The current value of a stat; undefined if it does not apply, such as a leader's stat on a follower. */
+export type Stat =
   | { readonly type: "text"; readonly name: string; readonly read: Read<string> }
   | {
       readonly type: "gauge" | "counter";
@@ -31,16 +31,16 @@ export type Figure =
 type Summary = Pick<Range, "count" | "sum" | "average"> &
   Partial<Pick<Distribution, "min" | "max" | "quantiles">>;
 
-const gauge = (name: string, help: string, read: Read<number>): Figure => {
+const gauge = (name: string, help: string, read: Read<number>): Stat => {
   return { type: "gauge", name, help, read };
 };
-const counter = (name: string, help: string, read: Read<number>): Figure => {
+const counter = (name: string, help: string, read: Read<number>): Stat => {
   return { type: "counter", name, help, read };
 };
-const summary = (name: string, help: string, read: Read<Summary>): Figure => {
+const summary = (name: string, help: string, read: Read<Summary>): Stat => {
   return { type: "summary", name, help, read };
 };
-/** A figure that only a leader has. */
+/** A stat that only a leader has. */
 const ofLeader = (read: (view: ServerView) => number): Read<number> => {
   return (view) => (view.role.mode === "leader" ? read(view) : undefined);
 };
@@ -52,7 +52,7 @@ const PEER_STATES: Readonly<Record<string, string>> = {
   "read-only": "looking",
 };
 
-const SERVER: readonly Figure[] = [
+const SERVER: readonly Stat[] = [
   { type: "text", name: "version", read: () => VERSION },
   { type: "text", name: "server_state", read: ({ role }) => role.mode },
   { type: "text", name: "peer_state", read: ({ role }) => PEER_STATES[role.mode] },
@@ -67,7 +67,7 @@ const SERVER: readonly Figure[] = [
   ),
 ];
 
-const CLIENTS: readonly Figure[] = [
+const CLIENTS: readonly Stat[] = [
   gauge("avg_latency", "Average milliseconds from a request to its reply.", ({ traffic }) => {
     return round(traffic.latency.average);
   }),
@@ -118,7 +118,7 @@ const CLIENTS: readonly Figure[] = [
   summary("updatelatency", "Milliseconds to answer a write.", ({ traffic }) => traffic.updates),
 ];
 
-const TREE: readonly Figure[] = [
+const TREE: readonly Stat[] = [
   gauge("znode_count", "Nodes of the tree.", nodeCount),
   gauge("ephemerals_count", "Ephemeral nodes.", ({ store }) => store.tree.ephemerals),
   gauge("approximate_data_size", "Bytes of paths and data.", ({ store }) => store.tree.bytes),
@@ -144,7 +144,7 @@ const TREE: readonly Figure[] = [
   }),
 ];
 
-const ENSEMBLE: readonly Figure[] = [
+const ENSEMBLE: readonly Stat[] = [
   counter("commit_count", "Changes applied.", ({ store }) => store.applied.count),
   counter("looking_count", "Elections begun.", ({ elections }) => elections.begun),
   summary(
@@ -221,19 +221,19 @@ const ENSEMBLE: readonly Figure[] = [
   ),
 ];
 
-export const STATS: readonly Figure[] = [...SERVER, ...CLIENTS, ...TREE, ...ENSEMBLE];
+export const STATS: readonly Stat[] = [...SERVER, ...CLIENTS, ...TREE, ...ENSEMBLE];
 
 /** All stats as `mntr` lists them; a summary takes several keys. */
 export function stats(view: ServerView): ReadonlyMap<string, string | number> {
   const found = new Map<string, string | number>();
-  for (const figure of STATS) {
-    const { name } = figure;
-    if (figure.type !== "summary") {
-      const value = figure.read(view);
+  for (const stat of STATS) {
+    const { name } = stat;
+    if (stat.type !== "summary") {
+      const value = stat.read(view);
       if (value !== undefined) found.set(name, value);
       continue;
     }
-    const observed = figure.read(view);
+    const observed = stat.read(view);
     if (observed === undefined) continue;
     const { average, min, max, count, sum, quantiles = [] } = observed;
     found.set(`avg_${name}`, round(average));

@@ -54,10 +54,10 @@ export function markConverted(config: ZooConfig): void {
  * Writes the directory of a founder, unless it exists. Resolves to the place with the token of the tree.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
-export async function convert<Place extends Founder>(
+export async function convert<ServerPlacement extends Founder>(
   config: ZooConfig,
-  place: Place,
-): Promise<Place> {
+  place: ServerPlacement,
+): Promise<ServerPlacement> {
   const tree = await readDataDirectory(config.dataDir, config.dataLogDir).catch(
     (error: unknown) => {
       throw new ZooConfigError(`cannot convert the data of ZooKeeper: ${reasonOf(error)}`);

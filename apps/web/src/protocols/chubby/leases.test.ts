@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { placeAt } from "../../page/address.ts";
+import { routeAt } from "../../page/address.ts";
 import type { Frame } from "../../play/frame.ts";
 import { Session } from "../../play/session.ts";
 import { cacheOf } from "./cache.ts";
@@ -10,7 +10,7 @@ import { leasesOf } from "./leases.ts";
 import type { CellView } from "./view.ts";
 
 async function frameAt(line: string, atMs: number): Promise<Frame<CellView>> {
-  const { display, run } = await placeAt(`#chubby@2,${line}`);
+  const { display, run } = await routeAt(`#chubby@2,${line}`);
   const session = new Session(display, run);
   session.seek(atMs);
   return session.frame as Frame<CellView>; // The views of this display.

@@ -80,9 +80,9 @@ function Message({ frame, placed, yOf, at }: LinesProps & { readonly at: Placed 
   );
 }
 
-type Place = Pick<Placed, "x" | "y">;
+type Point = Pick<Placed, "x" | "y">;
 
-function Arrow({ from, to, part }: { from: Place; to: Place; part: number }): ComponentChildren {
+function Arrow({ from, to, part }: { from: Point; to: Point; part: number }): ComponentChildren {
   const [dx, dy] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(dx, dy) * part - RADIUS;
   const degrees = (Math.atan2(dy, dx) * 180) / Math.PI;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { placeAt } from "../../page/address.ts";
+import { routeAt } from "../../page/address.ts";
 import { Session } from "../../play/session.ts";
 import { Layout } from "./layout.ts";
 import { shownTransaction } from "./transactions.ts";
@@ -11,7 +11,7 @@ const MANUAL = "nodes=4,seed=1,scenario=manual";
 const COMMITTED = "nodes=4,seed=2,scenario=manual,do=10.ask.n1.13";
 
 async function sessionAt(line: string, atMs: number): Promise<Session> {
-  const { display, run } = await placeAt(`#${line}`);
+  const { display, run } = await routeAt(`#${line}`);
   const session = new Session(display, run);
   session.seek(atMs);
   return session;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { type ComponentChildren, isValidElement } from "preact";
 
-import { placeAt } from "../../page/address.ts";
+import { routeAt } from "../../page/address.ts";
 import { Session } from "../../play/session.ts";
 import { loadDisplay, loadLessons, PROTOCOLS } from "../catalogue.ts";
 
@@ -46,7 +46,7 @@ function textsOf(children: ComponentChildren): readonly string[] {
 
 /** What the page shows of a run, at twenty moments. */
 async function shown(line: string, endMs: number) {
-  const { display, run } = await placeAt(line);
+  const { display, run } = await routeAt(line);
   const session = new Session(display, run);
   const [pictures, others]: [string[], string[]] = [[], []];
   for (let part = 1; part <= 20; part++) {

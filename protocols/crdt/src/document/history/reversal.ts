@@ -341,7 +341,7 @@ export class Reversal {
   /** Gives formatted text its former attributes, where it still has those of the step. */
   private revertFormatting({ attributes, runs }: Formatting): void {
     const { store } = this;
-    const places: Place[] = [];
+    const places: FormattedRange[] = [];
     for (const { span, former } of runs) {
       for (const now of store.replacements.current(span)) {
         for (const item of store.itemsIn(now)) {
@@ -369,8 +369,8 @@ export class Reversal {
    * Joins adjacent places. Text that others have inserted between two of them since has got the attributes of the text
    * before it, and belongs to the first one.
    */
-  private joined(places: readonly Place[]): readonly Place[] {
-    const all: Place[] = [];
+  private joined(places: readonly FormattedRange[]): readonly FormattedRange[] {
+    const all: FormattedRange[] = [];
     for (const place of places) {
       const before = all.at(-1);
       if (before !== undefined && this.isContinued(before, place)) {
@@ -387,7 +387,7 @@ export class Reversal {
   }
 
   /** Whether there is nothing between two places but text of other replicas. */
-  private isContinued({ list, end, last }: Place, after: Place): boolean {
+  private isContinued({ list, end, last }: FormattedRange, after: FormattedRange): boolean {
     const { store } = this;
     if (list !== after.list || end > after.start) return false;
     for (
@@ -412,7 +412,7 @@ export class Reversal {
 }
 
 /** A part of a text that the step has formatted, with its former attributes. */
-interface Place {
+interface FormattedRange {
   readonly list: Sequence;
   readonly start: number;
   end: number;

@@ -38,7 +38,7 @@ export interface Participant {
 }
 
 /** The key of a participant, and the revision at which it was created: a fencing token. */
-export interface Place {
+export interface LockTicket {
   readonly key: Binary;
   readonly revision: number;
   /** The revision at which this call has put the key. */
@@ -69,7 +69,7 @@ export class Queue {
   }
 
   /** Takes part until the call is cancelled. `onOwner` is called when no older key is left. */
-  join(call: ServerCall, participant: Participant, onOwner: (place: Place) => void): void {
+  join(call: ServerCall, participant: Participant, onOwner: (place: LockTicket) => void): void {
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     if (participant.lease !== "") return this.enter(call, participant, onOwner);
     const id = freshLeaseId();
@@ -85,13 +85,13 @@ export class Queue {
   private enter(
     call: ServerCall,
     { name, lease, value }: Participant,
-    onOwner: (place: Place) => void,
+    onOwner: (place: LockTicket) => void,
     withdraw?: () => void,
   ): void {
     const prefix = binaryOf(name);
     const key = `${prefix}/${lease}`;
     const command = requestCommand("txn", entryOf(bytesOf(key), lease, value));
-    const placeOf = (result: TxnResult): Place => {
+    const placeOf = (result: TxnResult): LockTicket => {
       return { key, lease, revision: createdBy(result), putAt: result.revision };
     };
     const onResult = (result: EtcdResult): void => {
@@ -115,8 +115,8 @@ export class Queue {
   private wait(
     call: ServerCall,
     prefix: Binary,
-    place: Place,
-    onOwner: (place: Place) => void,
+    place: LockTicket,
+    onOwner: (place: LockTicket) => void,
     withdraw: (isWaiting: boolean) => void,
   ): void {
     call.onCancel = () => withdraw(false);
@@ -149,7 +149,7 @@ export class Queue {
    * Answers the call with the oldest key. If another call of the same lease has put the key since, that one may have been
    * cancelled, with its deletion still on the way. So the key is put once more, which makes the deletion fail.
    */
-  private grant(call: ServerCall, place: Place, onOwner: (place: Place) => void): void {
+  private grant(call: ServerCall, place: LockTicket, onOwner: (place: LockTicket) => void): void {
     const answer = (exists: boolean): void => {
       if (exists) onOwner(place);
       else call.finish(Status.unknown, "mutex: session is expired");
@@ -165,7 +165,7 @@ export class Queue {
   }
 
   /** Deletes the key of a participant that does not wait any more, unless a later call has put it again. */
-  private leave(call: ServerCall, { key, putAt }: Place): void {
+  private leave(call: ServerCall, { key, putAt }: LockTicket): void {
     const target = COMPARE_TARGET.mod;
     const targetUnion = { type: "modRevision", value: putAt } as const;
     const isUnchanged = compareMessage.create({ key: bytesOf(key), target, targetUnion });
@@ -179,7 +179,7 @@ export class Queue {
     this.calls.execute(call, command, () => {});
   }
 
-  private keyOf({ key, revision }: Place): KeyValue | undefined {
+  private keyOf({ key, revision }: LockTicket): KeyValue | undefined {
     const found = this.store.range({ ...ALL, key });
     return found.type === "range" && found.kvs[0]?.createRevision === revision
       ? found.kvs[0]

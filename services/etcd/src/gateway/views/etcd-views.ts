@@ -16,7 +16,7 @@ import * as v from "valibot";
 
 import { ALARM } from "../../state/alarms.ts";
 import { type Failure, FAILURES } from "../../state/errors.ts";
-import type { Place } from "../../state/log.ts";
+import type { LogPosition } from "../../state/log.ts";
 import type { EtcdResult } from "../../state/results.ts";
 import type { Callers } from "../auth/callers.ts";
 import { logIn, type LoginParts } from "../auth/log-in.ts";
@@ -76,7 +76,7 @@ function keysOf({ store, callers }: ViewParts, client: ViewClient): VisibleKeys 
   return denial === undefined ? new VisibleKeys(store.view(), access) : needsLogin(denial);
 }
 
-function withKey<T>(keys: VisibleKeys, path: string, read: (put: Place) => T): T | Refused {
+function withKey<T>(keys: VisibleKeys, path: string, read: (put: LogPosition) => T): T | Refused {
   const key = keyOf(path);
   if (!keys.mayRead(key)) return refused(403, "permission", FAILURES.permissionDenied.message);
   const put = keys.find(key);

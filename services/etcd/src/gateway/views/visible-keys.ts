@@ -14,7 +14,7 @@ import type {
 import type { Access } from "../../state/auth/access.ts";
 import type { Span } from "../../state/auth/key-ranges.ts";
 import type { Keyspace } from "../../state/keyspace.ts";
-import type { Place } from "../../state/log.ts";
+import type { LogPosition } from "../../state/log.ts";
 import { isWithin, type View } from "../../state/view.ts";
 import { type Binary, endOf, prefixEnd } from "../../wire/binary.ts";
 import { textOf } from "./key-text.ts";
@@ -50,7 +50,7 @@ export class VisibleKeys {
     const spans = this.spansOf(prefix);
     const entries: Entry[] = [];
     const longest = prefix.length + NAME_LENGTH;
-    const startOf = (put: Place): Binary => keyAt(put).slice(0, longest);
+    const startOf = (put: LogPosition): Binary => keyAt(put).slice(0, longest);
     let put = this.first(spans, from);
     while (put !== undefined && entries.length < PAGE) {
       const key = startOf(put);
@@ -67,11 +67,11 @@ export class VisibleKeys {
   }
 
   /** Undefined if the key does not exist, or is not visible. */
-  find(key: Binary): Place | undefined {
+  find(key: Binary): LogPosition | undefined {
     return this.mayRead(key) ? this.view.get(key) : undefined;
   }
 
-  detailsAt({ segment, slot }: Place): Details {
+  detailsAt({ segment, slot }: LogPosition): Details {
     const revision = String(segment.modAt(slot));
     const lease = this.keyspace.leases.get(segment.leaseAt(slot));
     const fields = {
@@ -83,7 +83,7 @@ export class VisibleKeys {
     return { bytes: segment.valueLengthAt(slot), revision, fields };
   }
 
-  valueAt(put: Place): Uint8Array {
+  valueAt(put: LogPosition): Uint8Array {
     return this.keyspace.valueAt(put);
   }
 
@@ -131,7 +131,7 @@ export class VisibleKeys {
     return this.access?.readable(span) ?? [span];
   }
 
-  private first(spans: readonly Span[], from: Binary): Place | undefined {
+  private first(spans: readonly Span[], from: Binary): LogPosition | undefined {
     for (const { start, end } of spans) {
       if (end !== undefined && end <= from) continue;
       const put = this.keyspace.tree.firstLive(start > from ? start : from);
@@ -147,7 +147,7 @@ export class VisibleKeys {
     return spans.reduce((sum, { start, end }) => sum + rank(end) - rank(start), 0);
   }
 
-  private contentAt(place: Place): { value: Preview; revision: string; owner?: string } {
+  private contentAt(place: LogPosition): { value: Preview; revision: string; owner?: string } {
     const { segment, slot } = place;
     const lease = segment.leaseAt(slot);
     return {
@@ -158,6 +158,6 @@ export class VisibleKeys {
   }
 }
 
-function keyAt({ segment, slot }: Place): Binary {
+function keyAt({ segment, slot }: LogPosition): Binary {
   return segment.keyAt(slot);
 }

@@ -6,7 +6,7 @@
 import type { Work } from "@quorate/consensus";
 
 import { Events } from "../../state/changes.ts";
-import { isPut, type Place } from "../../state/log.ts";
+import { isPut, type LogPosition } from "../../state/log.ts";
 import type { Pin } from "../../state/pin.ts";
 import { STEP_COST } from "../../state/segment.ts";
 import type { EtcdStore } from "../../state/store.ts";
@@ -183,7 +183,7 @@ export class Cohort {
     const lists = new Map<Audience, Events>();
     this.limit = this.store.revision + 1;
     let [revision, changes, isFull] = [this.next, 0, false];
-    let place: Place;
+    let place: LogPosition;
     const add = (audience: Audience): void => {
       const { prevKv, hidePuts, hideDeletes } = audience.target;
       if (isPut(place) ? hidePuts : hideDeletes) return;
