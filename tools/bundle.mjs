@@ -32,7 +32,7 @@ const BUNDLES = {
   commands: {
     contents: MAIN,
     included:
-      /\/(up|status|completion|(members|consensus|kv|backup|tx|locks)\/commands|status\/members|locks\/(run|watchdog)|chubby\/(files|daemons)|maelstrom\/maelstrom)\.js$/,
+      /\/(up|status|completion|(members|consensus|kv|backup|tx|locks)\/commands|status\/members|locks\/(run|watchdog)|chubby\/(files|daemons))\.js$/,
   },
   ethereum: { entry: THREAD, included: /ethereum\/dist\/prepare\.js$/, isEager: true },
   documents: { entry: THREAD, included: /documents\/dist\/prepare\.js$/, isEager: true },

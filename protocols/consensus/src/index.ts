@@ -43,6 +43,7 @@ export {
   RowSnapshotSink,
   RowSnapshotSource,
   PADDING,
+  unknownRow,
   type RowSink,
   type RowSource,
 } from "./replica/snapshot-format.ts";

@@ -161,11 +161,10 @@ test("judge prints one verdict per file, and fails unless all histories are vali
   }
 });
 
-test("the help of check, judge and maelstrom has examples", async () => {
-  for (const command of ["check", "judge", "maelstrom"]) {
+test("the help of check and judge has examples", async () => {
+  for (const command of ["check", "judge"]) {
     const { status, out } = await ask(command, "--help");
     assert.equal(status, 0);
     assert.match(out, new RegExp(`Examples:\\n {2}quorate ${command}`));
   }
-  assert.equal((await ask("maelstrom", "kafka")).status, 2);
 });

@@ -7,7 +7,7 @@ import type { Terminal } from "../terminal/terminal.ts";
 
 type Ended = (status: ExitStatus) => void;
 
-/** Adds `lab`, `compare`, `simulate`, `replay`, `exam`, `check`, `judge` and `maelstrom`. */
+/** Adds `lab`, `compare`, `simulate`, `replay`, `exam`, `check` and `judge`. */
 export function addLab(root: Command, terminal: Terminal, ended: Ended): void {
   addPage(root, terminal, ended);
   addCompare(root, terminal, ended);
@@ -16,7 +16,6 @@ export function addLab(root: Command, terminal: Terminal, ended: Ended): void {
   addExam(root, terminal, ended);
   addCheck(root, terminal, ended);
   addJudge(root, terminal, ended);
-  addMaelstrom(root, terminal, ended);
 }
 
 function addPage(root: Command, terminal: Terminal, ended: Ended): void {
@@ -105,25 +104,6 @@ function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
     )
     .action(async (files: string[], flags) =>
       ended(await (await import("./judge.ts")).judge(files, flags, terminal)),
-    );
-}
-
-function addMaelstrom(root: Command, terminal: Terminal, ended: Ended): void {
-  root
-    .command("maelstrom <workload>")
-    .description("run as a node of the Maelstrom workbench, on standard input and output")
-    .addHelpText(
-      "after",
-      examples(
-        "quorate maelstrom lin-kv",
-        "maelstrom test -w broadcast --bin quorate-broadcast --node-count 5",
-        "",
-        "Workloads: echo, unique-ids, broadcast, g-set, pn-counter, lin-kv, txn-list-append.",
-        "Maelstrom needs a program without arguments: write a script with this one line.",
-      ),
-    )
-    .action(async (workload: string) =>
-      ended(await (await import("../maelstrom/maelstrom.ts")).maelstrom(workload, terminal)),
     );
 }
 

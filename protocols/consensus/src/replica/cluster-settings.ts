@@ -23,8 +23,7 @@ export const FIRST_SETTINGS: ClusterSettings = Object.freeze({ version: 1, ...NO
 export const clusterSettingsCodec: Codec<ClusterSettings> = struct<ClusterSettings>({
   version: uint,
   quotaBytes: uint,
-  // Settings of earlier builds end before it.
-  memoryQuotaBytes: { ...uint, read: (reader) => (reader.left > 0 ? uint.read(reader) : 0) },
+  memoryQuotaBytes: uint,
 });
 
 export function areEqual(a: ClusterSettings, b: ClusterSettings): boolean {

@@ -212,7 +212,7 @@ export class Execution<R> {
       return { type: "halted", reason: laterVersionText(settings.version, this.supported) };
     }
     if (batch === undefined || this.knows(batch)) return undefined;
-    const reason = `entry ${this.applied + 1} has a command from ${batch.client} that this release does not know: upgrade this member`;
+    const reason = `entry ${this.applied + 1} has a command from ${batch.client} that this release does not know: upgrade this member, or run the release that wrote the log`;
     return { type: "halted", reason };
   }
 

@@ -18,6 +18,13 @@ const ITEM_BYTES = 1 << 30;
 
 /** An item that readers may ignore. Its body can hold data that earlier releases do not need. */
 export const PADDING = 0;
+
+/** The error for a row that a state machine cannot read: its kind is either retired, or newer than this release. */
+export function unknownRow(kind: number): MalformedInput {
+  return new MalformedInput(
+    `the snapshot has a row of kind ${kind}, which this release cannot read: run the release that wrote it`,
+  );
+}
 const HEADER = 1;
 const END = 4;
 

@@ -1,6 +1,6 @@
 /** Snapshots of a cell: a header, then one row for each file, session and handle. */
 
-import type { RowSink, RowSource } from "@quorate/consensus";
+import { type RowSink, type RowSource, unknownRow } from "@quorate/consensus";
 import {
   type Codec,
   MalformedInput,
@@ -90,7 +90,7 @@ export class CellReader implements RowSink, CellSnapshot {
       this.files.push({ ...node, contents: node.contents.slice() });
     } else if (kind === SESSION) this.sessions.push(sessionCodec.read(reader));
     else if (kind === HANDLE) this.handles.push(handleCodec.read(reader));
-    else throw new MalformedInput("a row of a later release");
+    else throw unknownRow(kind);
   }
 
   readEnd(reader: Reader): void {

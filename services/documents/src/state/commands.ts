@@ -59,8 +59,6 @@ export type DocumentCommand =
   | ({ readonly type: "edit" } & AnonymousEdit)
   /** Makes edits in this order, each with a result of its own. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
-  /** The same, in logs of earlier builds. */
-  | { readonly type: "anonymousEdits"; readonly edits: readonly AnonymousEdit[] }
   /** Refuses further edits of a user's present sessions. */
   | { readonly type: "revoke"; readonly user: string }
   /** The application has confirmed these changes. */
@@ -77,11 +75,11 @@ export type DocumentCommand =
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 const author = option(struct<Author>({ user: text, epoch: uint }));
 
+/** The tags are stored in logs, so never renumber them. Tag 4 is retired: a member halts before such a command. */
 const COMMANDS = {
   edit: [1, edit],
   delete: [2, { name: text }],
   keep: [3, { name: text, label: text }],
-  anonymousEdits: [4, { edits: list(struct<AnonymousEdit>(edit)) }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
   part: [6, { id: uint, index: uint, isLast: bool, bytes }],
   edits: [7, { edits: list(struct<Edit>({ ...edit, author, isLoad: option(bool) })) }],

@@ -189,7 +189,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   private execute(command: DocumentCommand, timeMs: number): DocumentResult {
-    if (command.type === "edits" || command.type === "anonymousEdits") {
+    if (command.type === "edits") {
       return {
         type: "edits",
         results: command.edits.map((edit) => this.change({ type: "edit", ...edit }, timeMs)),

@@ -4,7 +4,7 @@
  * open documents with changes that are not on disk.
  */
 
-import type { RowSink, RowSource, Values } from "@quorate/consensus";
+import { type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
 import {
   bytes,
   list,
@@ -25,10 +25,8 @@ import { type DocumentState, StoredDocument } from "./stored-document.ts";
 import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
-/** Kinds of rows; 4 is the end of every snapshot. Stored on disks: append, never renumber. */
+/** Kinds of rows; 3 is retired, and 4 is the end of every snapshot. They are stored on disks, so never renumber them. */
 const CHANGED_DOCUMENT = 2;
-/** A version of the document before it, with its bytes: only in backups of earlier builds. */
-const COPIED_VERSION = 3;
 /** The number of restores of the document before it. Absent for 0. */
 const RESTORES = 5;
 /** A part of a command that is not complete. */
@@ -232,11 +230,9 @@ export class DocumentReader implements RowSink {
       const content = kind === DOCUMENT ? contentCodec.read(reader) : bytes.read(reader);
       this.last = new StoredDocument(contents, state.name, { ...state, content });
       this.documents.set(state.name, this.last);
-    } else if ((kind === VERSION || kind === COPIED_VERSION) && last !== undefined) {
+    } else if (kind === VERSION && last !== undefined) {
       const { timeMs, label } = versionCodec.read(reader);
-      const content =
-        kind === VERSION ? contentCodec.read(reader) : contents.add(bytes.read(reader));
-      last.addVersion({ timeMs, label, content });
+      last.addVersion({ timeMs, label, content: contentCodec.read(reader) });
     } else if (kind === RESTORES && last !== undefined) {
       last.restores = uint.read(reader);
     } else if (kind === AUTHORS && last !== undefined) {
@@ -253,7 +249,7 @@ export class DocumentReader implements RowSink {
       const part = partCodec.read(reader);
       // The reader's bytes are overwritten later.
       this.partial.add({ ...part, bytes: part.bytes.slice() });
-    } else throw new MalformedInput("a row of a later release");
+    } else throw unknownRow(kind);
   }
 
   readEnd(reader: Reader): void {

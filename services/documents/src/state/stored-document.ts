@@ -121,7 +121,8 @@ export class StoredDocument {
     const { content } = this;
     this.content = undefined;
     if (this.versions.length > 0) this.base ??= content;
-    if (content !== undefined) this.releaseIfUnused(content);
+    // The outdated stored form is kept only while the delta of the newest version starts there.
+    if (content !== undefined && content !== this.base) this.contents.release(content);
     this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
@@ -206,19 +207,19 @@ export class StoredDocument {
     const content = contents.add(joinDeltas(contents.read(version.content), step));
     this.versions = this.versions.with(at, { ...version, content });
     contents.bytes += content.length - version.content.length;
-    this.releaseIfUnused(version.content);
+    this.contents.release(version.content);
   }
 
   private dropBase(): void {
     const { base } = this;
     this.base = undefined;
-    if (base !== undefined) this.releaseIfUnused(base);
+    if (base !== undefined) this.contents.release(base);
   }
 
   private removeVersion(version: Version): void {
     this.versions = this.versions.filter((each) => each !== version);
     this.count(version, -1);
-    this.releaseIfUnused(version.content);
+    this.contents.release(version.content);
   }
 
   private count({ content, label }: Version, sign: 1 | -1): void {
@@ -235,13 +236,5 @@ export class StoredDocument {
   private resize(size: number): void {
     this.contents.bytes += size - this.size;
     this.size = size;
-  }
-
-  /** In snapshots of earlier builds, a document and its versions may share a stored form. */
-  private releaseIfUnused(unused: Content): void {
-    const isUsed = (content: Content | undefined): boolean => content?.ref === unused.ref;
-    if (isUsed(this.content) || isUsed(this.base)) return;
-    if (this.versions.some(({ content }) => isUsed(content))) return;
-    this.contents.release(unused);
   }
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { hashBytes } from "./checksum.ts";
 
-test("short and long values have the hashes that snapshots of earlier builds contain", () => {
+test("the hashes of short and long values never change, because snapshots contain them", () => {
   const bytes = Uint8Array.from({ length: 5003 }, (_, i) => (i * 37) % 251);
   const hashes = [5000, 4097, 4096, 100, 8, 7, 0].map((length) => {
     return hashBytes(bytes.subarray(3, 3 + length));

@@ -124,16 +124,8 @@ export class Keyspace {
 
   /** Appends a change, which is not necessarily one of the current command: it may come from the database of an etcd. */
   append(change: Change): void {
-    this.history = mix(this.history, this.record(change));
-  }
-
-  /**
-   * Appends a change to the log and updates all derived state but {@link history}. Also used for snapshots of earlier builds.
-   * @returns the hash of the change.
-   */
-  record(change: Change): number {
     const id = this.keys.find(change.key);
-    return this.recordAfter(change, id, this.newestOf(id));
+    this.history = mix(this.history, this.recordAfter(change, id, this.newestOf(id)));
   }
 
   /** Keeps all changes and their values readable, also after another state has been installed. */

@@ -4,7 +4,7 @@
  * while a snapshot is open. Large values are not part of it: the replica adds them for other members.
  */
 
-import { PADDING, type RowSink, type RowSource, type Values } from "@quorate/consensus";
+import { PADDING, type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
 import {
   type Codec,
   decode,
@@ -18,7 +18,7 @@ import {
   type Writer,
 } from "@quorate/kernel";
 
-import { type Binary, binaryOf } from "../wire/binary.ts";
+import { type Binary } from "../wire/binary.ts";
 import { type Alarm, alarmsCodec } from "./alarms.ts";
 import { type AuthState, authStateCodec } from "./auth/auth-table.ts";
 import { Keyspace } from "./keyspace.ts";
@@ -29,17 +29,15 @@ import { columnsCodec, float64s } from "./segment-format.ts";
 import { LEAF_KEYS } from "./tree.ts";
 
 const FORMAT = 1;
-/** Kinds of rows. Stored on disks: append, never renumber. Only earlier builds write `change`. */
+/** Kinds of rows. They are stored on disks, so never renumber them. Kind 3 is retired. */
 const KIND = {
   leases: 2,
-  change: 3,
   prepared: 5,
   auth: 6,
   alarms: 7,
   segment: 8,
   keys: 9,
 } as const;
-const DELETED = 1;
 
 /** Number of keys that are examined for one row. */
 const KEYS_PER_ROW = 64 * LEAF_KEYS;
@@ -198,7 +196,6 @@ export class KeyspaceReader implements RowSink {
   readRow(kind: number, reader: Reader): void {
     if (kind === KIND.segment) return this.readSegment(reader);
     if (kind === KIND.keys) return this.readKeys(reader);
-    if (kind === KIND.change) return this.readChange(reader);
     if (kind === KIND.prepared) {
       // What was decoded refers to bytes that are overwritten later.
       const work = reader.take(reader.left).slice();
@@ -209,8 +206,7 @@ export class KeyspaceReader implements RowSink {
       this.keyspace.alarms.all = alarmsCodec.read(reader);
       return;
     }
-    if (kind !== KIND.leases)
-      throw new MalformedInput("a row has an unknown kind of a later release");
+    if (kind !== KIND.leases) throw unknownRow(kind);
     for (const { id, ttl, renewals } of leasesCodec.read(reader)) {
       if (this.keyspace.leases.get(id) !== undefined)
         throw new MalformedInput("a lease occurs twice");
@@ -258,27 +254,6 @@ export class KeyspaceReader implements RowSink {
     this.lastRevision = revision;
     this.lastSub = sub;
     this.changes++;
-  }
-
-  private readChange(reader: Reader): void {
-    const { keyspace } = this;
-    const deleted = reader.byte() === DELETED;
-    const revision = uint.read(reader);
-    const sub = uint.read(reader);
-    this.noteChange(revision, sub);
-    const key = binaryOf(reader.take(uint.read(reader)));
-    if (deleted) {
-      const value = new Uint8Array(0);
-      keyspace.record({ key, revision, sub, create: 0, version: 0, lease: "", value });
-      return;
-    }
-    const create = uint.read(reader);
-    const version = uint.read(reader);
-    const lease = text.read(reader);
-    if (version === 0) throw new MalformedInput("a put has version 0");
-    // The log copies the value.
-    const value = reader.take(reader.left);
-    keyspace.record({ key, revision, sub, create, version, lease, value });
   }
 
   readEnd(reader: Reader): void {

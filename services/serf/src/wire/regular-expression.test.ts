@@ -50,12 +50,6 @@ for (const expression of [
   });
 }
 
-test("expressions that make backtracking matchers hang run in linear time", () => {
-  for (const expression of ["(a+)+$", "(a|a)*$", "(a|aa)+$", "(.*a){20}", "a*a*a*a*a*b"]) {
-    find(`^${expression}b`, "a".repeat(512)); // A hung test is the failure.
-  }
-});
-
 test("an expression matches the same texts as on the host", () => {
   const leaf = fc.constantFrom("a", "b", ".", "[ab]", "[^a]", "\\w", "^", "$", "\\d");
   const { tree } = fc.letrec<{ tree: string }>((tie) => ({

@@ -1,7 +1,7 @@
 /** The rows of snapshots of the store: sessions, and nodes in no order, with references in place of large data. */
 
 import { MalformedInput, type Reader, uint, type Writer } from "@quorate/kernel";
-import { PADDING, type RowSink, type RowSource, Values } from "@quorate/consensus";
+import { PADDING, type RowSink, type RowSource, unknownRow, Values } from "@quorate/consensus";
 
 import { DataTree } from "./data-tree.ts";
 import { recordCodec } from "./records.ts";
@@ -119,7 +119,7 @@ export class StoreReader implements RowSink {
     if (kind === Kind.session) return this.sessions.put(sessionCodec.read(reader));
     const tree = kind === Kind.node ? this.tree : this.loading?.tree;
     if (tree === undefined || (kind !== Kind.node && kind !== Kind.loading)) {
-      throw new MalformedInput("the snapshot is of a later release");
+      throw unknownRow(kind);
     }
     this.nodes++;
     tree.load(recordCodec.read(reader));
