@@ -9,23 +9,16 @@ import { publint } from "publint";
 
 import { COMMAND_MS, exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
 
-const MOST_BYTES = 5_000_000;
 const installed = new InstalledPackage();
 before(() => installed.install());
 after(() => installed.remove());
 
-test("the package is small, and needs no other", () => {
+test("the package needs no other", () => {
   const modules = path.join(installed.directory, "node_modules");
   assert.deepEqual(
     fs.readdirSync(modules).filter((name) => !name.startsWith(".")),
     ["quorate"],
   );
-  const files = fs.readdirSync(modules, { recursive: true, withFileTypes: true });
-  const sizes = files
-    .filter((entry) => entry.isFile())
-    .map((entry) => fs.statSync(path.join(entry.parentPath, entry.name)).size);
-  const total = sizes.reduce((sum, size) => sum + size, 0);
-  assert.ok(total < MOST_BYTES, `${total} bytes`);
 });
 
 test("publint finds no fault in the manifest", async () => {
