@@ -9,6 +9,7 @@ import fs from "node:fs";
 import { test, type TestContext } from "node:test";
 
 import { NODE_PORTS, PORT_BASE } from "./addresses.ts";
+import type { Hosts } from "./hosts.ts";
 import { Network } from "./network.ts";
 import { COMMAND, NodeProcess } from "./node-process.ts";
 import { argumentsOf, type Flags } from "./programs.ts";
@@ -68,8 +69,12 @@ export interface ClusterOptions {
   readonly services?: string;
   /** Further flags of `quorate serve`, for every node. */
   readonly flags?: readonly string[];
+  /** Returns flags that differ from node to node. Nodes that are added later get them, too. */
+  readonly flagsOf?: (name: NodeName, cluster: Cluster) => readonly string[];
   /** Whether the nodes are connected through a {@link Network} only. */
   readonly proxied?: boolean;
+  /** Runs each node on the host with its name, which the caller adds. Such nodes listen on all addresses, without TLS. */
+  readonly hosts?: Hosts | undefined;
   /** Whether all connections use TLS with certificates at both ends. */
   readonly tls?: boolean;
   /** The `quorate` command of the first start; default: that of this checkout. */
@@ -94,7 +99,10 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   readonly engine: EngineName;
   /** The `quorate` command of the nodes that start from now on. */
   program: string;
+  /** The hosts of the nodes, unless they share a loopback address. */
+  readonly hosts: Hosts | undefined;
   private readonly flags: readonly string[];
+  private readonly flagsOf: ClusterOptions["flagsOf"];
   private readonly portBase: number;
   private readonly clockFiles = new Map<NodeName, string>();
   private readonly proxies: Network<NodeName> | undefined;
@@ -105,6 +113,8 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     this.portBase = options.portBase ?? PORT_BASE;
     const { flags = [], engine, services, proxied = false, tls = false } = options;
     this.names = options.names ?? NAMES;
+    this.hosts = options.hosts;
+    this.flagsOf = options.flagsOf;
     this.program = options.program ?? COMMAND;
     // The variable contains the name of one of them.
     this.engine =
@@ -122,17 +132,22 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     return this.proxies;
   }
 
+  /** The IP address at which clients reach a node. */
+  hostOf(name: NodeName): string {
+    return this.hosts?.clientAddress(name) ?? this.host;
+  }
+
   /** `host:port` of a port of the node. */
   http(name: NodeName): string {
-    return `${this.host}:${this.base(name)}`;
+    return `${this.hostOf(name)}:${this.base(name)}`;
   }
 
   peer(name: NodeName): string {
-    return `${this.host}:${this.base(name) + 1}`;
+    return `${this.hosts?.dnsName(name) ?? this.host}:${this.base(name) + 1}`;
   }
 
   etcd(name: NodeName): string {
-    return `${this.host}:${this.base(name) + 2}`;
+    return `${this.hostOf(name)}:${this.base(name) + 2}`;
   }
 
   /** The etcd ports of all nodes, that of `name` first. */
@@ -264,13 +279,16 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   }
 
   private serve(name: NodeName, settings: Flags, more: readonly string[]): NodeProcess {
-    const { program, security, proxies } = this;
-    const own = { "--name": name, "--data-dir": this.dataDir(name), "--host": this.host };
+    const { program, security, proxies, hosts } = this;
+    const host = hosts === undefined ? this.host : "0.0.0.0";
+    const own = { "--name": name, "--data-dir": this.dataDir(name), "--host": host };
     const given = argumentsOf({ ...own, ...security?.nodeFlags(name), ...settings });
     const secure = security === undefined ? [] : ["--client-cert-auth"];
+    const insecure = hosts === undefined ? [] : ["--insecure"];
     return new NodeProcess({
       program,
-      arguments: [...more, ...given, ...secure],
+      runner: hosts?.runOn(name),
+      arguments: [...more, ...(this.flagsOf?.(name, this) ?? []), ...given, ...secure, ...insecure],
       log: this.logFile(name),
       clockFile: this.clockFiles.get(name),
       redirects:

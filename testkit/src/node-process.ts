@@ -30,6 +30,8 @@ export interface NodeProcessOptions {
   readonly clockFile?: string | undefined;
   /** Where connections of the node go instead: `host:port` → `host:port`. */
   readonly redirects?: Readonly<Record<string, string>> | undefined;
+  /** Words before the command that make it run elsewhere, such as in a network namespace. */
+  readonly runner?: readonly string[] | undefined;
 }
 
 /** What a node sends to its parent process. */
@@ -48,14 +50,16 @@ export class NodeProcess extends Program {
     log,
     clockFile,
     redirects,
+    runner = [],
   }: NodeProcessOptions) {
     const preload = [clockFile && "wrong-clock.js", redirects && "redirect.js"].flatMap((file) => {
       return file ? ["--import", new URL(file, import.meta.url).href] : [];
     });
+    const command = [...runner, process.execPath, ...preload, program, "serve", ...args];
     // The node stops when the IPC channel closes, so it does not outlive a test that is killed.
     super(
-      process.execPath,
-      [...preload, program, "serve", ...args],
+      command[0]!,
+      command.slice(1),
       { WRONG_CLOCK_FILE: clockFile, REDIRECTS: JSON.stringify(redirects) },
       { stdio: ["ignore", "ignore", "pipe", "ipc"] },
     );

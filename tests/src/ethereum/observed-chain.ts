@@ -28,7 +28,7 @@ export class ObservedChain {
   }
 
   url(name: NodeName): string {
-    return `http://${this.cluster.host}:${this.cluster.base(name) + 7}`;
+    return `http://${this.cluster.hostOf(name)}:${this.cluster.base(name) + 7}`;
   }
 
   /** Kills these nodes one after the other. */

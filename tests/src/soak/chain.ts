@@ -1,9 +1,32 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
 
-import { NAMES } from "@quorate/testkit/cluster";
+import { encryptKeystoreJsonSync, id, Wallet } from "ethers";
+
+import { NAMES, type NodeName } from "@quorate/testkit/cluster";
 import { keyOf, send } from "../ethereum/client-sessions.ts";
 import type { ObservedChain } from "../ethereum/observed-chain.ts";
 import { Clients, THINK_MS, type Workload } from "./workload.ts";
+
+/** The flags of a chain whose validators are the founders. Writes the node's key to `directory`, where it survives a lost disk. */
+export function validatorFlags(name: NodeName, directory: string): readonly string[] {
+  const keyFile = path.join(directory, `${name}.keystore`);
+  const passwordFile = path.join(directory, `${name}.password`);
+  // The usual cost of scrypt would add a second to each start of a node.
+  const keystore = encryptKeystoreJsonSync(validatorOf(name), name, { scrypt: { N: 2 } });
+  fs.writeFileSync(keyFile, keystore, { mode: 0o600 });
+  fs.writeFileSync(passwordFile, name, { mode: 0o600 });
+  return [
+    ["--chain", "proof-of-authority"],
+    ["--validators", NAMES.map((each) => validatorOf(each).address).join(",")],
+    ["--validator-key-file", keyFile, "--validator-password-file", passwordFile],
+  ].flat();
+}
+
+function validatorOf(name: NodeName): Wallet {
+  return new Wallet(id(name));
+}
 
 /** Payments through each node. Settled blocks stay, are the same on all nodes, and are not from the future. */
 export function payments(chain: ObservedChain): Workload {

@@ -1,4 +1,4 @@
-/** The faults of a soak. Each has ended when its promise resolves. */
+/** Faults of processes, links and clocks, and requests that are heavy enough to act as faults. */
 
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
@@ -7,28 +7,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Hex } from "viem";
 import * as Y from "yjs";
 
-import { NAMES, type NodeName } from "@quorate/testkit/cluster";
+import { NAMES } from "@quorate/testkit/cluster";
 import { COMMAND } from "@quorate/testkit/node-process";
 import { Program } from "@quorate/testkit/programs";
 import { connect } from "quorate";
 import { keyOf, send } from "../ethereum/client-sessions.ts";
-import type { ObservedChain } from "../ethereum/observed-chain.ts";
-import type { FreezableDisk } from "../node/disk.ts";
 import { operate } from "./documents.ts";
-import { PATIENCE_MS, patiently, type Round } from "./workload.ts";
+import { type Fault, operatorVariables, PATIENCE_MS, patiently, TXN_OPS } from "./workload.ts";
 
-export interface Stage extends Round {
-  readonly chain: ObservedChain;
-  /** The disk of n3; undefined without the permission to mount one. */
-  readonly disk: FreezableDisk | undefined;
-  /** A node, chosen at random. */
-  readonly victim: NodeName;
-  /** Multiplies all durations and sizes. */
-  readonly scale: number;
-}
-
-/** Operations of one transaction of etcd, which the nodes must allow. */
-export const TXN_OPS = 1000;
 const HOUR_MS = 3_600_000;
 
 /** The contract that checks pairings on alt_bn128 (EIP-197), and the generators of both groups as its input. */
@@ -44,7 +30,7 @@ const PAIR = [
   .map((word) => word.padStart(64, "0"))
   .join("");
 
-export const FAULTS: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
+export const PROCESS_FAULTS: Readonly<Record<string, Fault>> = {
   async kill({ cluster, victim, scale }) {
     await cluster.kill(victim);
     await pause(8000 * scale);
@@ -63,20 +49,22 @@ export const FAULTS: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
   },
 
   async partition({ cluster, victim, scale }) {
-    cluster.network.isolate(victim);
+    const network = cluster.hosts ?? cluster.network;
+    network.isolate(victim);
     await pause(8000 * scale);
-    cluster.network.repair(randomInt(2) === 0 ? "late" : "lost");
+    network.repair(randomInt(2) === 0 ? "late" : "lost");
   },
 
   async "slow-links"({ cluster, name, victim, scale, note }) {
-    cluster.network.throttle({ bitsPerSecond: 10e6, delayMs: 150 });
+    const network = cluster.hosts ?? cluster.network;
+    network.throttle({ bitsPerSecond: 10e6, delayMs: 150 });
     await using q = connect(cluster.etcd(victim));
     for (let put = 0; put < 4; put++) {
       const value = new Uint8Array(1e6 * scale);
       await q.put(`${name}/large`, value).catch(() => note("large put failed"));
     }
     await pause(8000 * scale);
-    cluster.network.throttle({});
+    network.throttle({});
   },
 
   async "wrong-clock"({ cluster, victim, scale }) {
@@ -105,7 +93,7 @@ export const FAULTS: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
   async "large-document"({ cluster, name: round, scale, note }) {
     const name = `${round}-large`;
     const command = [COMMAND, "documents", "import", name, ...cluster.endpointsFor("documents")];
-    const program = new Program(process.execPath, command);
+    const program = new Program(process.execPath, command, operatorVariables());
     program.child.stdin!.end(await rowsOfNumbers(45_000 * scale));
     if ((await program.ended(PATIENCE_MS)) !== 0) note(`import failed: ${program.stderr.trim()}`);
     await operate(cluster, "/documents/delete", { name }).catch(() => note("deletion failed"));

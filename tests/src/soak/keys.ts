@@ -13,15 +13,17 @@ import { connect as connectTo } from "../etcd/client.ts";
 import { Load } from "../etcd/load.ts";
 import { ListAppend } from "../transactions/list-append.ts";
 import { ZooKeeperHistory } from "../zookeeper/history.ts";
-import { Clients, patiently, type Round, THINK_MS, type Workload } from "./workload.ts";
+import { Clients, KEYSPACES, patiently, type Round, THINK_MS, type Workload } from "./workload.ts";
 
-export const KEYSPACES = ["left", "right"] as const;
 const LEASE_S = 2;
 
 const PORTS = { etcd: 2, zookeeper: 3, chubby: 0 } as const;
 
-function addressOf(cluster: Cluster, service: keyof typeof PORTS): string {
-  const nodes = NAMES.map((name) => `${cluster.host}:${cluster.base(name) + PORTS[service]}`);
+/** The URL with which our client reaches a service on all nodes. */
+export function addressOf(cluster: Cluster, service: keyof typeof PORTS): string {
+  const nodes = cluster.names.map(
+    (name) => `${cluster.hostOf(name)}:${cluster.base(name) + PORTS[service]}`,
+  );
   return `${service === "etcd" ? "" : `${service}://`}${nodes.join(",")}`;
 }
 
@@ -41,13 +43,36 @@ export function registers({ cluster, name }: Round): Workload {
   };
 }
 
+/** A member never shows an older revision than it has shown before, not even to a serializable read after a restart. */
+export function revisions({ cluster }: Round): Workload {
+  const steps = NAMES.map((node) => {
+    let shown = 0;
+    // The reads use JSON, because a gRPC client waits before it reconnects and would miss the moment after a start.
+    const url = `http://${cluster.etcd(node)}/v3/kv/range`;
+    const body = JSON.stringify({ key: btoa("any"), serializable: true });
+    return async (): Promise<void> => {
+      const response = await fetch(url, {
+        method: "POST",
+        body,
+        signal: AbortSignal.timeout(3000),
+      });
+      const { header } = (await response.json()) as { header?: { revision: string } };
+      if (header === undefined) throw new Error(`${node} does not answer`);
+      const revision = Number(header.revision);
+      assert.ok(revision >= shown, `${node} shows revision ${revision} after ${shown}`);
+      shown = revision;
+    };
+  });
+  return new Clients(steps, THINK_MS / 5);
+}
+
 /** ZooKeeper's writes and synced reads are linearizable. */
 export async function znodes(round: Round): Promise<Workload> {
   const { cluster, name } = round;
-  const { host, directory } = cluster;
   const servers = {
-    host,
-    directory,
+    host: cluster.host,
+    directory: cluster.directory,
+    hostOf: (id: number) => cluster.hostOf(`n${id}`),
     port: (id: number) => cluster.base(`n${id}`) + PORTS.zookeeper,
   };
   const history = new ZooKeeperHistory(round, servers, { suffix: name, thinkMs: THINK_MS });

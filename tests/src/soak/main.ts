@@ -1,9 +1,11 @@
 /** `npm run soak -- [--minutes 60] [--faults kill,wrong-clock]`. See tests/README.md. */
 
+import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 
-import { FAULTS } from "./faults.ts";
-import { isUnavailability, soak } from "./soak.ts";
+import { defaultTokenFile } from "@quorate/http";
+import { Hosts, inOwnNamespaces } from "@quorate/testkit/hosts";
+import { FAULTS, isUnavailability, soak } from "./soak.ts";
 
 const EXIT = { violation: 1, usage: 2, unavailable: 3 } as const;
 
@@ -12,6 +14,8 @@ const { values } = parseArgs({
   options: {
     minutes: { type: "string", default: "60" },
     faults: { type: "string", default: known.join(",") },
+    // Set by this program when it starts itself again in new namespaces.
+    "in-namespaces": { type: "boolean", default: false },
   },
 });
 const faults = values.faults.split(",");
@@ -25,11 +29,27 @@ if (!(durationMs >= 0) || faults.some((name) => !known.includes(name))) {
 const stopping = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopping.abort());
 
+const hasHosts = values["in-namespaces"];
+if (hasHosts) {
+  // The operator token is sent to other hosts only if its file is named.
+  process.env["QUORATE_OPERATOR_TOKEN_FILE"] ??= defaultTokenFile();
+} else {
+  const [program, ...args] = inOwnNamespaces([...process.argv, "--in-namespaces"]) ?? [];
+  if (program !== undefined) {
+    process.exit(spawnSync(program, args, { stdio: "inherit" }).status ?? EXIT.violation);
+  }
+  console.log(
+    "Network namespaces are not available: they need Linux, root and the `ip` command. " +
+      "The nodes share one address, and the faults of names, addresses and packets are skipped.",
+  );
+}
+
 try {
   const summary = await soak({
     durationMs,
     faults,
     scale: 1,
+    hosts: hasHosts ? new Hosts() : undefined,
     print: console.log,
     signal: stopping.signal,
   });

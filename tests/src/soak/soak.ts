@@ -11,15 +11,28 @@ import path from "node:path";
 import { connect } from "quorate";
 
 import { Cluster, NAMES, type NodeName } from "@quorate/testkit/cluster";
+import type { Hosts } from "@quorate/testkit/hosts";
 import { withServers } from "@quorate/testkit/servers";
 import { within } from "@quorate/testkit/wait";
 import { ObservedChain } from "../ethereum/observed-chain.ts";
 import { type FreezableDisk, mountFreezable } from "../node/disk.ts";
-import { payments } from "./chain.ts";
+import { payments, validatorFlags } from "./chain.ts";
+import { DISK_FAULTS } from "./disk-faults.ts";
 import { documents } from "./documents.ts";
-import { FAULTS, type Stage, TXN_OPS } from "./faults.ts";
-import { KEYSPACES, leases, locks, registers, transactions, watches, znodes } from "./keys.ts";
-import { PATIENCE_MS, patiently, type Round, type Workload } from "./workload.ts";
+import { PROCESS_FAULTS } from "./faults.ts";
+import { HOST_FAULTS } from "./host-faults.ts";
+import { leases, locks, registers, revisions, transactions, watches, znodes } from "./keys.ts";
+import { OPERATIONS } from "./operations.ts";
+import {
+  type Fault,
+  KEYSPACES,
+  PATIENCE_MS,
+  patiently,
+  type Round,
+  type Stage,
+  TXN_OPS,
+  type Workload,
+} from "./workload.ts";
 
 export interface SoakOptions {
   /** No fault begins after this time, except in the first round. */
@@ -28,6 +41,8 @@ export interface SoakOptions {
   readonly faults: readonly string[];
   /** Multiplies the durations and sizes of faults. */
   readonly scale: number;
+  /** Runs each node on a host of its own. Without this, the nodes share a loopback address and are connected by proxies. */
+  readonly hosts?: Hosts | undefined;
   readonly print: (line: string) => void;
   /** Ends the run after the present fault. */
   readonly signal?: AbortSignal;
@@ -45,14 +60,15 @@ interface Report {
   readonly counters: { readonly residentBytes: number };
 }
 
-const FLAGS = [
-  ["--keyspaces", KEYSPACES.join(",")],
-  ["--chain", "proof-of-authority"],
-  ["--max-txn-ops", String(TXN_OPS)],
-  // Twice the defaults, so that a busy machine does not spend its time on elections.
-  ["--election-ms", "1000", "--heartbeat-ms", "200"],
-  ["--auto-compaction-retention", "5m"],
-].flat();
+/** All faults and operations, by the names that `--faults` takes. */
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  ...PROCESS_FAULTS,
+  ...HOST_FAULTS,
+  ...DISK_FAULTS,
+  ...OPERATIONS,
+};
+
+const FOUNDER_FLAGS = ["--keyspaces", KEYSPACES.join(","), "--rejoin"];
 const DISK_BYTES = 4 * 2 ** 30;
 
 /**
@@ -62,10 +78,22 @@ const DISK_BYTES = 4 * 2 ** 30;
  * @throws AssertionError for a violated guarantee, or a node that has ended by itself.
  */
 export function soak(options: SoakOptions): Promise<string> {
-  const cluster = new Cluster({ services: "all", flags: FLAGS, proxied: true });
+  const { hosts } = options;
+  const cluster = new Cluster({
+    services: "all",
+    flags: FOUNDER_FLAGS,
+    flagsOf,
+    hosts,
+    proxied: !hosts,
+  });
   return withServers(cluster, async () => {
     const { host, directory } = cluster;
-    await cluster.network.open((name) => ({ host, port: cluster.base(name) + 1 }));
+    if (hosts === undefined) {
+      await cluster.network.open((name) => ({ host, port: cluster.base(name) + 1 }));
+    } else {
+      await hosts.open(directory);
+      for (const name of NAMES) hosts.add(name);
+    }
     fs.mkdirSync(cluster.dataDir("n3"), { mode: 0o700 });
     const disk = mountFreezable(path.join(directory, "image"), cluster.dataDir("n3"), DISK_BYTES);
     try {
@@ -78,8 +106,20 @@ export function soak(options: SoakOptions): Promise<string> {
       disk?.thaw();
       await cluster.killAll();
       disk?.unmount();
+      hosts?.close();
     }
   });
+}
+
+/** The settings of each member, including those that join later. */
+function flagsOf(name: NodeName, { directory }: Cluster): readonly string[] {
+  return [
+    validatorFlags(name, directory),
+    ["--max-txn-ops", String(TXN_OPS)],
+    // Twice the defaults, so that a busy machine does not spend its time on elections.
+    ["--election-ms", "1000", "--heartbeat-ms", "200"],
+    ["--auto-compaction-retention", "5m"],
+  ].flat();
 }
 
 class Soak {
@@ -158,6 +198,7 @@ class Soak {
   private get workloads(): readonly [string, (round: Round) => Workload | Promise<Workload>][] {
     return Object.entries({
       registers,
+      revisions,
       watches,
       leases,
       znodes,

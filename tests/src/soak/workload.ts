@@ -1,10 +1,13 @@
-/** What the clients of all services have in common. */
+/** What the workloads and the faults of a soak have in common. */
 
 import { AssertionError } from "node:assert";
 import { setTimeout as pause } from "node:timers/promises";
 
-import type { Cluster } from "@quorate/testkit/cluster";
+import type { Cluster, NodeName } from "@quorate/testkit/cluster";
+import type { Variables } from "@quorate/testkit/programs";
 import { within } from "@quorate/testkit/wait";
+import type { ObservedChain } from "../ethereum/observed-chain.ts";
+import type { FreezableDisk } from "../node/disk.ts";
 
 /** Clients that work during one round, on data of their own. An `AssertionError` of theirs is a violated guarantee. */
 export interface Workload {
@@ -26,11 +29,34 @@ export interface Round {
   readonly note: (event: string) => void;
 }
 
+/** What a fault can act on. */
+export interface Stage extends Round {
+  readonly chain: ObservedChain;
+  /** The disk of n3; undefined without the permission to mount one. */
+  readonly disk: FreezableDisk | undefined;
+  /** A node, chosen at random. */
+  readonly victim: NodeName;
+  /** Multiplies all durations and sizes. */
+  readonly scale: number;
+}
+
+/** Causes a fault, and resolves when it has ended. The cluster may still have to recover from it. */
+export type Fault = (stage: Stage) => Promise<void>;
+
+export const KEYSPACES = ["left", "right"] as const;
+/** The number of operations in the largest etcd transaction that the soak sends. */
+export const TXN_OPS = 1000;
+
 /** Pause between two operations of a client, which keeps the load light. */
 export const THINK_MS = 1000;
 const RETRY_MS = 250;
 /** Time after which a cluster without faults counts as unavailable, also on an overloaded machine. */
 export const PATIENCE_MS = 180_000;
+
+/** Passes the name of the operator token's file on to a `quorate` command, which inherits no variable `QUORATE_…` in tests. */
+export function operatorVariables(): Variables {
+  return { QUORATE_OPERATOR_TOKEN_FILE: process.env["QUORATE_OPERATOR_TOKEN_FILE"] };
+}
 
 /** Repeats `attempt` until it succeeds or an assertion fails. @throws Error "not within …" after {@link PATIENCE_MS}. */
 export async function patiently<T>(what: string, attempt: () => Promise<T>): Promise<T> {

@@ -33,7 +33,10 @@ type Answer = Parameters<Recorder["complete"]>[2];
 class Expired extends ConnectionClosed {}
 const EXPIRED = new Set([-112, -118]);
 
-type Servers = Pick<Ensemble, "host" | "port" | "directory">;
+type Servers = Pick<Ensemble, "host" | "port" | "directory"> & {
+  /** The address of a server, if the servers do not share `host`. */
+  readonly hostOf?: (id: number) => string;
+};
 
 interface HistoryOptions {
   /** Of the names of the nodes. */
@@ -160,7 +163,7 @@ export class ZooKeeperHistory {
   }
 
   private async connect(id: number): Promise<RawClient> {
-    const { host } = this.ensemble;
+    const host = this.ensemble.hostOf?.(id) ?? this.ensemble.host;
     const port = this.ensemble.port(id);
     const connecting = RawClient.connect(this.t, port, { host, timeoutMs: 4000 });
     const late = pause(3000, undefined, { ref: false }).then(() => {

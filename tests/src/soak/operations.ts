@@ -1,0 +1,79 @@
+/** What operators do to a running cluster. The soak takes these in turn with its faults. */
+
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+
+import { connect } from "quorate";
+
+import { Cluster, NAMES, type NodeName } from "@quorate/testkit/cluster";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { run } from "@quorate/testkit/programs";
+import { withServers } from "@quorate/testkit/servers";
+import { addressOf } from "./keys.ts";
+import { type Fault, operatorVariables, PATIENCE_MS, patiently } from "./workload.ts";
+
+const STORES = ["etcd", "zookeeper", "chubby"] as const;
+
+/** Members that were added so far. Each gets a new name, since the name of a removed member cannot be used again. */
+let added = 0;
+
+export const OPERATIONS: Readonly<Record<string, Fault>> = {
+  // The backup is restored beside the cluster, because a restore in its place would rightly lose the clients' later writes.
+  async "backup-and-restore"({ cluster, name, victim }) {
+    const [key, value] = [`${name}/saved`, randomUUID()];
+    for (const store of STORES) {
+      await using q = connect(addressOf(cluster, store));
+      await patiently(`${store} stores a key`, () => q.put(key, value));
+    }
+    // A member that has just restarted must not save the older state of its checkpoint.
+    await cluster.kill(victim);
+    cluster.launch(victim);
+    const file = path.join(cluster.directory, "backup");
+    await command("backup", file, "--endpoints", cluster.http(victim));
+    await withServers(new Cluster({ names: ["n1"], services: STORES.join(",") }), async (copy) => {
+      const place = ["--data-dir", copy.dataDir("n1"), "--cluster", `n1=${copy.peer("n1")}`];
+      await command("restore", file, "--name", "n1", ...place, "--force");
+      copy.launch("n1");
+      for (const store of STORES) {
+        await using q = connect(addressOf(copy, store));
+        const found = await patiently(`the restored ${store} answers`, () => q.get(key));
+        assert.equal(found, value, `the backup has the write that ${store} acknowledged before it`);
+      }
+    });
+    fs.rmSync(file);
+  },
+
+  // A fourth member joins, serves what was written before it came, and is removed again.
+  async "member-change"({ cluster, name: round, victim }) {
+    const name: NodeName = `n${NAMES.length + ++added}`;
+    const endpoints = cluster.endpointsFor("members");
+    const [key, value] = [`${round}/before-${name}`, randomUUID()];
+    await using q = connect(cluster.endpoints());
+    await patiently("etcd stores a key", () => q.put(key, value));
+    cluster.hosts?.add(name);
+    cluster.launchAdded(name, `http://${cluster.http(victim)}`);
+    await command("members", "add", name, "--address", cluster.peer(name), ...endpoints);
+    await patiently(`${name} votes`, () => cluster.takesPart(name, "voters"));
+    await using reader = connect(cluster.etcd(name));
+    assert.equal(await patiently(`${name} answers`, () => reader.get(key)), value);
+    await command("members", "remove", name, ...endpoints);
+    await cluster.process(name).ended(PATIENCE_MS);
+    fs.rmSync(cluster.dataDir(name), { recursive: true });
+  },
+};
+
+/** Repeats a `quorate` command until it succeeds, as an operator would while a leader changes. */
+function command(...words: readonly string[]): Promise<void> {
+  return patiently(`quorate ${words.slice(0, 2).join(" ")} succeeds`, async () => {
+    const { status, stderr } = await run(
+      process.execPath,
+      [COMMAND, ...words],
+      "",
+      PATIENCE_MS,
+      operatorVariables(),
+    );
+    if (status !== 0) throw new Error(stderr);
+  });
+}
