@@ -35,20 +35,30 @@ export interface Lock {
    */
   readonly signal: AbortSignal;
   /**
-   * Sets a key if the lock is held at that moment.
-   * @throws QuorateError `lost` otherwise
+   * Sets a key, provided that the lock is still held when the server executes the write. Returns the revision of the change.
+   * @throws QuorateError `lost` if the lock is no longer held. Nothing was written then.
+   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, the write may have
+   *   happened, or may still, but only while the lock is held.
    * @example
    * await lock.put("owner", "web-1");
    */
   readonly put: (key: string, value: string | Uint8Array) => Promise<number>;
   /**
-   * Deletes keys under the same condition.
+   * Deletes a key or a prefix, provided that the lock is still held. Returns the number of keys that existed.
+   * @throws QuorateError `lost` if the lock is no longer held. If its `outcome` is `unknown`, some keys of the prefix were
+   *   deleted before the loss.
+   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, keys may have been
+   *   deleted, or may still be, but only while the lock is held.
    * @example
    * await lock.delete({ prefix: "drafts/" });
    */
   readonly delete: (keys: Keys) => Promise<number>;
   /**
-   * Commits a transaction under the same condition.
+   * Runs a transaction like `Quorate.txn`, which commits only if the lock is still held.
+   * @throws QuorateError `lost` if the lock is no longer held. Nothing was written then.
+   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, the transaction may
+   *   have committed, or may still, but only while the lock is held.
+   * @throws QuorateError `conflict`, or the error of `work`. Nothing was written then.
    * @example
    * await lock.txn(async (tx) => tx.put("log", `${(await tx.get("log")) ?? ""}sent;`));
    */

@@ -97,7 +97,9 @@ export class Quorate {
   }
 
   /**
-   * The value of a key; undefined if it does not exist.
+   * Reads the value of a key as UTF-8 text, or `undefined` if the key does not exist.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
+   *   safe to retry.
    * @example
    * const rate = (await q.get("limits/rate")) ?? "100";
    */
@@ -106,7 +108,10 @@ export class Quorate {
   }
 
   /**
-   * The keys of a range that exist, with values and revisions, in order.
+   * Reads one key, or all keys with a prefix. Returns those that exist, sorted by key, each with its value and the revision of
+   * its last change.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
+   *   safe to retry.
    * @example
    * for (const { key, value } of await q.list({ prefix: "jobs/" })) console.log(key, value);
    */
@@ -115,7 +120,9 @@ export class Quorate {
   }
 
   /**
-   * Sets a key. Returns the revision of the change.
+   * Sets a key. A string is stored as UTF-8. Returns the revision of the change.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the key
+   *   may have been set, or may still be; the client does not repeat the write. `refused` if a node rejects it.
    * @example
    * await q.put("limits/rate", "100");
    */
@@ -124,8 +131,10 @@ export class Quorate {
   }
 
   /**
-   * Deletes a key, or all keys with a prefix. Returns the number of keys that existed.
-   * Locks below the prefix stay held.
+   * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. Locks below the prefix stay held.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the keys
+   *   may have been deleted, or may still be. A deletion by prefix can take several steps, so it may also have deleted only
+   *   some keys; the client does not repeat the write. `refused` if a node rejects it.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */
@@ -136,6 +145,10 @@ export class Quorate {
   /**
    * Runs `work` as a transaction: its changes are committed atomically, and only if no other client has changed a key
    * that `work` has read. Otherwise `work` runs again, so it should have no side effects.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the
+   *   transaction may have committed, or may still; the client does not repeat the write. `refused` if a node rejects it.
+   * @throws QuorateError `conflict` if other clients keep changing the same keys for 10 s, or the error of `work`. Nothing was
+   *   written then.
    * @example
    * await q.txn(async (tx) => tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1)));
    */
@@ -144,9 +157,11 @@ export class Quorate {
   }
 
   /**
-   * Resolves when the watch has begun. The changes arrive in order and each once, also while servers restart. The loop
-   * over them ends with `signal` or the client.
-   * @throws QuorateError `compacted`, also in the loop, if changes may have been missed
+   * Watches one key, or all keys with a prefix. Resolves to the stream of changes when the watch has begun. The changes arrive
+   * in order and exactly once, also while servers restart. The loop over them ends when `signal` aborts or the client is
+   * closed.
+   * @throws QuorateError `compacted`, also in the loop, if changes may have been missed: read the keys again. `unavailable` if
+   *   no node answers at the start. `refused` on ZooKeeper and Chubby, which store no history: use {@link live} there.
    * @example
    * for await (const { key, value } of await q.watch({ prefix: "jobs/" })) console.log(key, value);
    */
@@ -162,7 +177,8 @@ export class Quorate {
   }
 
   /**
-   * A map that follows all keys with a prefix. Its names do not contain the prefix.
+   * Returns a map that follows all keys with a prefix. The names in the map do not contain the prefix.
+   * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the map keeps its last state.
    * @example
    * const limits = await q.live("limits/");
    * limits.get("rate"); // the latest value of limits/rate
@@ -172,8 +188,10 @@ export class Quorate {
   }
 
   /**
-   * A lease for keys that disappear when this process is lost.
-   * @param ttl - Seconds from the loss of the process to that of the keys. A whole number, at least 2.
+   * Creates a lease, for keys that disappear when this process dies or is cut off. The client renews it in the background.
+   * @param ttl - Seconds from the loss of the process until its keys disappear. A whole number, at least 2.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused`. A lease may have been created all the same,
+   *   but it has no keys and expires by itself.
    * @example
    * const lease = await q.lease(10);
    * await lease.put("servers/web-1", "10.0.0.5:80");
@@ -195,9 +213,13 @@ export class Quorate {
   }
 
   /**
-   * Runs `work` while no other client holds the lock. Clients with the same name wait in the order of their calls, also those
-   * of `etcdctl lock`.
-   * @throws QuorateError `lost` if the lock was lost before `work` had ended
+   * Runs `work` under a distributed lock, and returns its result. Clients that use the same name get the lock in the order of
+   * their calls, and so does `etcdctl lock`.
+   * @throws QuorateError `lost` if the lock was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run at
+   *   least in part, and its writes stay.
+   * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
+   *   run then.
+   * @throws the error of `work`, or the abort reason of `options.signal` if that ends the wait.
    * @example
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
    */
@@ -210,7 +232,8 @@ export class Quorate {
   }
 
   /**
-   * As {@link lock}, but does not wait: if another call holds the lock, `work` does not run.
+   * Like {@link lock}, but does not wait: if another call holds the lock, `work` does not run and `isAcquired` is false.
+   * @throws the same errors as {@link lock}. After `lost` with the `outcome` `unknown`, `work` has run at least in part.
    * @example
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
@@ -229,7 +252,11 @@ export class Quorate {
    * Runs `work` while at most `permits` calls with this name do so, on all machines together. Others wait in the order of their
    * calls. A permit is a lock, from `NAME/permit-1` on, and its token is comparable only with those of the same permit.
    * @param permits - From 1 to 1,000; the requests for a grant grow with this number. If callers differ, the highest one is the limit.
-   * @throws QuorateError `lost` if the permit was lost before `work` had ended
+   * @throws QuorateError `lost` if the permit was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run
+   *   at least in part, and its writes stay.
+   * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
+   *   run then.
+   * @throws the error of `work`, or the abort reason of `options.signal` if that ends the wait.
    * @example
    * await q.semaphore("exports", 3, ({ signal }) => exportOrders(signal));
    */
@@ -246,6 +273,8 @@ export class Quorate {
    * Runs `work` each time that this client is elected among those that call this with the same name. If the leader
    * is cut off, `signal` aborts before another one is elected. Ends when `work` ends without a loss of the leadership.
    * To step down, abort `options.signal`: the next leader is elected when `work` has ended.
+   * @throws the error of `work`, the abort reason of `options.signal`, or QuorateError `refused` or `closed`. An outage or a
+   *   lost leadership is no error: the client campaigns again.
    * @example
    * await q.lead("mailer", async ({ signal }) => {
    *   while (!signal.aborted) await sendNextMail();
@@ -265,8 +294,9 @@ export class Quorate {
    *
    * Periods that pass during an outage or a long run are skipped, and counted in `run.missed`. A run that is interrupted is not
    * repeated, except with `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
-   * @returns Resolves after `options.signal` or {@link close}, when the run has ended. An error of `work` rejects it, and the other
-   * clients continue with the next period.
+   * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
+   * @throws the error of `work`; the other clients then continue with the next period. QuorateError `refused` if a node rejects
+   *   a request. An outage is no error: the client keeps trying.
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
    */
@@ -280,9 +310,11 @@ export class Quorate {
   }
 
   /**
-   * Lists an address for {@link discover} until this process ends. If it is lost in an outage, it returns afterwards.
+   * Registers an address for service discovery, so that {@link discover} lists it until this process ends. If the registration
+   * expires during an outage, the client restores it afterwards.
    * @param address - Any text, such as `HOST:PORT` or JSON.
-   * @throws QuorateError if the first registration fails
+   * @throws QuorateError `unavailable`, `refused` or `lost` if the first registration fails. If its `outcome` is `unknown`, the
+   *   address may be listed until its `ttl` has passed.
    * @example
    * await q.register("web", "10.0.0.5:80");
    */
@@ -293,6 +325,7 @@ export class Quorate {
   /**
    * Follows the addresses that are registered under a name.
    * @param onChange - Called with each later list.
+   * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the last known list stays.
    * @example
    * const web = await q.discover("web");
    * await fetch(`http://${web.addresses[0]}/`);
@@ -305,7 +338,10 @@ export class Quorate {
   }
 
   /**
-   * The locks and elections that are in use: one by its name, or all with a prefix.
+   * Lists the locks and elections that are in use, with their holders and the number of waiters: one by its name, or all with a
+   * prefix.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
+   *   safe to retry.
    * @example
    * const [election] = await q.locks("mailer");
    * console.log(election?.holders[0]?.value ?? "no leader");
@@ -315,7 +351,9 @@ export class Quorate {
   }
 
   /**
-   * Known members of the cluster.
+   * Lists the members of the cluster, with the URLs on which they serve clients.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` on Chubby, which does not list its
+   *   nodes.
    * @example
    * for (const { name, urls } of await q.members()) console.log(name, urls);
    */
@@ -335,8 +373,11 @@ export class Quorate {
   }
 
   /**
-   * Shuts down in order. Watches, leases and registrations end, and the signals of locks abort. Then it waits for the work under
-   * locks and for writes that have begun, and closes the connection. A lock stays held until its work has ended, also after the wait.
+   * Shuts the client down. Watches, leases and registrations end, and the signals of locks abort. Then it waits for the work
+   * under locks and for writes that have begun, and closes the connection. A lock stays held until its work has ended, even if
+   * that takes longer than the wait.
+   *
+   * It never rejects. Later calls throw a QuorateError `closed`.
    * @example
    * process.once("SIGTERM", () => q.close({ timeoutMs: 25_000 }));
    */

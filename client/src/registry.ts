@@ -17,7 +17,7 @@ export interface RegisterOptions {
 /** An address in the list of a service. */
 export interface Registration {
   /**
-   * Removes the address. If no node answers, it disappears after the `ttl`.
+   * Removes the address. It never rejects: if no node answers, the address disappears after the `ttl`.
    * @example
    * await registration.end();
    */

@@ -88,12 +88,14 @@ export interface Lease {
   readonly isCertain: boolean;
   /**
    * Sets a key that disappears with the lease. Returns the revision of the change.
+   * @throws QuorateError `lost` if the lease has ended, `refused` if a node rejects the write, or `unavailable`. If its
+   *   `outcome` is `unknown`, the key may have been set; it still disappears with the lease.
    * @example
    * await lease.put("servers/web-1", "10.0.0.5:80");
    */
   put(key: string, value: string | Uint8Array): Promise<number>;
   /**
-   * Deletes the keys. If no node answers, they disappear after the lease's time.
+   * Ends the lease and deletes its keys. It never rejects: if no node answers, the keys disappear when the lease expires.
    * @example
    * await lease.end();
    */

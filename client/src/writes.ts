@@ -11,7 +11,8 @@ import { settled } from "./settled.ts";
 /** Reads and changes of a transaction. The changes are made together at its end, or not at all. */
 export interface Transaction {
   /**
-   * The value at the beginning of the transaction, or the one that it has put itself.
+   * Reads a key as it was at the beginning of the transaction, or as the transaction itself has written it.
+   * @throws QuorateError `unavailable` or `refused` if the read fails. Nothing has been written at that point.
    * @example
    * const job = await tx.get("waiting/7");
    */

@@ -1,4 +1,7 @@
-/** Each public call has an example in the declarations that an editor shows. Their layout is the compiler's: a member begins a line. */
+/**
+ * Checks the docstrings of public calls, in the declarations that an editor shows: each call has an example, and says how it fails.
+ * The patterns rely on the compiler's layout, in which each member begins a line.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,6 +17,12 @@ const CALL = /^(?:static |readonly )*(\w+)\??(?:: )?[<(]/;
 const NEEDS_NONE = /^(on[A-Z]\w*|forEach|entries|keys)$/;
 /** Options, and the standard WebSocket. */
 const NOT_CALLED = /Options$|^Socket$/;
+/** A type cannot tell whether a call reaches the network, but every call that does returns a promise. */
+const RETURNS_PROMISE = /\)(?::| =>) Promise</;
+/** A call names its errors, or promises that it has none. */
+const EXPLAINS_FAILURE = /@throws \S|never[\s*]+rejects/;
+/** Interfaces that the application implements, so their errors are its own. */
+const IMPLEMENTED_BY_USER = /^(Hooks|Machine|Storage|StoredCopy|Transport)\./;
 const DOC = String.raw`(/\*\*(?:(?!\*/)[^])*\*/\s*)?`;
 
 const require = createRequire(import.meta.url);
@@ -23,12 +32,20 @@ for (const subpath of Object.keys(exports)) {
   if (LIBRARIES.test(subpath) || subpath === "./package.json") continue;
   const entry = `quorate${subpath.slice(1)}`;
   test(`each call of ${entry} has an example`, () => {
-    const file = declarationsOf(entry, import.meta.filename);
-    const names = linksIn(fs.readFileSync(file, "utf8")).map(({ name }) => name);
-    const calls = names.flatMap((name) => callsOf(name, file));
-    assert.ok(calls.length > 0);
+    const lacking = callsOfEntry(entry).filter(({ isShown }) => !isShown);
     assert.deepEqual(
-      calls.filter(({ isShown }) => !isShown).map(({ name }) => name),
+      lacking.map(({ name }) => name),
+      [],
+    );
+  });
+
+  test(`each asynchronous call of ${entry} says how it fails`, () => {
+    const lacking = callsOfEntry(entry).filter(({ name, signature, doc }) => {
+      const isRequired = RETURNS_PROMISE.test(signature) && !IMPLEMENTED_BY_USER.test(name);
+      return isRequired && !EXPLAINS_FAILURE.test(doc);
+    });
+    assert.deepEqual(
+      lacking.map(({ name }) => name),
       [],
     );
   });
@@ -36,7 +53,18 @@ for (const subpath of Object.keys(exports)) {
 
 interface Call {
   readonly name: string;
+  readonly signature: string;
+  readonly doc: string;
+  /** Whether an example shows the call. */
   readonly isShown: boolean;
+}
+
+function callsOfEntry(entry: string): readonly Call[] {
+  const file = declarationsOf(entry, import.meta.filename);
+  const names = linksIn(fs.readFileSync(file, "utf8")).map(({ name }) => name);
+  const calls = names.flatMap((name) => callsOf(name, file));
+  assert.ok(calls.length > 0);
+  return calls;
 }
 
 /** The function, or the constructor and methods, of a name that a file exports. */
@@ -47,17 +75,23 @@ function callsOf(name: string, file: string): readonly Call[] {
   const head = String.raw`^export (?:declare )?(?:abstract )?(function|class|interface|type|const) ${name}\b`;
   const match = new RegExp(`${DOC}${head}`, "m").exec(text);
   const [whole, doc = "", kind] = match ?? assert.fail(`${file} does not declare ${name}`);
-  if (kind === "function") return [{ name, isShown: shows(doc, name) }];
+  const rest = text.slice(match!.index + whole.length);
+  if (kind === "function") {
+    const signature = rest.split(/\n(?![ }])/)[0]!;
+    return [{ name, signature, doc, isShown: shows(doc, name) }];
+  }
   if (kind === "type" || kind === "const" || NOT_CALLED.test(name)) return [];
-  const body = text.slice(match!.index + whole.length).split(/^\}/m)[0]!;
-  const members = body.matchAll(new RegExp(`${DOC}^ {4}([a-z].*)`, "gm"));
+  const body = rest.split(/^\}/m)[0]!;
+  // A signature with an object type continues on lines that are indented further, and on the line that closes it.
+  const members = body.matchAll(new RegExp(`${DOC}^ {4}([a-z].*(?:\\n {4}[ }].*)*)`, "gm"));
   return Array.from(members).flatMap(([, own = "", signature = ""]) => {
     const [, member] = CALL.exec(signature) ?? [];
     if (member === undefined || NEEDS_NONE.test(member) || own.includes("@internal")) return [];
     if (member === "constructor" && name.endsWith("Error")) return [];
     const called = member === "constructor" ? `new ${name}` : member;
     // The example of a class or interface can show several members together.
-    return [{ name: `${name}.${member}`, isShown: shows(own, called) || shows(doc, called) }];
+    const isShown = shows(own, called) || shows(doc, called);
+    return [{ name: `${name}.${member}`, signature, doc: own, isShown }];
   });
 }
 

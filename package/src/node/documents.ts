@@ -28,8 +28,8 @@ export class Documents {
   private readonly unmounts: (() => void)[] = [];
 
   /**
-   * Starts a node that serves documents: by default a cluster of its own.
-   * @throws Error that names the wrong option
+   * Starts a node that serves documents. Without `cluster`, it is a cluster of one.
+   * @throws TypeError or Error that names an invalid option, or the error of a port or data directory that is in use.
    * @example
    * const documents = await Documents.start({ dataDir: "data", authenticate, load, change });
    */
@@ -104,7 +104,8 @@ export class Documents {
 
   /**
    * Keeps the current content as a version with a label.
-   * @throws QuorateError
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
+   *   have been kept, or may still be. `refused` if there is no such document, or a limit is reached.
    * @example
    * await documents.keep("notes", "First draft");
    */
@@ -114,8 +115,10 @@ export class Documents {
   }
 
   /**
-   * Gives a document the content of a version, as an edit.
-   * @throws QuorateError
+   * Gives a document the content of a version. Clients receive the change as an ordinary edit.
+   * @param timeMs - Identifies the version: its `timeMs` in `versions`.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
+   *   have been restored, or may still be. `refused` if there is no such version.
    * @example
    * const [first] = await documents.content().versions("notes");
    * await documents.restore("notes", first.timeMs);
@@ -125,8 +128,9 @@ export class Documents {
   }
 
   /**
-   * Empties a document in all copies, and removes its versions.
-   * @throws QuorateError, also if the cluster has no such document
+   * Empties a document, also in the copies that clients hold, and removes its versions.
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the document may
+   *   have been deleted, or may still be. `refused` if there is no such document.
    * @example
    * await documents.delete("notes");
    */
@@ -149,7 +153,8 @@ export class Documents {
   /**
    * Ends the connections of a user on all nodes. Once it has resolved, no edit of them is stored. Clients connect again,
    * and `authenticate` decides anew; without that hook, the user's earlier tokens are refused.
-   * @throws QuorateError; it is safe to call again
+   * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the connections may
+   *   have been ended, or may still be. It is safe to call again.
    * @example
    * banned.add("ann");
    * await documents.revoke("ann");
@@ -170,6 +175,7 @@ export class Documents {
 
   /**
    * Stores running edits and delivers pending changes within `graceMs`, disconnects the clients, and stops the node.
+   * @throws the disk's error if the last writes cannot be completed. Edits that were acknowledged are stored in any case.
    * @example
    * process.once("SIGTERM", () => void documents.stop());
    */

@@ -79,7 +79,9 @@ export class Cluster {
   }
 
   /**
-   * Resolves when the cluster serves.
+   * Starts the nodes, and resolves when they serve and have elected a leader.
+   * @throws RangeError for an invalid option, the error of a node that cannot start, or Error if there is no leader within 30
+   *   s. All nodes are stopped then.
    * @example
    * await using cluster = await Cluster.start({ nodes: 3 });
    */
@@ -128,8 +130,9 @@ export class Cluster {
   }
 
   /**
-   * The node that leads a service, once there is one that runs and is connected to a majority.
+   * Waits until a service has a leader that runs and is connected to a majority, and returns that node's name.
    * @param service - Default: the first service with a replicated log.
+   * @throws Error if there is no such leader within 30 s.
    * @example
    * const name = await cluster.leader();
    */
@@ -145,6 +148,7 @@ export class Cluster {
 
   /**
    * Ends a node as `kill -9` does.
+   * @throws RangeError for an unknown node.
    * @example
    * await cluster.crash(await cluster.leader());
    */
@@ -157,7 +161,8 @@ export class Cluster {
   }
 
   /**
-   * Starts a node again, with its data and its addresses. One that runs crashes first.
+   * Starts a node again, with its data and its addresses. If it is running, it is crashed first.
+   * @throws RangeError for an unknown node, or the error with which the node fails to start.
    * @example
    * await cluster.restart("n1");
    */
@@ -167,7 +172,8 @@ export class Cluster {
   }
 
   /**
-   * Lets a node stand still, with open connections, until {@link heal}.
+   * Freezes a node as SIGSTOP does, until {@link heal}. Its connections stay open.
+   * @throws RangeError for an unknown node, or Error if the node has crashed.
    * @example
    * await cluster.pause("n1");
    */
@@ -176,8 +182,9 @@ export class Cluster {
   }
 
   /**
-   * Separates nodes from all others until {@link heal}. They still reach each other, and clients reach them.
-   * Each call makes another side.
+   * Partitions the network until {@link heal}: the named nodes reach each other, but no other node. Clients still reach all
+   * nodes. Each call makes another side of the partition.
+   * @throws RangeError for an unknown node.
    * @example
    * await cluster.cut("n1", "n2");
    */
@@ -190,6 +197,7 @@ export class Cluster {
 
   /**
    * Lets all operations of a node's disk hang until {@link heal}.
+   * @throws RangeError for an unknown node, or Error if the node has crashed or is paused.
    * @example
    * await cluster.stallDisk("n1");
    */
@@ -199,6 +207,7 @@ export class Cluster {
 
   /**
    * Fills a node's disk: the next write fails and stops the node. {@link restart} starts it with free space.
+   * @throws RangeError for an unknown node, or Error if the node has crashed or is paused.
    * @example
    * await cluster.fillDisk("n1");
    */
@@ -207,7 +216,8 @@ export class Cluster {
   }
 
   /**
-   * Ends all pauses, partitions and faults of disks. Crashed nodes stay as they are.
+   * Ends all pauses, partitions and disk faults. Crashed nodes stay down.
+   * @throws Error if a node stops during the call.
    * @example
    * await cluster.heal();
    */
@@ -221,6 +231,7 @@ export class Cluster {
 
   /**
    * Ends all nodes and deletes their data.
+   * @throws the system's error if the data cannot be deleted.
    * @example
    * await cluster.stop();
    */

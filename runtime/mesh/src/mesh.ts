@@ -83,7 +83,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * Starts a member, and resolves when it has the data of another one, or with a warning after 30 seconds. If no
    * seed answers, it begins alone with a warning, and keeps trying them.
    *
-   * @throws TypeError for invalid options; MeshError `wrongSecret`; an error if the port or `dataDir` is in use.
+   * @throws TypeError for invalid options, MeshError `wrongSecret` if a seed has another secret, or the system's error if the
+   *   port or `dataDir` is in use.
    * @example
    * const first = await Mesh.join({ name: "a", port: 0 });
    * const second = await Mesh.join({ name: "b", port: 0, seeds: [first.address] });
@@ -159,7 +160,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
    * `dataDir`.
    *
    * @param options.timeoutMs - Default 10 seconds.
-   * @throws MeshError `timeout`, `pruned` or `closed`.
+   * @throws MeshError `timeout` if too few members have confirmed in time. The writes are not undone, and may still reach the
+   *   others. `pruned` if this member was absent for too long, so that its writes may be lost. `closed` if it has left.
    * @example
    * mesh.set("revoked").add(token);
    * await mesh.replicated(3);
@@ -179,8 +181,11 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Hands over the last writes, ends this member's presence, and releases the port and the directory. Later writes throw.
+   * Hands the last writes over to another member, ends this member's presence, and releases the port and the directory. Later
+   * writes throw.
    *
+   * If no member confirms the writes within 5 s, it emits a `warning`, and they may be lost.
+   * @throws the system's error if the data directory cannot be closed. An unreachable member is no error.
    * @example
    * process.once("SIGTERM", () => mesh.leave());
    */

@@ -38,6 +38,7 @@ export class Cells {
 
   /**
    * The contents of a file; undefined if it does not exist. See {@link Chubby.read}.
+   * @throws ChubbyError `notFound` if the name is in no known cell, and the errors of {@link Chubby.read}.
    * @example
    * const limits = await cells.read("/ls/eu/config/limits");
    */
@@ -47,7 +48,8 @@ export class Cells {
   }
 
   /**
-   * What a directory contains, with paths in its cell.
+   * Lists a directory. The paths in the result are relative to its cell.
+   * @throws ChubbyError `notFound` if the name is in no known cell, and the errors of {@link Chubby.list}.
    * @example
    * const files = await cells.list("/ls/local/config");
    */
@@ -57,6 +59,9 @@ export class Cells {
   }
 
   /**
+   * Opens a file or directory in the cell that its name gives.
+   * @throws ChubbyError `notFound` if the name is in no known cell, and the errors of {@link Chubby.open}. If the `outcome` is
+   *   `unknown`, the file may have been created.
    * @example
    * const file = await cells.open("/ls/eu/config/limits");
    */
@@ -66,7 +71,8 @@ export class Cells {
   }
 
   /**
-   * See {@link Chubby.lock}.
+   * Waits for a lock in the cell that its name gives. See {@link Chubby.lock}.
+   * @throws ChubbyError `notFound` if the name is in no known cell, and the errors of {@link Chubby.lock}.
    * @example
    * const lock = await cells.lock("/ls/eu/reports");
    */

@@ -86,8 +86,9 @@ export class Chubby {
   }
 
   /**
-   * Begins a session. Other calls do so, too, if they need one.
+   * Begins a session. You need not call this, because every other call begins one if necessary.
    * @param patienceMs - How long to wait for a master. Default: as long as other calls.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`. It is safe to retry.
    * @example
    * await cell.connect(5000);
    */
@@ -101,7 +102,10 @@ export class Chubby {
   }
 
   /**
-   * The contents of a file, perhaps from the cache; undefined if it does not exist.
+   * Reads a file's contents and metadata, or `undefined` if it does not exist. The result may come from the cache, which the
+   * master keeps consistent (Burrows 2006, §2.7).
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `permission` if the ACL forbids reading, or
+   *   `expired` if the session has just ended. It is safe to retry.
    * @example
    * const limits = await cell.read("/config/limits");
    */
@@ -123,7 +127,9 @@ export class Chubby {
   }
 
   /**
-   * What a directory contains.
+   * Lists the metadata of the files and directories in a directory.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `notFound` or `permission`. It is safe to
+   *   retry.
    * @example
    * for (const { path } of await cell.list("/config")) console.log(path);
    */
@@ -133,7 +139,9 @@ export class Chubby {
   }
 
   /**
-   * The state of a file's lock.
+   * Reports who holds a file's lock, and how many clients wait for it.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `notFound` or `permission`. It is safe to
+   *   retry.
    * @example
    * const { holders, waiting } = await cell.lockStatus("/locks/backup");
    */
@@ -142,7 +150,9 @@ export class Chubby {
   }
 
   /**
-   * Whether the lock of a sequencer is still held.
+   * Checks whether the lock that a sequencer names is still held. A server calls this to reject the requests of an earlier
+   * holder (Burrows 2006, §2.4).
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`. It is safe to retry.
    * @example
    * const isValid = await cell.check("exclusive@17/locks/backup");
    */
@@ -152,8 +162,10 @@ export class Chubby {
   }
 
   /**
-   * Opens a file or directory.
-   * @throws ChubbyError `notFound`, `exists` or `permission`
+   * Opens a file or directory, and creates it if the `create` option says so.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   *   `outcome` is `unknown`, the file may have been created.
+   * @throws ChubbyError `notFound`, `exists` or `permission`. Nothing was changed then.
    * @example
    * const file = await cell.open("/config/jobs", { create: "may" });
    * await file.write("4");
@@ -208,7 +220,9 @@ export class Chubby {
    * Waits for a lock, whatever becomes of sessions and masters meanwhile. The file is created if necessary. The lock
    * belongs to this client, not to the call: further calls for the same path result in the same lock, and its release
    * ends it for all of them.
-   * @throws ChubbyError if the lock cannot be had, or the abort reason of `signal`.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, a ChubbyError such as `permission` if the cell
+   *   refuses the lock, or the abort reason of `signal`. The file may have been created. If the failed call has obtained the
+   *   lock, the client releases it.
    * @example
    * const lock = await cell.lock("/locks/backup", { lockDelayMs: 10_000 });
    */
@@ -232,7 +246,8 @@ export class Chubby {
   /**
    * Writes a file, such as the name of a leader, unless `lock` is lost: a late write cannot replace that of the next holder.
    * Resolves to whether the lock is still held. If not, the file may or may not have been written before the loss.
-   * @throws ChubbyError if the write fails although the lock is held.
+   * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the file
+   *   may have been written, or may still be while the lock is held.
    * @example
    * await cell.writeAsHolder(lock, "/services/primary", "10.0.0.5:80");
    */
@@ -258,7 +273,8 @@ export class Chubby {
   }
 
   /**
-   * Ends the session: locks are free at once, and calls that wait fail.
+   * Ends the session: its locks are free at once, and waiting calls fail with `closed`. It never rejects: if no master answers,
+   * the locks are released when the session expires.
    * @example
    * await cell.close();
    */

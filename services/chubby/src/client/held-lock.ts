@@ -6,7 +6,9 @@ export class HeldLock {
   /** The number in the sequencer: higher for each later holder. */
   readonly generation: number;
   /**
-   * Gives the lock to the next client.
+   * Releases the lock, so that the next waiting client gets it.
+   * @throws ChubbyError `expired` if the session has ended, or `unreachable` if no master answers in time. In the second case
+   *   the lock may or may not have been released; it ends with the session at the latest.
    * @example
    * await lock.release();
    */

@@ -84,7 +84,8 @@ export class OpenFile {
   }
 
   /**
-   * The contents and what is known of the file, perhaps from the cache.
+   * Reads the file's contents and metadata, perhaps from the cache.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `invalidHandle` if the file was deleted.
    * @example
    * const text = new TextDecoder().decode((await file.read()).contents);
    */
@@ -95,8 +96,12 @@ export class OpenFile {
   }
 
   /**
-   * Replaces the contents. Returns the new content generation.
-   * @param generation - That which the file must have: otherwise the call fails with `staleGeneration`.
+   * Replaces the contents. Returns the new content generation, a number that increases with each write.
+   * @param generation - Makes the write a compare-and-swap: it happens only if the file has this content generation.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   *   `outcome` is `unknown`, the file may have been written, or may still be.
+   * @throws ChubbyError `staleGeneration`, `staleSequencer`, `permission`, or `invalidHandle` if the file was closed or
+   *   deleted. Nothing was changed then.
    * @example
    * const generation = await file.write("4");
    * await file.write("5", generation);
@@ -108,6 +113,12 @@ export class OpenFile {
   }
 
   /**
+   * Replaces the names of the file's access control lists.
+   * @param generation - If given, the change happens only if the file has this ACL generation.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   *   `outcome` is `unknown`, the change may have happened, or may still.
+   * @throws ChubbyError `staleGeneration`, `permission`, or `invalidHandle` if the file was closed or deleted. Nothing was
+   *   changed then.
    * @example
    * const { stat } = await file.read();
    * await file.setAcl({ ...stat.acl, write: "admins" }, stat.aclGeneration);
@@ -117,6 +128,11 @@ export class OpenFile {
   }
 
   /**
+   * Deletes the file, or the directory if it is empty.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   *   `outcome` is `unknown`, the file may have been deleted, or may still be.
+   * @throws ChubbyError `notEmpty`, `permission`, or `invalidHandle` if the file was closed or deleted. Nothing was changed
+   *   then.
    * @example
    * await file.delete();
    */
@@ -125,8 +141,11 @@ export class OpenFile {
   }
 
   /**
-   * Waits for the lock. If this file holds it already, the result is the same lock, certain again.
-   * @throws ChubbyError if the lock cannot be had, or the abort reason of `signal`.
+   * Waits for the file's lock. If this handle holds it already, the result is the same lock.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `expired` if the session has ended,
+   *   `permission`, or `invalidHandle` if the file was closed or deleted. If its `outcome` is `unknown`, the session may hold
+   *   the lock: release it, or close the file.
+   * @throws the abort reason of `signal`. The client then withdraws the request.
    * @example
    * const lock = await file.acquire({ signal: AbortSignal.timeout(5000) });
    */
@@ -145,7 +164,10 @@ export class OpenFile {
   }
 
   /**
-   * Undefined if another client holds the lock.
+   * Takes the file's lock if it is free. Resolves to `undefined` if another client holds it.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `expired` if the session has ended,
+   *   `permission`, or `invalidHandle` if the file was closed or deleted. If its `outcome` is `unknown`, the session may hold
+   *   the lock: release it, or close the file.
    * @example
    * const lock = await file.tryAcquire("shared");
    */
@@ -162,6 +184,9 @@ export class OpenFile {
 
   /**
    * Gives up the lock. To stop waiting for it, abort the signal of {@link acquire}.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, `expired` if the session has ended, or
+   *   `invalidHandle` if the file was closed or deleted. After `unreachable` the lock may or may not have been released; it
+   *   ends with the session at the latest.
    * @example
    * await file.release();
    */
@@ -175,7 +200,11 @@ export class OpenFile {
   }
 
   /**
-   * From now on, changes through this file fail once the sequencer is no longer valid.
+   * Ties later changes through this handle to a lock: they fail with `staleSequencer` once that lock is no longer held.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
+   *   `outcome` is `unknown`, the sequencer may have been set.
+   * @throws ChubbyError `staleSequencer` if the lock is lost already, or `invalidHandle` if the file was closed or deleted.
+   *   Nothing was changed then.
    * @example
    * await file.setSequencer(lock.sequencer);
    */
@@ -193,6 +222,9 @@ export class OpenFile {
   }
 
   /**
+   * Closes the handle and releases its lock. An ephemeral file is deleted when its last handle is closed.
+   * @throws ChubbyError `unreachable` if no master answers within `patienceMs`. The handle may then still be open: call again,
+   *   or let it end with the session. `expired` if the session has ended.
    * @example
    * await file.close();
    */

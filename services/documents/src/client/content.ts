@@ -25,7 +25,7 @@ export interface DocumentVersion {
   readonly label: string;
   /** The users that have edited since the version before. */
   readonly authors: readonly string[];
-  /** On disk. */
+  /** Size of the version on disk. */
   readonly bytes: number;
 }
 
@@ -38,8 +38,8 @@ export interface Reply {
 }
 
 /**
- * A read has all edits that were acknowledged before it. It resolves to undefined if there is no such document or version.
- * All calls throw a `QuorateError`: `refused` with the reason, or `unavailable`.
+ * Reads and changes documents by single requests. A read includes all edits that were acknowledged before it began. It resolves
+ * to undefined if there is no such document or version.
  */
 export class DocumentContent {
   private readonly send: Send;
@@ -50,7 +50,9 @@ export class DocumentContent {
   }
 
   /**
-   * The whole document as an update for Yjs.
+   * Reads the whole document as an update in Yjs's v1 format.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
+   *   safe to retry.
    * @example
    * Y.applyUpdate(doc, await content.read("notes"));
    */
@@ -60,7 +62,10 @@ export class DocumentContent {
   }
 
   /**
-   * The roots that have content, by name. XML is ProseMirror's JSON, a text a string, and bytes are in Base64.
+   * Reads the document as an object with a property for each root that has content. An XML fragment becomes ProseMirror's JSON,
+   * a text a string, and bytes Base64.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
+   *   safe to retry.
    * @example
    * editor.commands.setContent((await content.json("notes")).default);
    */
@@ -69,7 +74,9 @@ export class DocumentContent {
   }
 
   /**
-   * The text, with a line for each block.
+   * Reads the document as plain text, with one line for each block.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
+   *   safe to retry.
    * @example
    * const words = (await content.text("notes")).split(/\s+/);
    */
@@ -79,7 +86,9 @@ export class DocumentContent {
   }
 
   /**
-   * The versions, oldest first.
+   * Lists the document's versions, oldest first.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
+   *   safe to retry.
    * @example
    * const [first] = await content.versions("notes");
    * const then = await content.text("notes", { version: first.timeMs });
@@ -89,9 +98,12 @@ export class DocumentContent {
   }
 
   /**
-   * Merges an update of at most 100 MiB, and creates the document if necessary. Resolves when a majority has stored it.
-   * Repeating it has no effect.
+   * Merges a Yjs update of at most 100 MiB, and creates the document if necessary. Resolves when a majority of the nodes has
+   * stored it.
    * @returns `isWaiting` if parts of it are not shown until earlier edits arrive, on which they depend.
+   * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the update may have been
+   *   stored, or may still be. It is safe to retry, because an update has no effect the second time.
+   * @throws QuorateError `refused` if the token does not allow writing, or the update is invalid or exceeds a limit.
    * @example
    * await content.apply("notes", Y.encodeStateAsUpdate(doc));
    */

@@ -39,7 +39,9 @@ export class KeyspaceWork {
   }
 
   /**
-   * The value of a key, with the writes of this transaction; undefined if it does not exist.
+   * Reads a key, or `undefined` if it does not exist. The transaction sees its own writes.
+   * @throws QuorateError `unavailable` or `TransactionAborted` if the key space cannot be read. Let the error leave `work`:
+   *   `run` retries if that can help.
    * @example
    * const item = (await keys.get("orders/7"))?.toString();
    */
@@ -50,7 +52,9 @@ export class KeyspaceWork {
   }
 
   /**
-   * All keys that begin with `prefix` in order, with their values and the writes of this transaction.
+   * Reads all keys that begin with `prefix`, sorted by key. The transaction sees its own writes.
+   * @throws QuorateError `unavailable` or `TransactionAborted` if the key space cannot be read. Let the error leave `work`:
+   *   `run` retries if that can help.
    * @example
    * for (const [key, value] of await keys.list("orders/")) console.log(key, value.toString());
    */
@@ -67,6 +71,7 @@ export class KeyspaceWork {
 
   /**
    * Sets a key when the transaction commits.
+   * @throws Error if the transaction has ended. The write is only buffered here; `run` reports whether it was committed.
    * @example
    * await keys.put("orders/7", "lamp");
    */
@@ -76,6 +81,7 @@ export class KeyspaceWork {
 
   /**
    * Deletes a key when the transaction commits.
+   * @throws Error if the transaction has ended. The write is only buffered here; `run` reports whether it was committed.
    * @example
    * await keys.delete("orders/7");
    */

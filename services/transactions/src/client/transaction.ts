@@ -30,7 +30,9 @@ export type MariaDbWork = Pick<MariaDbBranch, "query">;
 
 export interface HttpWork {
   /**
-   * Adds a JSON value that the service applies if the transaction commits.
+   * Adds a JSON value that the service applies if the transaction commits. The value is sent with the prepare request.
+   * @throws QuorateError `participant` if no HTTP participant has this name, or Error if the transaction has ended. The service
+   *   has received nothing then.
    * @example
    * await tx.http("billing").add({ invoice: 7 });
    */

@@ -85,6 +85,7 @@ export class Transactions {
 
   /**
    * Calls `work` outside the {@link current} transaction: its queries through pools commit alone, and may outlast the run.
+   * @throws the error of `work`. Its queries that have succeeded stay committed.
    * @example
    * await transactions.outside(() => pool.query("INSERT INTO attempts VALUES (now())"));
    */
@@ -104,8 +105,11 @@ export class Transactions {
    * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
    * `work` runs again, so it should have no other side effects.
    *
-   * @throws the error of `work` or of a participant, or `TransactionAborted`: nothing was committed then, at no
-   *   participant.
+   * @returns `outcome: "committed"` with the `value` of `work`, or `outcome: "unknown"` if the deciding database or cluster
+   *   stopped answering during the commit. Then the transaction may have committed: ask {@link outcome} before you repeat it,
+   *   or use the `key` option.
+   * @throws the error of `work` or of a participant, `TransactionAborted`, or QuorateError `unavailable` after `timeoutMs`.
+   *   Whenever `run` throws, nothing was committed at any participant.
    * @example
    * const result = await transactions.run(async (tx) => {
    *   await tx.postgres("shop").query("INSERT INTO orders VALUES ($1)", ["lamp"]);
@@ -120,10 +124,11 @@ export class Transactions {
   }
 
   /**
-   * Returns the outcome of a transaction for which it was `unknown`. Aborts it if it is undecided. Outcomes are
-   * forgotten after a day.
-   *
-   * @throws Error if its deciding database or cluster does not answer, or is not that of this client.
+   * Finds out what became of a transaction whose outcome was `unknown`. If it is still undecided, this call aborts it. Outcomes
+   * are forgotten after a day.
+   * @param timeoutMs - How long to wait for the deciding database or cluster. Default 10 s.
+   * @throws Error if the deciding database or cluster does not answer, or is not one that this client uses. The call may have
+   *   aborted the transaction all the same, and is safe to repeat.
    * @example
    * if (result.outcome === "unknown") console.log(await transactions.outcome(result.tx));
    */
@@ -138,6 +143,7 @@ export class Transactions {
 
   /**
    * Refuses further calls, waits for the running ones, stops recovery and closes the connections.
+   * @throws the driver's error if a connection cannot be closed. That changes the outcome of no transaction.
    * @example
    * await transactions.close();
    */

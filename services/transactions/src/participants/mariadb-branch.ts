@@ -66,10 +66,11 @@ export class MariaDbBranch implements DatabaseBranch {
   }
 
   /**
-   * Resolves to rows and columns, as the driver does.
+   * Runs a query within the transaction, and resolves to rows and columns as `mysql2/promise` does.
    * @param query - The text, or the driver's options with the text.
    * @param values - As for the driver: a list, one value, or an object.
-   * @throws the driver's error
+   * @throws the driver's error, or QuorateError `participant` if the database cannot be used. A query takes effect only if the
+   *   whole transaction commits.
    * @example
    * await tx.mariadb("stock").query("UPDATE stock SET count = count - 1 WHERE item = ?", ["lamp"]);
    */

@@ -61,8 +61,10 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   /**
+   * Runs a query within the transaction, and resolves to the result of `pg`.
    * @param query - The text, or the driver's options with the text.
-   * @throws the driver's error, or ParticipantError if the query would commit without the other branches
+   * @throws the driver's error, or QuorateError `participant` if the database cannot be used or the query would commit by
+   *   itself. A query takes effect only if the whole transaction commits.
    * @example
    * await tx.postgres("orders").query("INSERT INTO orders (item) VALUES ($1)", ["lamp"]);
    */
