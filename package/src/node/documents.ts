@@ -175,7 +175,8 @@ export class Documents {
 
   /**
    * Stores running edits and delivers pending changes within `graceMs`, disconnects the clients, and stops the node.
-   * @throws the disk's error if the last writes cannot be completed. Edits that were acknowledged are stored in any case.
+   * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
+   *   stored.
    * @example
    * process.once("SIGTERM", () => void documents.stop());
    */

@@ -83,6 +83,7 @@ export class Node {
   /**
    * Resolves when the node serves. A new cluster serves when most of its nodes have started. With the flag `join`, the
    * node first waits for `quorate members add`.
+   * @throws the error of a port or data directory that cannot be used, or of a cluster that refuses this node.
    * @example
    * await node.start();
    */
@@ -114,6 +115,8 @@ export class Node {
 
   /**
    * Transfers leadership to another node within `graceMs`, and stops.
+   * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
+   *   stored.
    * @example
    * process.once("SIGTERM", () => void node.stop());
    */

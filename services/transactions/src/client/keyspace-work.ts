@@ -40,8 +40,8 @@ export class KeyspaceWork {
 
   /**
    * Reads a key, or `undefined` if it does not exist. The transaction sees its own writes.
-   * @throws QuorateError `unavailable` or `TransactionAborted` if the key space cannot be read. Let the error leave `work`:
-   *   `run` retries if that can help.
+   * @throws QuorateError `refused` if the key space rejects the read, or another error if no node answers in time. Nothing is
+   *   written before the commit.
    * @example
    * const item = (await keys.get("orders/7"))?.toString();
    */
@@ -53,8 +53,8 @@ export class KeyspaceWork {
 
   /**
    * Reads all keys that begin with `prefix`, sorted by key. The transaction sees its own writes.
-   * @throws QuorateError `unavailable` or `TransactionAborted` if the key space cannot be read. Let the error leave `work`:
-   *   `run` retries if that can help.
+   * @throws QuorateError `refused` if the key space rejects the read, or another error if no node answers in time. Nothing is
+   *   written before the commit.
    * @example
    * for (const [key, value] of await keys.list("orders/")) console.log(key, value.toString());
    */
