@@ -10,6 +10,7 @@ import { test, type TestContext } from "node:test";
 
 import { NODE_PORTS, PORT_BASE } from "./addresses.ts";
 import type { Hosts } from "./hosts.ts";
+import { type NameAnswers, NameTable } from "./name-table.ts";
 import { Network } from "./network.ts";
 import { COMMAND, NodeProcess } from "./node-process.ts";
 import { argumentsOf, type Flags } from "./programs.ts";
@@ -105,6 +106,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   private readonly flagsOf: ClusterOptions["flagsOf"];
   private readonly portBase: number;
   private readonly clockFiles = new Map<NodeName, string>();
+  private readonly nameTables = new Map<NodeName, NameTable>();
   private readonly proxies: Network<NodeName> | undefined;
 
   /** Starts no node. */
@@ -178,6 +180,11 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     fs.writeFileSync(`${file}.next`, String(aheadMs));
     fs.renameSync(`${file}.next`, file);
     this.clockFiles.set(name, file);
+  }
+
+  /** Sets what a node finds when it looks up names that end in `.test`. The first call for a node takes effect at its next start. */
+  setNames(name: NodeName, answers: NameAnswers): void {
+    this.nameTables.set(name, new NameTable(`${this.dataDir(name)}.names`, answers));
   }
 
   /** Starts a node; `flags` replace others with the same names. Does not wait until it serves. */
@@ -291,6 +298,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
       arguments: [...more, ...(this.flagsOf?.(name, this) ?? []), ...given, ...secure, ...insecure],
       log: this.logFile(name),
       clockFile: this.clockFiles.get(name),
+      namesFile: this.nameTables.get(name)?.file,
       redirects:
         proxies &&
         Object.fromEntries(

@@ -28,6 +28,8 @@ export interface NodeProcessOptions {
   readonly log: string;
   /** File with the milliseconds by which the node's clock is ahead. Default: the clock is that of the machine. */
   readonly clockFile?: string | undefined;
+  /** The file of a `NameTable`, in which the node looks up names that end in `.test`. */
+  readonly namesFile?: string | undefined;
   /** Where connections of the node go instead: `host:port` → `host:port`. */
   readonly redirects?: Readonly<Record<string, string>> | undefined;
   /** Words before the command that make it run elsewhere, such as in a network namespace. */
@@ -49,10 +51,15 @@ export class NodeProcess extends Program {
     arguments: args,
     log,
     clockFile,
+    namesFile,
     redirects,
     runner = [],
   }: NodeProcessOptions) {
-    const preload = [clockFile && "wrong-clock.js", redirects && "redirect.js"].flatMap((file) => {
+    const preload = [
+      clockFile && "wrong-clock.js",
+      redirects && "redirect.js",
+      namesFile && "table-lookup.js",
+    ].flatMap((file) => {
       return file ? ["--import", new URL(file, import.meta.url).href] : [];
     });
     const command = [...runner, process.execPath, ...preload, program, "serve", ...args];
@@ -60,7 +67,11 @@ export class NodeProcess extends Program {
     super(
       command[0]!,
       command.slice(1),
-      { WRONG_CLOCK_FILE: clockFile, REDIRECTS: JSON.stringify(redirects) },
+      {
+        WRONG_CLOCK_FILE: clockFile,
+        NAME_TABLE_FILE: namesFile,
+        REDIRECTS: JSON.stringify(redirects),
+      },
       { stdio: ["ignore", "ignore", "pipe", "ipc"] },
     );
     this.child.on("message", ({ type, addresses }: Message) => {

@@ -45,6 +45,8 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   readonly members: Map<Actor, Member> = new Map();
   /** What has happened since the owner last emptied this list. */
   readonly events: MembershipEvent[] = [];
+  /** The addresses through which this member joins. They are tried until they are members. */
+  seeds: readonly NodeId[];
   private readonly config: MeshConfig;
   private swim: Swim | undefined = undefined;
   /** The member at each address. */
@@ -53,6 +55,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
 
   constructor(config: MeshConfig) {
     this.config = config;
+    this.seeds = config.seeds;
   }
 
   /** Begins as a new member. The members of an earlier actor stay until SWIM finds otherwise. */
@@ -83,7 +86,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   }
 
   join(ctx: Ctx): void {
-    this.request(ctx, JOIN, { type: "join", addresses: this.config.seeds, replay: false });
+    this.request(ctx, JOIN, { type: "join", addresses: this.seeds, replay: false });
   }
 
   leave(ctx: Ctx): void {
@@ -93,7 +96,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   /** Called once per interval. */
   reconnect(ctx: Ctx): void {
     if (this.swim!.states.leaving) return;
-    const absent = [...this.config.seeds, ...this.failed].filter((at) => !this.actors.has(at));
+    const absent = [...this.seeds, ...this.failed].filter((at) => !this.actors.has(at));
     const address =
       absent[ctx.choose(Math.max(absent.length, RETRY_INTERVALS * this.members.size))];
     if (address === undefined) return;

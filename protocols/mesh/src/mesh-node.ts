@@ -99,6 +99,9 @@ export class MeshNode implements Process<MeshVocabulary> {
     switch (request.type) {
       case "join":
         return this.onJoin(ctx, id);
+      case "seeds":
+        this.membership.seeds = request.addresses;
+        return ctx.replyEagerly(id, { type: "done" });
       case "write":
         this.write(ctx, request, request);
         return ctx.replyEagerly(id, { type: "done" });
@@ -217,7 +220,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.joining.push(id);
     ctx.setTimer("join", JOIN_MS);
     this.membership.join(ctx);
-    for (const seed of this.config.seeds) {
+    for (const seed of this.membership.seeds) {
       this.antiEntropy.sendDigest(ctx, seed, this.replica, this.pruning);
     }
   }
@@ -232,7 +235,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     const actors = new Set<Actor>();
     for (const event of events) {
       if (event.type === "contacted") {
-        this.answered = this.config.seeds.length - event.failures.length;
+        this.answered = this.membership.seeds.length - event.failures.length;
         if (this.members.size === 1) this.endJoin(ctx, { type: "alone", failures: event.failures });
       } else if (event.type === "left") {
         for (const id of this.leaving.splice(0)) ctx.replyEagerly(id, { type: "done" });

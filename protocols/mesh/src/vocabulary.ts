@@ -87,6 +87,8 @@ export type MeshRecord =
 export type MeshRequest =
   /** Answered when this member has the data of another one, or no seed that answers has any. */
   | { readonly type: "join" }
+  /** Replaces the seeds, because the addresses behind their names have changed. Answered at once. */
+  | { readonly type: "seeds"; readonly addresses: readonly NodeId[] }
   /** Takes effect in its step, and is answered at once. */
   | ({ readonly type: "write" } & Write)
   | { readonly type: "increment"; readonly collection: Collection; readonly amount: number }

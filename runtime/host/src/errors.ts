@@ -9,8 +9,6 @@ export type HostErrorData =
       readonly peer: string;
       readonly reason: string;
       readonly isDataLost: boolean;
-      /** A node with another name has answered at the address of `peer`. */
-      readonly isOtherNode?: boolean;
     }
   | { readonly code: "configuration"; readonly reason: string }
   /** The cluster has permanently removed this node. */

@@ -33,7 +33,7 @@ import {
   ThreadProcesses,
   type ThreadSurroundings,
 } from "./thread/thread-processes.ts";
-import type { Refused } from "./transport/handshake.ts";
+import { isStranger, type Refused } from "./transport/handshake.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
 
@@ -418,12 +418,13 @@ export class Node {
     const { logger, name } = this;
     if (isJoining(this.groups) && reason === "unknownNode") return logger.debug({ peer }, text);
     if (reason === "leavingNode") return logger.info({ peer }, text);
-    logger.error({ peer, reason }, text);
+    // The link logs a stranger, at a limited rate.
+    if (!isStranger(reason)) logger.error({ peer, reason }, text);
     const voters = otherVoters(name, this.groups, this.options.members.keys());
     if (!this.refusals.refuse(peer, reason, voters)) return;
     if (reason === "removedNode") return this.fail(new HostError({ code: "removed", node: name }));
-    const [isDataLost, isOtherNode] = [reason === "replacedDirectory", reason === "wrongNode"];
-    this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost, isOtherNode }));
+    const isDataLost = reason === "replacedDirectory";
+    this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
   }
 
   private onMembers(committed: boolean): void {

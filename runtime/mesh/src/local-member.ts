@@ -16,6 +16,7 @@ import { DataDirectory, type Wal } from "@quorate/storage";
 
 import { MeshError } from "./errors.ts";
 import type { MeshSettings } from "./options.ts";
+import { resolveSeeds } from "./seeds.ts";
 import { keyOf, Transport } from "./transport.ts";
 
 export interface MemberEvents {
@@ -26,6 +27,8 @@ export interface MemberEvents {
 }
 
 const BUFFER_BYTES = 4 << 20;
+/** The names of the seeds are resolved again after this number of the failure detector's intervals. */
+const RESOLVE_INTERVALS = 5;
 /** The only process in the log. */
 const GROUP = 1;
 
@@ -33,6 +36,10 @@ export class LocalMember {
   readonly node: MeshNode;
   /** Why the member accepts no more writes. */
   closed: MeshError | undefined;
+  /** Why the names of seeds did not resolve at the last attempt, by seed. */
+  seedFaults: ReadonlyMap<string, string> = new Map();
+  private readonly intervalMs: number;
+  private resolving: NodeJS.Timeout | undefined;
   private readonly settings: MeshSettings;
   private readonly events: MemberEvents;
   private directory: DataDirectory | undefined;
@@ -44,12 +51,13 @@ export class LocalMember {
     const { name, seeds, pruneAfterMs, dataDir } = settings;
     this.settings = settings;
     this.events = events;
+    this.intervalMs = Math.min(1000, Math.floor(pruneAfterMs / 20));
     this.node = new MeshNode({
       name,
       seeds,
       wallMs: Date.now(),
       pruneAfterMs,
-      intervalMs: Math.min(1000, Math.floor(pruneAfterMs / 20)),
+      intervalMs: this.intervalMs,
       bufferBytes: BUFFER_BYTES,
       isDurable: dataDir !== undefined,
     });
@@ -88,6 +96,7 @@ export class LocalMember {
       stopped: { type: "stopped" },
     });
     this.driver.start();
+    await this.updateSeeds();
   }
 
   /** Takes effect before it returns. @throws MeshError `closed` */
@@ -101,10 +110,24 @@ export class LocalMember {
   }
 
   stop(): Promise<void> {
+    clearTimeout(this.resolving);
     this.driver?.stop();
     return (this.stopping ??= Promise.all([this.transport?.close(), this.directory?.close()]).then(
       ignore,
     ));
+  }
+
+  /** Gives the process the current addresses of its seeds, now and from time to time. */
+  private async updateSeeds(): Promise<void> {
+    const { addresses, faults } = await resolveSeeds(
+      this.settings.seeds,
+      this.settings.listen.host,
+    );
+    if (this.stopping !== undefined) return;
+    this.seedFaults = faults;
+    this.driver!.request({ type: "seeds", addresses }, ignore);
+    const again = (): void => void this.updateSeeds();
+    this.resolving = setTimeout(again, RESOLVE_INTERVALS * this.intervalMs).unref();
   }
 
   private async recover(path: string): Promise<Wal> {

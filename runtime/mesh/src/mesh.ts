@@ -202,7 +202,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (response.type !== "alone" || response.failures.length === 0) return;
     if (this.wrongSecret !== undefined) throw this.wrongSecret;
     const seeds = response.failures
-      .map(({ address, reason }) => `${address}: ${reason}`)
+      .map(({ address, reason }) => `${address}: ${this.member.seedFaults.get(address) ?? reason}`)
       .join(", ");
     this.warn(
       new MeshError(

@@ -7,7 +7,7 @@ export interface MeshOptions {
   readonly name: string;
   /** The TCP port. Default 7946; 0 chooses a free one, which `address` shows. */
   readonly port?: number;
-  /** Some members, as `host:port`; the port defaults to 7946. The list may contain this one. */
+  /** Some members, as `host:port`; the port defaults to 7946. The list may contain this one. All addresses of a host name are tried, and it is resolved again every few seconds. */
   readonly seeds?: readonly string[];
   /** The same for all members. Without it the mesh stays on this machine. */
   readonly secret?: string | undefined;

@@ -29,6 +29,7 @@ import {
   parseAddress,
   PeerWarnings,
   Port,
+  resolver,
   type Turn,
 } from "@quorate/net";
 
@@ -121,32 +122,38 @@ export class Transport {
   private open(to: NodeId): Link | undefined {
     const address = parseAddress(to);
     if (address === undefined) return undefined;
+    const attempt = resolver.attempt(address);
     const socket = connect({
       ...address,
+      ...attempt.options,
       secureContext: this.secureContext,
       pskCallback: () => ({ identity: "mesh", psk: this.key }),
       // The key has authenticated the member, and there is no certificate with a name.
       checkServerIdentity: () => undefined,
-      timeout: CONNECT_MS,
     });
+    const endLimit = attempt.limit(CONNECT_MS, () => socket.destroy());
     const link: Link = { socket, out: new Writer(), isOpen: false };
     this.links.set(to, link);
     frame(link.out, helloCodec, { version: VERSION, address: this.address });
     let isIdle = false;
     socket.setNoDelay().resume();
     socket.once("secureConnect", () => {
+      endLimit();
+      attempt.confirm(socket.remoteAddress);
       link.isOpen = true;
       socket.setTimeout(IDLE_MS);
       flush(link);
     });
     socket.once("timeout", () => {
-      isIdle = link.isOpen && socket.writableLength === 0;
+      isIdle = socket.writableLength === 0;
       socket.destroy();
     });
     socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => {
       if (WRONG_KEY.test(code)) this.warnings.warn(to, code);
     });
     socket.once("close", () => {
+      endLimit();
+      if (!link.isOpen) attempt.fail();
       this.links.delete(to);
       if (!isIdle) this.events.onUnreachable(to);
     });

@@ -11,6 +11,7 @@ export {
 } from "./address.ts";
 export { checkServerIdentity, isIssuedTo, isTrusted } from "./certificate-names.ts";
 export { openSslCipher } from "./cipher-names.ts";
+export { connectFault } from "./connect-faults.ts";
 export {
   connectionDescriptors,
   lendDescriptors,
@@ -31,6 +32,7 @@ export type { OperatorDenial } from "./operator-denial.ts";
 export { type LogWarning, PeerWarnings } from "./peer-warnings.ts";
 export { type Incoming, Port, type PortLimits, type PortOptions, type PortTls } from "./port.ts";
 export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
+export { type Attempt, isName, resolver, SLOW_LOOKUP } from "./resolver.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
 export { budgetBytes, heapPart, memoryBytes } from "./memory.ts";
 export { SharedBudget } from "./shared-budget.ts";

@@ -3,11 +3,9 @@
  * not depend on it, and continues if the agent stops.
  */
 
-import { lookup } from "node:dns/promises";
-
 import { pause } from "@quorate/calls";
 import { OPERATOR_HEADER } from "@quorate/http";
-import { type Address, isLoopback } from "@quorate/net";
+import { type Address, isLoopback, resolver } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
 import type { PreparedService, ServiceHost } from "@quorate/service";
 
@@ -135,5 +133,5 @@ class NodeAgent {
 }
 
 async function ipOf(host: string): Promise<string> {
-  return (await lookup(host)).address;
+  return (await resolver.addressesOf(host))[0]!;
 }

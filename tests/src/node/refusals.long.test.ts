@@ -99,13 +99,14 @@ test("a node of another cluster is rejected, by its own data directory and by it
       /^quorate: .*n3 belongs to node "n3" of cluster ".+", not to node "n3" of cluster/,
     );
     assert.deepEqual(fingerprint(cluster.dataDir("n3")), before);
-    await refuses(
-      cluster.launch("n3", {
-        "--cluster-token": "other",
-        "--data-dir": path.join(cluster.directory, "other"),
-      }),
-      /^quorate: .*refused.*cluster/,
-    );
+    const stranger = cluster.launch("n3", {
+      "--cluster-token": "other",
+      "--data-dir": path.join(cluster.directory, "other"),
+    });
+    await stranger.until("n3 logs why it waits", () => {
+      return /another node answers .* does not belong to the cluster of n1/.test(stranger.stderr);
+    });
+    await stranger.killed();
     await works(cluster, "n1");
     await cluster.start("n3");
     await works(cluster, "n3");

@@ -138,8 +138,7 @@ export class ZooKeeperProcess {
       markConverted(config);
       rmSync(path.join(config.dataDir, INITIALIZE), { force: true });
     };
-    if (!place.isSaved && place.source === undefined)
-      void this.watch(place, hasLeader.signal, hooks);
+    void this.watch(place, hasLeader.signal, hooks);
     const parent = new ParentChannel();
     try {
       await runNode(read, parent, terminal, {
@@ -153,7 +152,11 @@ export class ZooKeeperProcess {
     }
   }
 
-  /** Founders that accept each other would wait forever if they are a minority. */
+  /**
+   * Until the server has a leader, asks the others whether its place is still valid. The peer ports cannot tell: founders
+   * that accept each other would wait forever if they are a minority, and so would a server that finds only strangers at
+   * its peers' addresses, because they run under their next names or in another ensemble.
+   */
   private async watch(
     place: ServerPlacement,
     signal: AbortSignal,
@@ -166,10 +169,16 @@ export class ZooKeeperProcess {
     const hasEnded = (): boolean => signal.aborted;
     for (await pause(WATCH_MS, { signal }); !hasEnded(); await pause(WATCH_MS, { signal })) {
       const found = await queryPlace(this.config).catch(() => undefined);
-      if (found === undefined || "waitingFor" in found || found.source?.hasLeader !== true)
-        continue;
-      if (isDeepStrictEqual(identityOf(found), identityOf(place)) || hasEnded()) continue;
-      onFatal(new Outvoted("the other servers have another ensemble"));
+      if (found === undefined || "waitingFor" in found || hasEnded()) continue;
+      const { hasLeader = false, removed = [] } = found.source ?? {};
+      if (isDeepStrictEqual(identityOf(found), identityOf(place))) {
+        // A saved place has a log, from which the server learns of the removal of others.
+        const names = place.isSaved ? [place.name] : place.members.map(({ name }) => name);
+        const gone = names.find((name) => removed.includes(name));
+        if (gone !== undefined) onFatal(new Outvoted(`server ${gone} was removed`));
+      } else if (hasLeader && !place.isSaved) {
+        onFatal(new Outvoted("the other servers have another ensemble"));
+      }
     }
   }
 
@@ -185,8 +194,8 @@ export class ZooKeeperProcess {
       outcome = `the directory is now ${setAside(dataDir)}, and ${outcome}`;
     } else if (isOfOtherEnsemble(error)) throw otherEnsemble(dataDir);
     else if (!(error instanceof Outvoted)) {
-      // The server could not ask a member when it started, or the others answer under their next names.
-      const isMisplaced = (!isSaved && source?.hasLog !== true) || refusal?.isOtherNode === true;
+      // The server could not ask a member when it started.
+      const isMisplaced = !isSaved && source?.hasLog !== true;
       if (refusal === undefined || !isMisplaced) throw error;
     }
     this.terminal.warn(`quorate: ${reasonOf(error)}; ${outcome}`);

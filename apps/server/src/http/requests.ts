@@ -7,6 +7,7 @@ import type { ClientTls } from "@quorate/calls";
 import { JsonClient, mayBeSent, type NoAnswer, noAnswer } from "@quorate/calls/node";
 import type { HostTls } from "@quorate/host";
 import { operatorHeaders } from "@quorate/http";
+import { isName, parseAddress, resolver } from "@quorate/net";
 import * as v from "valibot";
 
 import { type NodeHistory, parseHistory } from "../status/history.ts";
@@ -120,7 +121,9 @@ export async function download<T>(
   let response: IncomingMessage;
   try {
     const headers = operatorHeaders(endpoint, options.tokenFile);
-    response = await clientOf(options).open(endpoint, path, body, options.timeoutMs, headers);
+    response = await (
+      await clientFor(endpoint, options)
+    ).open(endpoint, path, body, options.timeoutMs, headers);
   } catch (error) {
     // A backup changes nothing, so another node can be asked.
     return { ...noAnswer(error, options), sent: false };
@@ -146,13 +149,17 @@ async function exchange(
   options: RequestOptions,
 ): Promise<{ readonly status: number; readonly value: unknown }> {
   const headers = body && operatorHeaders(endpoint, options.tokenFile);
-  const response = await clientOf(options).send(endpoint, path, body, options.timeoutMs, headers);
+  const client = await clientFor(endpoint, options);
+  const response = await client.send(endpoint, path, body, options.timeoutMs, headers);
   const value = parseJson(response.text);
   if (value === undefined) throw new Error(FOREIGN.reason);
   return { status: response.status, value };
 }
 
-function clientOf({ tls }: RequestOptions): JsonClient {
+/** Waits for the first look-up of the endpoint's name, because a command makes one request and its timeout is meant for the node. */
+async function clientFor(endpoint: string, { tls }: RequestOptions): Promise<JsonClient> {
+  const host = parseAddress(endpoint)?.host;
+  if (host !== undefined && isName(host)) await resolver.addressesOf(host);
   return new JsonClient(tls, { keepAlive: false, responseBytes: ANSWER_BYTES });
 }
 

@@ -5,11 +5,10 @@
  * Before that, the node neither listens nor writes.
  */
 
-import { lookup } from "node:dns/promises";
 import os from "node:os";
 
 import { givenName, isUnstartedMember, unusedName } from "@quorate/host";
-import { formatAddress, parseAddress } from "@quorate/net";
+import { formatAddress, parseAddress, resolver } from "@quorate/net";
 import type { Member } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
@@ -124,11 +123,11 @@ async function unstartedMemberFor(
 
 /** Whether `host` refers to the address `listen` of this machine. */
 async function reaches(host: string, listen: string): Promise<boolean> {
-  const { address } = await lookup(host).catch(() => ({ address: "" }));
-  if (address === listen) return true;
+  const addresses = await resolver.addressesOf(host).catch((): readonly string[] => []);
+  if (addresses.includes(listen)) return true;
   if (!isAnyAddress(listen)) return false;
   const own = Object.values(os.networkInterfaces()).flatMap((each) => each ?? []);
-  return own.some((each) => each.address === address);
+  return own.some((each) => addresses.includes(each.address));
 }
 
 /** @throws ServerError if this release does not support the cluster's protocols. */

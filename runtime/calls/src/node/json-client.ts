@@ -3,7 +3,13 @@
 import http from "node:http";
 import https from "node:https";
 
-import { checkServerIdentity, netOptions, parseAddress } from "@quorate/net";
+import {
+  type Attempt,
+  checkServerIdentity,
+  netOptions,
+  parseAddress,
+  resolver,
+} from "@quorate/net";
 
 export interface TextResponse {
   readonly status: number;
@@ -108,20 +114,23 @@ export class JsonClient {
     const url = `${isSecure ? "https" : "http"}://${host}${path}`;
     const method = body === undefined ? "GET" : "POST";
     const headers = { "Content-Type": "application/json", ...more };
-    const request = (isSecure ? https : http).request(url, { agent, headers, method, socketPath });
-    if (!this.keepAlive) limitConnecting(request);
+    const attempt = address && resolver.attempt(address);
+    const options = { agent, headers, method, socketPath, ...attempt?.options };
+    const request = (isSecure ? https : http).request(url, options);
+    request.once("error", () => attempt?.fail());
+    if (!this.keepAlive && attempt !== undefined) limitConnecting(request, attempt);
     return request.end(body && JSON.stringify(body));
   }
 }
 
 /** A machine that is down does not answer at all. */
-function limitConnecting(request: http.ClientRequest): void {
-  const late = setTimeout(() => {
+function limitConnecting(request: http.ClientRequest, attempt: Attempt): void {
+  const endLimit = attempt.limit(CONNECT_MS, (slowLookup) => {
     const error = new Error(`no connection within ${CONNECT_MS} ms`);
-    request.destroy(Object.assign(error, { code: "EHOSTUNREACH" }));
-  }, CONNECT_MS).unref();
-  request.once("socket", (socket) => socket.once("connect", () => clearTimeout(late)));
-  request.once("close", () => clearTimeout(late));
+    request.destroy(slowLookup ?? Object.assign(error, { code: "EHOSTUNREACH" }));
+  });
+  request.once("socket", (socket) => socket.once("connect", endLimit));
+  request.once("close", endLimit);
 }
 
 function timedOut(endpoint: string): Error {

@@ -1,6 +1,6 @@
 /** Explains the errors of connections to nodes. */
 
-import { CLOSED_WITHOUT_ANSWER, tlsFault } from "@quorate/net";
+import { CLOSED_WITHOUT_ANSWER, connectFault, SLOW_LOOKUP, tlsFault } from "@quorate/net";
 
 import { NodeFailure } from "../failover.ts";
 
@@ -26,6 +26,7 @@ const UNSENT = new Set([
   "EAI_AGAIN",
   "ENOENT",
   "EACCES",
+  SLOW_LOOKUP,
 ]);
 
 export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer {
@@ -41,8 +42,7 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   // Also the code of a connection that was reset during the handshake.
   if (code === "ECONNRESET")
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
-  const message = error instanceof Error ? error.message : String(error);
-  return because(tlsFault(error) ?? message, UNSENT.has(code));
+  return because(error instanceof Error ? connectFault(error) : String(error), UNSENT.has(code));
 }
 
 /** Whether the node may have received a request that failed with this error. None is sent before the handshake is complete. */
@@ -60,6 +60,8 @@ export function notConnected(
   const { reason, absent } = noAnswer(error, attempt);
   if (codeOf(error) === "EPROTONOSUPPORT")
     return new NodeFailure("absent", reason, { isFinal: true });
+  // The answer of the name server may still arrive in time for a later attempt.
+  if (codeOf(error) === SLOW_LOOKUP) return new NodeFailure("absent", reason);
   if (absent) return new NodeFailure("absent", reason, { isFinal });
   return new NodeFailure("rejected", `no node answers at ${endpoint} (${reason})`, { isFinal });
 }

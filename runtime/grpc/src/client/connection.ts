@@ -8,7 +8,7 @@
 
 import http2, { type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 
-import { checkServerIdentity } from "@quorate/net";
+import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 
 import { ProtobufError } from "../protobuf/error.ts";
 import type { MessageCodec } from "../protobuf/fields.ts";
@@ -92,12 +92,18 @@ export class GrpcConnection {
    */
   static open(endpoint: string, { tls, timeoutMs }: OpenOptions): Promise<GrpcConnection> {
     const dropping = new AbortController();
-    const socketOptions = { ...tls, checkServerIdentity, signal: dropping.signal };
+    const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
+    const socketOptions = {
+      ...tls,
+      ...attempt.options,
+      checkServerIdentity,
+      signal: dropping.signal,
+    };
     const session = http2.connect(`${tls === undefined ? "http" : "https"}://${endpoint}`, {
       ...socketOptions,
       settings: { initialWindowSize: STREAM_WINDOW, enablePush: false },
     });
-    return new Promise((resolve, reject) => {
+    return new Promise<GrpcConnection>((resolve, reject) => {
       const fail = (error: NodeJS.ErrnoException): void => {
         const isOther = error.code === "ERR_HTTP2_ERROR";
         const reason = "it does not use HTTP/2: is this the right port?";
@@ -105,10 +111,9 @@ export class GrpcConnection {
         session.destroy();
         dropping.abort();
       };
-      const late = setTimeout(
-        () => fail(coded("ABORT_ERR", `no answer within ${timeoutMs} ms`)),
-        timeoutMs,
-      );
+      const endLimit = attempt.limit(timeoutMs, (slowLookup) => {
+        fail(slowLookup ?? coded("ABORT_ERR", `no answer within ${timeoutMs} ms`));
+      });
       session.on("error", fail);
       // A rejected client certificate can be reported here, or only after the handshake.
       session.on("connect", (_, socket) => {
@@ -120,8 +125,11 @@ export class GrpcConnection {
       session.on("close", () => fail(coded("ECONNRESET")));
       // A server sends its settings only after it has accepted the client's certificate.
       session.once("remoteSettings", () => resolve(new GrpcConnection(session, dropping)));
-      session.once("close", () => clearTimeout(late));
-      session.once("remoteSettings", () => clearTimeout(late));
+      session.once("close", endLimit);
+      session.once("remoteSettings", endLimit);
+    }).catch((error: unknown) => {
+      attempt.fail();
+      throw error;
     });
   }
 

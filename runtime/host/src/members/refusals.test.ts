@@ -27,12 +27,19 @@ test("a node that was accepted stops only if a majority says that it was removed
   const voters = new Set(["n2", "n3"]);
   const refusals = new Refusals();
   refusals.accept("n2");
-  refusals.refuse("n2", "wrongNode", voters);
-  assert.equal(refusals.refuse("n3", "wrongNode", voters), false);
+  refusals.refuse("n2", "unknownNode", voters);
+  assert.equal(refusals.refuse("n3", "unknownNode", voters), false);
   assert.equal(refusals.refuse("n3", "removedNode", voters), false);
   refusals.accept("n3");
   assert.equal(refusals.refuse("n2", "removedNode", voters), false, "n3 has accepted it again");
   assert.equal(refusals.refuse("n3", "removedNode", voters), true);
+});
+
+test("strangers at the addresses of all other members do not stop a node", () => {
+  const voters = new Set(["n2", "n3"]);
+  const refusals = new Refusals();
+  assert.equal(refusals.refuse("n2", "wrongNode", voters), false);
+  assert.equal(refusals.refuse("n3", "cluster", voters), false);
 });
 
 test("one rejection stops a node of a cluster that was replaced", () => {

@@ -2,7 +2,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-import type { Refusal } from "../transport/handshake.ts";
+import { isStranger, type Refusal } from "../transport/handshake.ts";
 
 export class Refusals {
   /** The last reason of each member that rejects this node. */
@@ -27,6 +27,8 @@ export class Refusals {
    */
   refuse(member: NodeId, reason: Refusal, voters: ReadonlySet<NodeId>): boolean {
     if (reason === "replacedCluster") return true;
+    // A stranger at the member's address cannot speak for the member.
+    if (isStranger(reason)) return false;
     this.reasons.set(member, reason);
     const refusing = [...voters].filter((voter) => {
       const answer = this.reasons.get(voter);

@@ -60,6 +60,14 @@ export type Refusal =
   /** A fixed setting differs. */
   | "settings";
 
+/**
+ * Whether a refusal comes from a stranger: a node other than the member that was dialled. Addresses get reused, and name
+ * servers lag behind, so this says nothing about the dialler's place in its cluster. The dialler waits and tries again.
+ */
+export function isStranger(reason: Refusal): boolean {
+  return reason === "wrongNode" || reason === "cluster";
+}
+
 /** Whether the removal of a former member is committed. */
 export type Departure = "certain" | "pending" | undefined;
 
@@ -160,11 +168,6 @@ export interface Acceptor {
 export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   const { own, formerClusters, members, known, departure, isProven } = acceptor;
   const { node, cluster } = hello.identity;
-  const versions = `${own.node} supports protocol versions ${OLDEST_VERSION} to ${NEWEST_VERSION}`;
-  if (hello.newest < OLDEST_VERSION || hello.oldest > NEWEST_VERSION) {
-    const remedy = "stop all members and start them with the same release";
-    return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
-  }
   if (formerClusters?.includes(cluster) === true) {
     return refuse(
       "replacedCluster",
@@ -176,6 +179,12 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   }
   if (hello.to !== own.node) {
     return refuse("wrongNode", `this is ${own.node}, not ${hello.to}: check the addresses`);
+  }
+  // The version is checked only now, because that of a stranger is of no concern to the dialler.
+  const versions = `${own.node} supports protocol versions ${OLDEST_VERSION} to ${NEWEST_VERSION}`;
+  if (hello.newest < OLDEST_VERSION || hello.oldest > NEWEST_VERSION) {
+    const remedy = "stop all members and start them with the same release";
+    return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
   }
   // The disk of a founder with wrong settings is not recorded, so that it can begin again with an empty one.
   if (members.has(node))

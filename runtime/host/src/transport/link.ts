@@ -11,12 +11,15 @@ import { TLSSocket } from "node:tls";
 import { type Codec, decode, encode, type NodeId, uint, Writer } from "@quorate/kernel";
 import {
   type Address,
+  type Attempt,
   beginFrame,
+  connectFault,
   endFrame,
   FramedConnection,
   CLOSED_WITHOUT_ANSWER,
   lengthPrefixed,
   type PeerWarnings,
+  resolver,
   tlsFault,
   type Turn,
 } from "@quorate/net";
@@ -29,6 +32,7 @@ import {
   HANDSHAKE_MS,
   helloCodec,
   type Identity,
+  isStranger,
   type KnownDisks,
   MAGIC,
   NEWEST_VERSION,
@@ -44,11 +48,10 @@ export interface LinkOptions {
   readonly known: KnownDisks;
   readonly turn: Turn;
   readonly warnings: PeerWarnings;
-  /** Opens a connection to the peer's current address, if its port is known. Calls `connected` when bytes can be sent. */
-  readonly dial: (connected: () => void) => {
-    readonly socket: Socket | undefined;
-    readonly address: Address;
-  };
+  /** The peer's current address. Its port is 0 while it is unknown. */
+  readonly addressOf: () => Address;
+  /** Opens a connection with the options of `attempt`. Calls `connected` when bytes can be sent. */
+  readonly dial: (address: Address, attempt: Attempt, connected: () => void) => Socket;
   /** Returns the reason why a connection must not be used, although its TLS handshake succeeded. */
   readonly faultOf: (socket: Socket) => string | undefined;
   readonly onUp: () => void;
@@ -56,9 +59,9 @@ export interface LinkOptions {
   readonly onMessage: (body: Uint8Array) => void;
   /** The connection was lost or failed. `refused`: no process listens at the address. */
   readonly onDown: (refused: boolean) => void;
-  /** The peer has rejected this node. */
+  /** The node at the peer's address has rejected this node. It may be a stranger: see `isStranger`. */
   readonly onRefused: (answer: Refused) => void;
-  /** A process listens at the address, but the handshake failed; `fault` explains why. */
+  /** The link is down for a reason that belongs in the log. This is called again for each attempt that fails. */
   readonly onFault: (fault: string) => void;
 }
 
@@ -80,6 +83,9 @@ const LAST_RETRY_MS = 1000;
 const SILENT_MS = 5000;
 /** Connections that may end without an answer before this is reported, since a node that stops ends one, too. */
 const SILENT_ENDS = 4;
+
+/** How long a link may be down before an ordinary error, such as a refused connection, is logged. A restart takes less. */
+const QUIET_MS = 3000;
 
 export class Link {
   /** For metrics. */
@@ -103,6 +109,12 @@ export class Link {
   private retryMs = FIRST_RETRY_MS;
   private retry: NodeJS.Timeout | undefined;
   private silentEnds = 0;
+  /** Why the last connection or attempt failed. */
+  private lastError = "not connected yet";
+  /** When the link went down, or first tried to connect, by `performance.now`. */
+  private downSince: number | undefined;
+  /** Whether {@link lastError} describes the present socket. The first cause is kept, because the others follow from it. */
+  private isExplained = false;
   /** When the peer last reported its durable position, which it does once a second. */
   private reportedAt = 0;
   private readonly flush = (): void => this.onTurnEnd();
@@ -113,6 +125,13 @@ export class Link {
 
   get isUp(): boolean {
     return this.ready;
+  }
+
+  /** Why the link is down, for operators; undefined while it is up. */
+  get problem(): string | undefined {
+    if (this.ready) return undefined;
+    const staleness = resolver.staleness(this.address.host);
+    return staleness === undefined ? this.lastError : `${this.lastError}; ${staleness}`;
   }
 
   send<M>(group: number, codec: Codec<M>, message: M): void {
@@ -143,59 +162,13 @@ export class Link {
   open(): void {
     if (this.closed || this.socket !== undefined) return;
     this.retry = undefined;
-    let refused = false;
-    /** The hello was sent, but there is neither an answer nor an explained failure yet. */
-    let unanswered = false;
-    const { socket, address } = this.options.dial(() => {
-      if (!this.check()) return;
-      unanswered = true;
-      this.greet(socket!);
-    });
-    this.address = address;
-    if (socket === undefined) {
-      // Messages wait for the port: in a new cluster they are the first votes.
-      this.retry = setTimeout(() => this.open(), LAST_RETRY_MS);
-      return;
-    }
-    this.socket = socket;
-    socket.setNoDelay(true);
-    socket.setTimeout(HANDSHAKE_MS, () => {
-      unanswered = false;
-      socket.destroy();
-    });
-    const incoming = { socket, from: this.options.peer, handshakeDone: () => {} };
-    const connection = new FramedConnection(incoming, {
-      decode: lengthPrefixed,
-      frameBytes: HANDSHAKE_BYTES,
-      // Reading must not pause while this link's own data waits in the socket.
-      unsentBytes: Infinity,
-      warnings: this.options.warnings,
-      onFrame: (body, done) => {
-        // Frames may follow an answer that this node has rejected.
-        if (socket.destroyed) return;
-        unanswered = false;
-        if (!this.ready) this.onAnswer(socket, decode(answerCodec, body));
-        else if (body[0] === URGENT) this.options.onMessage(body.subarray(1));
-        else this.onPosition(decode(uint, body.subarray(1)));
-        done();
-      },
-    });
-    socket.on("error", (error: NodeJS.ErrnoException) => {
-      refused = error.code === "ECONNREFUSED";
-      const fault = tlsFault(error);
-      if (fault !== undefined) this.options.onFault(fault);
-      unanswered &&= fault === undefined;
-      connection.destroy();
-    });
-    socket.on("close", () => {
-      this.silentEnds = unanswered ? this.silentEnds + 1 : 0;
-      if (this.silentEnds >= SILENT_ENDS) {
-        this.options.onFault(
-          socket instanceof TLSSocket ? CLOSED_WITHOUT_ANSWER.tls : CLOSED_WITHOUT_ANSWER.plain,
-        );
-      }
-      this.onClose(socket, refused);
-    });
+    this.isExplained = false;
+    this.downSince ??= performance.now();
+    this.address = this.options.addressOf();
+    if (this.address.port !== 0) return this.connect(resolver.attempt(this.address));
+    this.lastError = "its port is not known yet";
+    // Messages wait for the port: in a new cluster they are the first votes.
+    this.retry = setTimeout(() => this.open(), LAST_RETRY_MS);
   }
 
   /** Connects now instead of after the retry delay, since the address may have changed. */
@@ -216,7 +189,7 @@ export class Link {
   check(): boolean {
     const fault = this.socket && this.options.faultOf(this.socket);
     if (fault === undefined) return true;
-    this.options.onFault(fault);
+    this.explain(fault, true);
     this.socket?.destroy();
     return false;
   }
@@ -233,6 +206,67 @@ export class Link {
   private recycle({ buffer }: Uint8Array): void {
     if (buffer.byteLength > SPARE_BYTES || this.spares.length >= SPARES) return;
     this.spares.push(new Uint8Array(buffer));
+  }
+
+  private connect(attempt: Attempt): void {
+    let refused = false;
+    let isGreeted = false;
+    const socket = this.options.dial(this.address, attempt, () => {
+      if (!this.check()) return;
+      isGreeted = true;
+      this.greet(socket);
+    });
+    this.socket = socket;
+    socket.setNoDelay(true);
+    const endLimit = attempt.limit(HANDSHAKE_MS, (slowLookup) => {
+      const silence = socket.connecting
+        ? `no answer within ${HANDSHAKE_MS} ms: its host is down, or a firewall drops the packets`
+        : `it accepts the connection, but does not answer within ${HANDSHAKE_MS} ms`;
+      this.explain(slowLookup?.message ?? silence);
+      socket.destroy();
+    });
+    const connection = this.read(socket, () => {
+      endLimit();
+      attempt.confirm(socket.remoteAddress);
+    });
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      refused = error.code === "ECONNREFUSED";
+      const isTls = tlsFault(error) !== undefined;
+      // A reset in place of an answer is explained below, like any other end without an answer.
+      if (isTls || !isGreeted || this.ready) this.explain(connectFault(error), isTls);
+      connection.destroy();
+    });
+    socket.on("close", () => {
+      endLimit();
+      if (!this.ready) attempt.fail();
+      const isUnanswered = isGreeted && !this.ready && !this.isExplained;
+      this.silentEnds = isUnanswered ? this.silentEnds + 1 : 0;
+      if (this.silentEnds < SILENT_ENDS) this.explain("it closed the connection");
+      else this.explain(CLOSED_WITHOUT_ANSWER[socket instanceof TLSSocket ? "tls" : "plain"], true);
+      this.onClose(socket, refused);
+    });
+  }
+
+  /** Handles the frames that arrive on a socket. Calls `onAccepted` when the handshake has succeeded. */
+  private read(socket: Socket, onAccepted: () => void): FramedConnection<Uint8Array> {
+    const incoming = { socket, from: this.options.peer, handshakeDone: () => {} };
+    return new FramedConnection(incoming, {
+      decode: lengthPrefixed,
+      frameBytes: HANDSHAKE_BYTES,
+      // Reading must not pause while this link's own data waits in the socket.
+      unsentBytes: Infinity,
+      warnings: this.options.warnings,
+      onFrame: (body, done) => {
+        // Frames may follow an answer that this node has rejected.
+        if (socket.destroyed) return;
+        if (!this.ready) {
+          this.onAnswer(socket, decode(answerCodec, body));
+          if (this.isUp) onAccepted();
+        } else if (body[0] === URGENT) this.options.onMessage(body.subarray(1));
+        else this.onPosition(decode(uint, body.subarray(1)));
+        done();
+      },
+    });
   }
 
   private greet(socket: Socket): void {
@@ -261,12 +295,18 @@ export class Link {
         : undefined;
     if (answer.type === "refused" || replaced !== undefined) {
       this.retryMs = LAST_RETRY_MS;
-      if (answer.type === "refused") this.options.onRefused(answer);
-      else this.options.onFault(replaced!.text);
+      if (answer.type !== "refused") this.explain(replaced!.text, true);
+      else {
+        const at = socket.remoteAddress ?? "its address";
+        if (isStranger(answer.reason))
+          this.explain(`another node answers at ${at}: ${answer.text}`, true);
+        else this.explain(`it rejects this node: ${answer.text}`);
+        this.options.onRefused(answer);
+      }
       socket.destroy();
       return;
     }
-    socket.setTimeout(0);
+    this.downSince = undefined;
     this.retryMs = FIRST_RETRY_MS;
     this.ready = true;
     this.reportedAt = performance.now();
@@ -284,12 +324,27 @@ export class Link {
     if (!this.ready || this.out.length === 0) return;
     // The packets may be lost: TCP repeats them at intervals of up to two minutes.
     if (performance.now() - this.reportedAt > SILENT_MS) {
+      this.explain(`nothing has arrived from it for ${SILENT_MS} ms`);
       this.socket?.destroy();
       return;
     }
     this.sentBytes += this.out.length;
     const bytes = this.out.detach(this.spares.pop());
     this.socket?.write(bytes, () => this.recycle(bytes));
+  }
+
+  /**
+   * Records why the present socket fails.
+   * @param isMisconfigured - Whether the cause is logged at once, because waiting is unlikely to mend it.
+   */
+  private explain(cause: string, isMisconfigured = false): void {
+    if (this.isExplained) return;
+    this.isExplained = true;
+    this.lastError = cause;
+    this.downSince ??= performance.now();
+    const isLasting = performance.now() - this.downSince >= QUIET_MS;
+    if (this.closed || !(isMisconfigured || isLasting)) return;
+    this.options.onFault(this.problem ?? cause);
   }
 
   private onClose(socket: Socket, refused: boolean): void {

@@ -277,18 +277,15 @@ export class Transport {
       known,
       turn,
       warnings,
-      dial: (connected) => {
-        const address = addressOf(peer) ?? UNKNOWN;
-        if (address.port === 0) return { socket: undefined, address };
+      addressOf: () => addressOf(peer) ?? UNKNOWN,
+      dial: (address, attempt, connected) => {
         const { certificates } = this;
+        const target = { ...netOptions(address), ...attempt.options };
+        if (certificates === undefined) return net.connect(target, connected);
         const byName = isHostTls(certificates)
           ? {}
           : { servername: givenName(peer), checkServerIdentity };
-        const socket =
-          certificates === undefined
-            ? net.connect(netOptions(address), connected)
-            : tls.connect({ ...certificates, ...netOptions(address), ...byName }, connected);
-        return { socket, address };
+        return tls.connect({ ...certificates, ...target, ...byName }, connected);
       },
       faultOf: (socket) => (this.tls?.refuses(socket) === true ? REVOKED : undefined),
       onUp: () => onPeer(peer, "up"),
@@ -347,8 +344,10 @@ export class Transport {
     const host = this.options.addressOf(node)?.host;
     // A node without an address has no host to check. `judge` rejects it, and reports whether it was removed.
     if (isHostTls(certificates) && host === undefined) members.delete(node);
+    // A dialler that has reached the wrong node must learn that, and not that its certificate is unknown here.
+    const isMeant = hello.to === identity.node && hello.identity.cluster === identity.cluster;
     const refused =
-      (isProven ? checkIdentity(socket, node, host, certificates) : undefined) ??
+      (isProven && isMeant ? checkIdentity(socket, node, host, certificates) : undefined) ??
       judge(hello, {
         own: identity,
         settings,

@@ -1,7 +1,7 @@
 /** A WebSocket connection to a node, with many calls at a time. The server's part is in `call-port.ts`. */
 
 import type { ClientTls } from "@quorate/calls";
-import { checkServerIdentity } from "@quorate/net";
+import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 import { type ClientOptions, WebSocket } from "ws";
 
 export interface CallResponse {
@@ -45,12 +45,21 @@ export class CallSocket {
     this.endpoint = endpoint;
     const secure = tls && { ...tls, checkServerIdentity };
     const headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
-    const common = { headers, handshakeTimeout: CONNECT_MS, perMessageDeflate: false };
+    const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
+    const common = { headers, ...attempt.options, perMessageDeflate: false };
     // Certificates are for node:tls, and its types differ.
     const options = { ...common, ...secure } as unknown as ClientOptions;
     const scheme = tls === undefined ? "ws" : "wss";
     this.socket = new WebSocket(`${scheme}://${endpoint}/chubby`, options);
+    const endLimit = attempt.limit(CONNECT_MS, (slowLookup) => {
+      this.end(slowLookup ?? new Error(`${endpoint} does not answer within ${CONNECT_MS} ms`));
+    });
+    this.socket.once("close", () => {
+      endLimit();
+      if (!this.wasAccepted) attempt.fail();
+    });
     this.socket.on("open", () => {
+      endLimit();
       this.wasAccepted = true;
       for (const request of this.early.splice(0)) this.socket.send(request);
     });

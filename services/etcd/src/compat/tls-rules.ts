@@ -1,7 +1,7 @@
 /** What etcd requires of a TLS connection besides a trusted certificate: versions, cipher suites, and names. */
 
 import { X509Certificate } from "node:crypto";
-import { lookup, lookupService } from "node:dns/promises";
+import { lookupService } from "node:dns/promises";
 import type { PeerCertificate, SecureContextOptions, SecureVersion, TLSSocket } from "node:tls";
 
 import {
@@ -10,6 +10,7 @@ import {
   NOT_ALLOWED,
   openSslCipher,
   type RenewableOptions,
+  resolver,
 } from "@quorate/net";
 
 import type { EtcdOptions } from "./options.ts";
@@ -116,8 +117,8 @@ async function addressFault(
   if (!/(^|, )(DNS|IP Address):/.test(all) || isIssuedTo(certificate, address)) return undefined;
   const names = Array.from(all.matchAll(/(?:^|, )DNS:([^,*]+)/g), ([, name]) => name!);
   const forward = names.map(async (name) => {
-    const found = await lookup(name, { all: true });
-    if (!found.some((each) => each.address === address)) throw new Error("another address");
+    const found = await resolver.addressesOf(name);
+    if (!found.includes(address)) throw new Error("another address");
   });
   const reverse = async (): Promise<void> => {
     const { hostname } = await lookupService(address, 0);

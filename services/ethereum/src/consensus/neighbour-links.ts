@@ -4,14 +4,20 @@
  * node has one to each neighbour, and few others.
  */
 
-import { lookup } from "node:dns/promises";
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 
 import { type AcceptUpgrade, refuseUpgrade } from "@quorate/http";
 import { WebSocketPort } from "@quorate/http/websocket";
 import { MalformedInput, type NodeId } from "@quorate/kernel";
-import { formatAddress, isLoopback, parseAddress, type PortTls, RenewableTls } from "@quorate/net";
+import {
+  formatAddress,
+  isLoopback,
+  parseAddress,
+  type PortTls,
+  RenewableTls,
+  resolver,
+} from "@quorate/net";
 import { WebSocket } from "ws";
 
 export interface LinkOptions {
@@ -122,7 +128,10 @@ export class NeighbourLinks {
     const isAddress = /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(node) && URL.canParse(`ws://${node}`);
     if (this.self === undefined || !isAddress || this.links.size >= LINKS_MAX) return undefined;
     const { cert, key, ca = cert } = (tls instanceof RenewableTls ? tls.options : tls) ?? {};
+    const address = parseAddress(node);
+    const attempt = address && resolver.attempt(address);
     const socket = new WebSocket(`${tls === undefined ? "ws" : "wss"}://${node}`, {
+      ...attempt?.options,
       headers: { [CHAIN]: chain, [ADDRESS]: this.self },
       handshakeTimeout: HANDSHAKE_MS,
       maxPayload: MESSAGE_BYTES,
@@ -134,7 +143,7 @@ export class NeighbourLinks {
     const { waiting } = this.add(socket, node);
     let refusal = "";
     const onFailure = ({ message }: Error): void => onUnreachable(node, refusal.trim() || message);
-    socket.once("error", onFailure);
+    socket.once("error", onFailure).once("error", () => attempt?.fail());
     socket.once("unexpected-response", (_request, response) => {
       response.on("data", (text) => (refusal = (refusal + String(text)).slice(0, REASON_LENGTH)));
       response.once("close", () => socket.terminate());
@@ -188,8 +197,8 @@ async function nameOf({ headers }: IncomingMessage, socket: Socket): Promise<Nod
   const host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
   const actual = { host, port: socket.remotePort ?? 0 };
   const claimed = parseAddress(String(headers[ADDRESS]));
-  const found = claimed ? await lookup(claimed.host, { all: true }).catch(() => []) : [];
-  const isTrue = found.some(({ address }) => {
+  const found = claimed ? await resolver.addressesOf(claimed.host).catch(() => []) : [];
+  const isTrue = found.some((address) => {
     return address === host || (isLoopback(address) && isLoopback(host));
   });
   return formatAddress(isTrue ? claimed! : actual);

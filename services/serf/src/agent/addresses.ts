@@ -1,11 +1,10 @@
 /** Addresses in configurations and commands, and their IP addresses for the protocol. */
 
-import { lookup } from "node:dns/promises";
 import net from "node:net";
 import os from "node:os";
 
 import type { Address as GossipAddress, JoinFailure } from "@quorate/gossip";
-import type { Address } from "@quorate/net";
+import { type Address, resolver } from "@quorate/net";
 
 import { addressOf, ipBytes } from "../wire/address.ts";
 import { AgentError } from "./files.ts";
@@ -42,8 +41,8 @@ export async function resolveJoin(
   for (const place of places) {
     try {
       const { host, port } = parseAddress(place.slice(place.indexOf("/") + 1), defaultPort);
-      const found = net.isIP(host) > 0 ? [{ address: host }] : await lookup(host, { all: true });
-      for (const { address } of found) addresses.push(addressOf({ ip: ipBytes(address), port }));
+      const found = await resolver.addressesOf(host);
+      addresses.push(...found.map((ip) => addressOf({ ip: ipBytes(ip), port })));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       failures.push({ address: place, reason });

@@ -4,11 +4,14 @@ import net from "node:net";
 import tls from "node:tls";
 
 import {
+  type Attempt,
   checkServerIdentity,
+  connectFault,
   FramedConnection,
   type Incoming,
   lengthPrefixed,
   parseAddress,
+  resolver,
 } from "@quorate/net";
 
 import { NO_PASSWORD } from "../gateway/handshake.ts";
@@ -86,8 +89,12 @@ export class ClientConnection {
     readonly session: SessionKey | undefined;
     readonly sessionMs: number;
   }> {
-    const connection = new ClientConnection(endpoint, options);
-    const timer = setTimeout(() => connection.close(), options.timeoutMs);
+    const attempt = resolver.attempt(parseAddress(endpoint)!);
+    const connection = new ClientConnection(endpoint, attempt, options);
+    const endLimit = attempt.limit(options.timeoutMs, (slowLookup) => {
+      if (slowLookup !== undefined) connection.fail(slowLookup.message);
+      connection.close();
+    });
     try {
       const { body } = await connection.greet();
       body.int();
@@ -97,20 +104,23 @@ export class ClientConnection {
       if (sessionMs === 0) return { connection, session: undefined, sessionMs };
       if (options.login !== undefined) await connection.logIn(options.login);
       return { connection, session: { id, password }, sessionMs };
+    } catch (error) {
+      attempt.fail();
+      throw error;
     } finally {
-      clearTimeout(timer);
+      endLimit();
     }
   }
 
-  private constructor(endpoint: string, options: ConnectionOptions) {
+  private constructor(endpoint: string, attempt: Attempt, options: ConnectionOptions) {
     this.endpoint = endpoint;
     this.options = options;
-    const address = { ...parseAddress(endpoint)!, noDelay: true };
+    const address = { ...parseAddress(endpoint)!, ...attempt.options, noDelay: true };
     this.socket =
       options.tls === undefined
         ? net.connect(address)
         : tls.connect({ ...options.tls, ...address, checkServerIdentity });
-    this.socket.on("error", (error) => this.fail(error.message));
+    this.socket.on("error", (error) => this.fail(error.message || connectFault(error)));
     const incoming: Incoming = { socket: this.socket, from: endpoint, handshakeDone: () => {} };
     this.framed = new FramedConnection<Uint8Array>(incoming, {
       decode: lengthPrefixed,

@@ -5,6 +5,8 @@ import { request as requestSecurely, type RequestOptions } from "node:https";
 import { isIP } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { resolver } from "@quorate/net";
+
 import type { ConfiguredServer } from "./configured-servers.ts";
 
 const ANSWER_MS = 1000;
@@ -33,12 +35,22 @@ export function requestAt(
   return new Promise((resolve, reject) => {
     // A server with `0.0.0.0` in its own line would reject its name in this header. TLS still checks `host`.
     const names = { headers: { Host: "localhost" }, servername: isIP(host) === 0 ? host : "" };
-    const options = { host, port, method, path, agent: false, timeout: ANSWER_MS, ...names };
+    const attempt = resolver.attempt({ host, port });
+    const options = {
+      host,
+      port,
+      method,
+      path,
+      agent: false,
+      timeout: ANSWER_MS,
+      ...names,
+      ...attempt.options,
+    };
     const sent =
       tls === undefined
         ? request(options, resolve)
         : requestSecurely({ ...tls, ...options }, resolve);
-    sent.on("error", reject);
+    sent.on("error", reject).once("error", () => attempt.fail());
     sent.once("timeout", () => sent.destroy(new Error("no answer")));
     sent.end();
   });
