@@ -18,7 +18,7 @@ import {
   type Vocabulary,
   Writer,
 } from "@quorate/kernel";
-import type { Turn } from "@quorate/net";
+import { soon, type Turn } from "@quorate/net/turn";
 
 import { StallWatch } from "./health/stall-watch.ts";
 import { Timers } from "./timers.ts";
@@ -345,7 +345,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private transmit(to: NodeId, message: V["Message"]): void {
     if (this.stopped || this.options.sendOutside?.(to, message) === true) return;
     if (to === this.self) {
-      setImmediate(() => this.step((process) => process.onMessage(this, to, message)));
+      soon(() => this.step((process) => process.onMessage(this, to, message)));
       return;
     }
     const { process, transport, group, messages } = this.options;

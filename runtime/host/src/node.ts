@@ -16,7 +16,7 @@ import { HostError } from "./errors.ts";
 import type { Group } from "./group/group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
 import { HealthWatch } from "./health/health.ts";
-import { type GroupOptions, hostGroup, lastCheckpoint } from "./group/hosted-group.ts";
+import { type GroupOptions, hostGroup } from "./group/hosted-group.ts";
 import { type Hosted, type HostedOptions, HostedProcess } from "./hosted-process.ts";
 import { RecordedDisks } from "./members/known-disks.ts";
 import { departureOf, foundingEngines, isJoining, otherVoters } from "./members/membership.ts";
@@ -36,6 +36,7 @@ import {
 import { isStranger, type Refused } from "./transport/handshake.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
+import { lastCheckpoint, valuesIn } from "./values/value-directory.ts";
 
 /** A process beside the groups: a protocol of its own, such as that of a blockchain. */
 export type ProcessOptions<V extends Vocabulary> = Omit<
@@ -205,7 +206,7 @@ export class Node {
     const { group, hosted } = hostGroup(options, {
       self: this.name,
       founders: this.founders,
-      dataDir: this.options.dataDir,
+      valuesOf: valuesIn(this.options.dataDir),
       log: this.log,
       transport: this.sender,
       turn: this.turn,

@@ -1,8 +1,10 @@
 /**
- * Named timers on top of Node's. Protocols reset timers far more often than they fire (an election
+ * Named timers on top of `setTimeout`. Protocols reset timers far more often than they fire (an election
  * timer with every message), so a later deadline only changes a number, which the underlying timer
  * checks when it fires.
  */
+
+import { soon } from "@quorate/net/turn";
 
 /** A timer that is later than this has waited for a long task, and so may have messages that would reset it. */
 const LATE_MS = 50;
@@ -62,7 +64,7 @@ export class Timers<Name extends string> {
     }
     if (now - armed.wakesAt > LATE_MS && deferrals < MAX_DEFERRALS) {
       armed.wakesAt = now;
-      setImmediate(() => {
+      soon(() => {
         if (this.armed.get(name) === armed) this.wake(name, deferrals + 1);
       });
       return;

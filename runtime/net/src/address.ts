@@ -1,7 +1,5 @@
 /** Addresses of ports, in the form `host:port`, with brackets around an IPv6 host, or `unix:path`. */
 
-import { isIPv6 } from "node:net";
-
 export interface Address {
   /** A name or an IP address, without brackets. */
   readonly host: string;
@@ -35,6 +33,12 @@ export function parseAddress(text: string, defaultPort?: number): Address | unde
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
   if (host === undefined || port === undefined || port > 0xffff) return undefined;
   return { host, port };
+}
+
+/** Uses the parser of URLs instead of `node:net`, because browsers load this file too. A zone, such as `%eth0`, may follow. */
+function isIPv6(text: string): boolean {
+  const bare = /^([\da-f:.]+)(?:%[\w:.-]+)?$/i.exec(text)?.[1];
+  return bare !== undefined && URL.canParse(`http://[${bare}]`);
 }
 
 /** The address of an HTTP server, and whether it uses TLS. */

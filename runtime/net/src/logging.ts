@@ -19,3 +19,16 @@ export function createLogger(
   const streams = outputs.map((dest) => pino.destination({ dest, sync: true }));
   return pino({ name, level }, { write: (line) => streams.forEach((each) => each.write(line)) });
 }
+
+type Levels = "debug" | "info" | "warn" | "error";
+
+/** A logger that passes each line to the logger of an application, which decides what to keep. */
+export function forwardingLogger(target: Record<Levels, (facts: object, text: string) => void>): Logger {
+  const write = (line: string): void => {
+    // pino has written this line, with the options below.
+    const { level, msg, ...facts } = JSON.parse(line) as { level: Levels | "fatal"; msg: string };
+    target[level === "fatal" ? "error" : level](facts, msg);
+  };
+  const formatters = { level: (level: string) => ({ level }) };
+  return pino({ level: "debug", base: null, timestamp: false, formatters }, { write });
+}

@@ -3,6 +3,30 @@
  * processes send their batches, the log is written once, and each connection gets one write.
  */
 
+/** Tasks that wait for a message on {@link channel}, in a runtime without `setImmediate`. */
+const tasks: (() => void)[] = [];
+let channel: InstanceType<typeof MessageChannel> | undefined;
+
+/**
+ * Runs `task` after the input that is available now, like Node's `setImmediate`. A browser gets a message to itself
+ * instead, because it delays nested timers by 4 ms, and those of a hidden tab by a second or more.
+ */
+export function soon(task: () => void): void {
+  if (typeof setImmediate === "function") return void setImmediate(task);
+  if (channel === undefined) {
+    channel = new MessageChannel();
+    channel.port1.addEventListener("message", () => tasks.shift()?.());
+    channel.port1.start();
+  }
+  tasks.push(task);
+  channel.port2.postMessage(undefined);
+}
+
+/** Lets the program end although this timer is set. In a browser a timer is a number, and keeps nothing alive. */
+export function unref(timer: NodeJS.Timeout): NodeJS.Timeout {
+  return typeof timer === "object" ? timer.unref() : timer;
+}
+
 export class Turn {
   private scheduled = false;
   private steps: (() => void)[] = [];
@@ -10,7 +34,7 @@ export class Turn {
   private readonly defer: (run: () => void) => void;
 
   /** @param defer - Calls `run` after the input of this turn. The simulator supplies its own. */
-  constructor(defer: (run: () => void) => void = (run) => setImmediate(run)) {
+  constructor(defer: (run: () => void) => void = soon) {
     this.defer = defer;
   }
 

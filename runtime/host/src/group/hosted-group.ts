@@ -17,9 +17,9 @@ import {
   virtualLogPlaceholder,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
-import type { Checkpoint, NodeId } from "@quorate/kernel";
-import { PeerWarnings, type Turn } from "@quorate/net";
-import type { Logger } from "@quorate/net/logging";
+import type { NodeId } from "@quorate/kernel";
+import { PeerWarnings } from "@quorate/net/peer-warnings";
+import type { Turn } from "@quorate/net/turn";
 
 import type { SharedLog, SharedTransport } from "../driver.ts";
 import { HostError } from "../errors.ts";
@@ -29,7 +29,8 @@ import type { TimeSource } from "./log-clock.ts";
 import type { NodeMetrics } from "../metrics.ts";
 import { sentence } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
-import { ValueDirectory } from "../values/value-directory.ts";
+import type { Log } from "../portable/options.ts";
+import type { valuesIn } from "../values/value-directory.ts";
 
 export interface GroupOptions<Result> {
   /** Between 1 and 1,000. The same on every node, and never changed. */
@@ -63,14 +64,14 @@ export interface NodeEvent {
 export interface Surroundings {
   readonly self: NodeId;
   readonly founders: readonly NodeId[];
-  /** Without one, large values stay in memory. */
-  readonly dataDir?: string;
+  /** Opens the files for a group's large values. Without it, they stay in memory. */
+  readonly valuesOf?: ReturnType<typeof valuesIn> | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly clock: TimeSource;
   readonly metrics: Pick<NodeMetrics, "noted">;
-  readonly logger: Logger;
+  readonly logger: { child(facts: { group: string }): Log };
   readonly onEvent: (event: NodeEvent) => void;
   /** The members of the group have changed. */
   readonly onMembers: (committed: boolean) => void;
@@ -100,8 +101,7 @@ export function hostGroup<Result>(
   const { quotaBytes = 0, memoryQuotaBytes = 0 } = options;
   const replica = new ComparingReplica(log, machine, config, { quotaBytes, memoryQuotaBytes });
   const logger = node.logger.child({ group: name });
-  const { dataDir, onFatal: onFailure } = node;
-  const files = dataDir ? new ValueDirectory({ dataDir, group: id, logger, onFailure }) : undefined;
+  const files = node.valuesOf?.({ group: id, logger, onFailure: node.onFatal });
   if (files !== undefined) replica.execution.attach(files);
   const onError = (error: unknown): void => {
     logger.error({ err: error }, "a call or a listener failed");
@@ -148,15 +148,3 @@ export function hostGroup<Result>(
   return { group, hosted };
 }
 
-/** Replaces the data of a closed group by nothing. If the node restarts before it is complete, the data is recovered again. */
-export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
-  const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
-  const completed = (): void => {
-    try {
-      new ValueDirectory({ dataDir, group, onFailure }).removeOthers();
-    } catch (error) {
-      onFailure(error);
-    }
-  };
-  return Object.assign([], { completed });
-}

@@ -1,5 +1,7 @@
 /** Detects that the records of a process no longer become durable. Its node then falls behind the others. */
 
+import { unref } from "@quorate/net/turn";
+
 const TICK_MS = 500;
 /** Ticks instead of a time, since a pause of the event loop is no fault of the disk. */
 const STALLED_TICKS = 6;
@@ -18,7 +20,8 @@ export class StallWatch {
       if (fault === this.fault) return;
       this.fault = fault;
       onChange();
-    }, TICK_MS).unref();
+    }, TICK_MS);
+    unref(this.timer);
   }
 
   /** A write is complete. */

@@ -2,7 +2,7 @@
 
 import { members, traitsOf } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
-import { type Address, parseAddress } from "@quorate/net";
+import { type Address, parseAddress } from "@quorate/net/address";
 
 import type { Group } from "../group/group.ts";
 import type { NodeGroup } from "../group/node-group.ts";

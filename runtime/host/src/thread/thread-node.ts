@@ -20,6 +20,7 @@ import { CLOCK_TOLERANCE_MS } from "../cluster-clock.ts";
 import type { Driver, SharedLog, SharedTransport } from "../driver.ts";
 import type { Group } from "../group/group.ts";
 import { type GroupOptions, hostGroup } from "../group/hosted-group.ts";
+import { valuesIn } from "../values/value-directory.ts";
 import { type Hosted, HostedProcess } from "../hosted-process.ts";
 import type { Node, ProcessOptions } from "../node.ts";
 import type { Channel, Far } from "./channel.ts";
@@ -129,7 +130,7 @@ export class ThreadNode implements ServiceNode {
     const { group, hosted } = hostGroup(options, {
       self,
       founders,
-      dataDir: this.dataDir,
+      valuesOf: valuesIn(this.dataDir),
       log: this.log(),
       transport,
       turn,

@@ -1,8 +1,7 @@
 /** Released values are needed until the next checkpoint is complete, so one precedes the copy that shrinks their file. */
 
-import { setTimeout as sleep } from "node:timers/promises";
-
 import type { StateMachine } from "@quorate/consensus";
+import { unref } from "@quorate/net/turn";
 
 import { HostError } from "../errors.ts";
 
@@ -23,7 +22,7 @@ export async function defragment(
     if (performance.now() > deadlineMs) {
       throw new HostError({ code: "timeout", afterMs: timeoutMs });
     }
-    await sleep(POLL_MS, undefined, { ref: false });
+    await new Promise((resolve) => unref(setTimeout(resolve, POLL_MS)));
   }
   if (machine.values === values) await values.file.defragment();
 }

@@ -8,21 +8,28 @@ import fs from "node:fs";
 import { join } from "node:path";
 
 import type { ValueDisk, ValueFile } from "@quorate/consensus";
+import type { Checkpoint } from "@quorate/kernel";
 import type { Logger } from "@quorate/net/logging";
 import { diskError, loadLmdb, syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "../errors.ts";
+import type { Log } from "../portable/options.ts";
 import { Database, isDamage, LOCK_SUFFIX, setAside } from "./database.ts";
 import { type FileOptions, LmdbFile } from "./lmdb-file.ts";
 
 export interface ValueDirectoryOptions {
   readonly dataDir: string;
   readonly group: number;
-  readonly logger?: Pick<Logger, "warn">;
+  readonly logger?: Log;
   /** A write has failed. */
   readonly onFailure: (error: unknown) => void;
   /** Default: `loadLmdb`. */
   readonly load?: () => unknown;
+}
+
+/** Opens the values of each group in a data directory, for `Surroundings.valuesOf`. */
+export function valuesIn(dataDir: string): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
+  return (options) => new ValueDirectory({ ...options, dataDir });
 }
 
 export class ValueDirectory implements ValueDisk {
@@ -121,4 +128,17 @@ export class ValueDirectory implements ValueDisk {
       return { path, name, number: Number(number), isDatabase: suffix === undefined };
     });
   }
+}
+
+/** Replaces the data of a closed group by nothing. If the node restarts before it is complete, the data is recovered again. */
+export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
+  const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
+  const completed = (): void => {
+    try {
+      new ValueDirectory({ dataDir, group, onFailure }).removeOthers();
+    } catch (error) {
+      onFailure(error);
+    }
+  };
+  return Object.assign([], { completed });
 }

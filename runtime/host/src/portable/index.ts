@@ -1,0 +1,14 @@
+/** The part of the host that also loads in a browser. `browser.test.ts` checks that it imports nothing of Node. */
+
+export { soon, unref } from "@quorate/net/turn";
+
+export type { Driver } from "../driver.ts";
+export { HostError, type HostErrorData } from "../errors.ts";
+export type { Group, GroupStatus, Member, ReadLevel } from "../group/group.ts";
+export type { GroupOptions } from "../group/hosted-group.ts";
+export { createHost, createPortableNode, type Host } from "./create-host.ts";
+export { indexedDbStorage } from "./indexed-db-storage.ts";
+export { memoryStorage } from "./memory-storage.ts";
+export type { Endpoint, HostOptions, Log, Storage, Transport } from "./options.ts";
+export { broadcastChannelTransport, messagePortTransport, type Port } from "./port-transports.ts";
+export { type WebSocketLike, type WebSocketOptions, webSocketRelay, webSocketTransport } from "./web-socket-transport.ts";

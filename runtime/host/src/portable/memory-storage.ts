@@ -1,0 +1,27 @@
+import type { Storage } from "./options.ts";
+
+/**
+ * Keeps a member's log in memory, for tests and for state that need not outlive its members.
+ *
+ * A member that is opened again with the same object continues where it stopped. With a new one it has forgotten its
+ * votes, so the other members refuse it, and it has to join under a new name.
+ *
+ * @example
+ * const storage = memoryStorage();
+ */
+export function memoryStorage(): Storage {
+  const blocks = new Map<number, Uint8Array>();
+  let isOpen = false;
+  return {
+    open() {
+      if (isOpen) throw new Error("this storage is in use: call memoryStorage() once for each member");
+      isOpen = true;
+    },
+    read: () => blocks.entries(),
+    write: (index, block) => void blocks.set(index, block),
+    deleteBefore(end) {
+      for (const index of blocks.keys()) if (index < end) blocks.delete(index);
+    },
+    close: () => void (isOpen = false),
+  };
+}

@@ -1,0 +1,143 @@
+/** The defaults of a member in Node: the server's TCP transport and its write-ahead log, together or one at a time. */
+
+import { scryptSync } from "node:crypto";
+
+import { type Address, isLoopback, parseAddress, PeerWarnings, Turn } from "@quorate/net";
+import { forwardingLogger } from "@quorate/net/logging";
+import { DataDirectory } from "@quorate/storage";
+
+import { clusterIdOf } from "../cluster-id.ts";
+import { Node } from "../node.ts";
+import type { HostTls, PeerTls } from "../transport/certificates.ts";
+import { Transport as TcpLinks } from "../transport/transport.ts";
+import { check, type Settings } from "./create-host.ts";
+import type { OpenLog } from "./member-log.ts";
+import type { Transport } from "./options.ts";
+import { RAW } from "./sessions.ts";
+
+const FRAME_BYTES = 64 << 20;
+const MIN_SECRET_LENGTH = 16;
+/** A `PortableNode` sends everything through one of the TCP transport's channels. */
+const CHANNEL = 1;
+
+export function createNode(settings: Settings): Node {
+  const { name, founders, cluster: clusterToken, dataDir = "", onFatal } = settings;
+  const logger = forwardingLogger(settings.logger);
+  return new Node({ ...tcpOptions(settings), name, founders, clusterToken, dataDir, logger, onFatal });
+}
+
+/** The node's TCP transport behind the public interface. */
+export function tcpTransport(settings: Settings): Transport {
+  const { members, listen, tls } = tcpOptions(settings);
+  const warnings = new PeerWarnings((peer, text) => settings.logger.warn({ peer }, text));
+  let addresses: ReadonlyMap<string, Address | undefined> = members;
+  let links: TcpLinks | undefined;
+  return {
+    async open({ name, receive }) {
+      // The sessions above this transport compare the members' storage, so its own handshake has nothing to record.
+      const disk = { directory: "", starts: 0, start: "", position: 0 };
+      links = new TcpLinks({
+        identity: { node: name, cluster: portableId(settings), disk },
+        known: { get: () => undefined, set() {}, advance() {} },
+        durablePosition: () => 0,
+        departure: () => undefined,
+        settings: () => [],
+        listen,
+        tls,
+        peers: [],
+        addressOf: (peer) => addresses.get(peer),
+        turn: new Turn(),
+        frameBytes: FRAME_BYTES,
+        onPeer: () => {},
+        onRefused: (peer, { text }) => warnings.warn(peer, text),
+        warnings,
+      });
+      links.register(CHANNEL, { accept: (from, reader) => receive(from, RAW.read(reader)) });
+      await links.listen();
+      links.connect();
+    },
+    setMembers(current) {
+      const peers = [...current].filter(([peer]) => peer !== settings.name);
+      addresses = new Map(peers.map(([peer, address]) => [peer, parseAddress(address)]));
+      for (const peer of addresses.keys()) links?.admit(peer);
+      links?.retain(addresses);
+    },
+    send: (to, message) => links?.send(to, CHANNEL, RAW, message),
+    close: () => links?.close(),
+  };
+}
+
+/** The node's write-ahead log, in a data directory that is locked while it is open. */
+export function diskLog(settings: Settings): OpenLog {
+  return async ({ onRecord, onDurable, onFailure }) => {
+    const owner = { clusterId: portableId(settings), nodeId: settings.name };
+    const directory = await DataDirectory.open({ path: settings.dataDir ?? "", ...owner });
+    const wal = await directory.openWal({ onDurable, onFailure }, onRecord).catch(async (error: unknown) => {
+      await directory.close();
+      throw error;
+    });
+    return {
+      get durablePosition() {
+        return wal.durablePosition;
+      },
+      append: (group, record) => wal.append(group, record),
+      flush: () => wal.flush(),
+      checkpoint: (group, records) => wal.checkpoint(group, records),
+      close: () => wal.close().finally(() => directory.close()),
+    };
+  };
+}
+
+/** It differs from the id of a `Node` with the same founders, because the two can share neither connections nor files. */
+function portableId({ founders, cluster }: Settings): string {
+  return clusterIdOf(founders, `portable ${cluster}`);
+}
+
+/** @throws HostError for an address that cannot be parsed, and for plain TCP between machines that was not asked for. */
+function tcpOptions(settings: Settings): {
+  members: ReadonlyMap<string, Address>;
+  listen: Address;
+  tls: PeerTls | HostTls | undefined;
+} {
+  const { name, secret, tls } = settings;
+  const members = new Map(
+    Array.from(settings.members, ([member, text]) => [member, addressOf(`the address of ${member}`, text)]),
+  );
+  const listen = settings.listen === undefined ? members.get(name)! : addressOf("`listen`", settings.listen);
+  if (secret !== undefined) {
+    check(tls === undefined, "pass either `secret` or `tls`, not both");
+    check(
+      typeof secret === "string" && secret.length >= MIN_SECRET_LENGTH,
+      `\`secret\` needs at least ${MIN_SECRET_LENGTH} characters; \`openssl rand -hex 32\` prints a good one`,
+    );
+    return { members, listen, tls: sharedKeyTls(secret) };
+  }
+  if (tls) {
+    check(Boolean(tls.cert && tls.key && tls.ca), "`tls` needs `cert`, `key` and `ca` in PEM format");
+    return { members, listen, tls };
+  }
+  check(
+    tls === false || [listen, ...members.values()].every(({ host }) => isLoopback(host)),
+    "without TLS, anybody who reaches the port could act as a member. Pass the same `secret` to all members, or certificates in `tls`, or `tls: false` on a network that you trust",
+  );
+  return { members, listen, tls: undefined };
+}
+
+function addressOf(what: string, text: string): Address {
+  const address = parseAddress(text);
+  check(address !== undefined, `${what} must have the form host:port for TCP, but is "${text}"`);
+  return address;
+}
+
+/** TLS with a pre-shared key. Its ephemeral key exchange keeps recorded traffic secret even if the secret leaks later. */
+function sharedKeyTls(secret: string): HostTls {
+  const psk = scryptSync(secret, "quorate members", 32);
+  return {
+    ciphers: "ECDHE-PSK-CHACHA20-POLY1305",
+    maxVersion: "TLSv1.2",
+    pskCallback: () => ({ psk, identity: "member" }),
+    keyOf: () => psk,
+    // The cipher excludes certificates, and only a member knows the key.
+    checkServerIdentity: () => undefined,
+  };
+}

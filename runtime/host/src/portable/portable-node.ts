@@ -1,0 +1,364 @@
+/**
+ * Runs processes and replicated groups on any transport and any log, in Node or in a browser.
+ *
+ * The driver and the groups are those of `Node`. What differs is the surroundings: a `Node` owns TCP connections and a
+ * data directory, with their metrics and repairs, whereas this class knows only a {@link Transport} and a {@link MemberLog}.
+ */
+
+import { members, traitsOf } from "@quorate/consensus";
+import { MalformedInput, type NodeId, type Vocabulary } from "@quorate/kernel";
+import { PeerWarnings } from "@quorate/net/peer-warnings";
+import { soon, Turn, unref } from "@quorate/net/turn";
+
+import type { Driver, SharedLog } from "../driver.ts";
+import { HostError } from "../errors.ts";
+import type { Group } from "../group/group.ts";
+import { type GroupOptions, hostGroup } from "../group/hosted-group.ts";
+import { type Hosted, HostedProcess } from "../hosted-process.ts";
+import { departureOf, isJoining, otherVoters } from "../members/membership.ts";
+import { Refusals } from "../members/refusals.ts";
+import type { ProcessOptions } from "../node.ts";
+import { BOOK, MemberBook } from "./member-book.ts";
+import type { MemberLog, OpenLog } from "./member-log.ts";
+import type { Log, Transport } from "./options.ts";
+import { type Refusal, Sessions, TICK_MS } from "./sessions.ts";
+
+export interface PortableNodeOptions {
+  readonly name: NodeId;
+  /** The members and their addresses. The members in the log of a group take precedence. */
+  readonly members: ReadonlyMap<NodeId, string>;
+  readonly founders: readonly NodeId[];
+  /** Distinguishes clusters with the same founders. */
+  readonly cluster: string;
+  readonly transport: Transport;
+  readonly openLog: OpenLog;
+  /** False if no process persists anything, so that a member may come back with an empty log. */
+  readonly isPersistent: boolean;
+  readonly logger: Log;
+  /** The node has stopped because of this error, after its start. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** How long a start waits for a first answer, so that a refusal is usually an error of the start instead of a later one. */
+const ANSWER_MS = 500;
+/** A founder logs whom it waits for after this time. */
+const PATIENCE_MS = 5000;
+/** Time for a removed member to receive the commit of its removal, and for a removed leader to hand over. */
+const REMOVAL_MS = 1000;
+
+export class PortableNode {
+  readonly name: NodeId;
+
+  private readonly options: PortableNodeOptions;
+  private readonly turn = new Turn();
+  private readonly hosted = new Map<number, Hosted>();
+  private readonly groups: Group<unknown>[] = [];
+  private readonly book: MemberBook;
+  private readonly sessions: Sessions;
+  private readonly refusals = new Refusals();
+  private readonly warnings: PeerWarnings;
+  /** Members that others have reported, and that this node's log may not contain yet. */
+  private readonly reported = new Map<NodeId, string>();
+  /** The members that the transport knows, this node included. */
+  private reachable: ReadonlyMap<NodeId, string> = new Map();
+  private log: MemberLog | undefined;
+  private isTransportOpen = false;
+  /** The positions of the last record that a process has appended, and of the last such record that is durable. */
+  private appended = 0;
+  private durable = 0;
+  private state: "new" | "starting" | "running" | "stopped" = "new";
+  private starting: Promise<void> | undefined;
+  private stopping: Promise<void> | undefined;
+  /** Ends the present wait of {@link start}. Undefined after the start. */
+  private wake: (() => void) | undefined;
+  private failure: unknown = new HostError({ code: "stopped" });
+  private ticker: NodeJS.Timeout | undefined;
+  private removal: NodeJS.Timeout | undefined;
+  /** Processes are created before the log is open. */
+  private readonly sharedLog: SharedLog = {
+    append: (group, record) => (this.appended = this.log!.append(group, record)),
+    flush: () => this.log!.flush(),
+    checkpoint: (group, records) => {
+      this.book.checkpoint();
+      this.log!.checkpoint(group, records);
+    },
+  };
+
+  constructor(options: PortableNodeOptions) {
+    const { name, founders, logger, transport } = options;
+    this.name = name;
+    this.options = options;
+    this.book = new MemberBook(name, `${options.cluster} (founded by ${founders.join(", ")})`);
+    this.warnings = new PeerWarnings((peer, text) => logger.warn({ peer }, text));
+    this.sessions = new Sessions({
+      book: this.book,
+      founders,
+      isPersistent: options.isPersistent,
+      send: (to, frame) => {
+        if (this.state !== "running") return;
+        try {
+          transport.send(to, frame);
+        } catch (error) {
+          // The protocols cope with a lost message (K3), whereas the error would end the process that sent it.
+          this.warnings.warn(to, `the transport cannot send: ${String(error)}`);
+        }
+      },
+      durablePosition: () => this.durable,
+      members: () => (this.isJoining ? new Map() : this.members),
+      refusalOf: (peer) => this.refusalOf(peer),
+      onMembers: (from, reported) => this.onReported(from, reported),
+      onAdmitted: (peer) => {
+        this.refusals.accept(peer);
+        if (this.sessions.awaited.length === 0) this.wake?.();
+      },
+      onRefused: (peer, refusal) => this.onRefused(peer, refusal),
+      onMessage: (from, group, reader) => this.hosted.get(group)?.accept(from, reader),
+    });
+  }
+
+  /** Hosts a replicated state machine. Call it before {@link start}. @throws HostError if the id is in use. */
+  replicate<Result>(options: GroupOptions<Result>): Group<Result> {
+    const { group, hosted } = hostGroup(options, {
+      self: this.name,
+      founders: this.options.founders,
+      log: this.sharedLog,
+      transport: this.sessions,
+      turn: this.turn,
+      clock: { now: () => performance.now(), wallMs: () => Date.now() },
+      metrics: { noted: () => {} },
+      logger: { child: () => this.options.logger },
+      onEvent: () => {},
+      onMembers: () => this.onMembers(),
+      onFatal: (error) => this.fail(error),
+    });
+    this.add(options.id, hosted);
+    this.groups.push(group);
+    return group;
+  }
+
+  /** Hosts any other process. Call it before {@link start}. @throws HostError if the id is in use. */
+  host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V> {
+    const { name: self, sharedLog: log, sessions: transport, turn } = this;
+    const onFatal = (error: unknown): void => this.fail(error);
+    const hosted = new HostedProcess<V>({ ...options, self, log, transport, turn, onFatal });
+    this.add(options.group, hosted);
+    return hosted.driver;
+  }
+
+  /**
+   * Recovers and starts the processes. It does not wait for a quorum.
+   *
+   * @throws HostError if the storage is damaged or belongs to another member, or if a member refuses this one at once.
+   */
+  async start(): Promise<void> {
+    this.starting = this.open();
+    try {
+      await this.starting;
+    } catch (error) {
+      await this.stop({ graceMs: 0 });
+      throw error;
+    }
+  }
+
+  /** Transfers leadership, then stops. It loses no acknowledged command, and may be called twice. */
+  stop({ graceMs = 1000 }: { graceMs?: number } = {}): Promise<void> {
+    this.stopping ??= this.close(graceMs);
+    return this.stopping;
+  }
+
+  private add(id: number, hosted: Hosted): void {
+    if (this.state !== "new" || id === BOOK || this.hosted.has(id)) {
+      const reason = `process ${id} cannot be added: each needs its own id above 0, and is added before the start`;
+      throw new HostError({ code: "configuration", reason });
+    }
+    this.hosted.set(id, hosted);
+  }
+
+  private async open(): Promise<void> {
+    if (this.state !== "new") throw this.failure;
+    this.state = "starting";
+    this.wake = () => {};
+    const log = await this.options.openLog({
+      onRecord: (id, record) => this.recover(id, record),
+      onDurable: (position) => this.onDurable(position),
+      onFailure: (error) => this.fail(error),
+    });
+    this.log = log;
+    if (this.isRemoved) throw new HostError({ code: "removed", node: this.name });
+    await this.until((wake) => this.book.begin(log, wake));
+    this.isTransportOpen = true;
+    await this.options.transport.open({
+      name: this.name,
+      // A transport may deliver from within `send`, in the middle of a step, which must not be interrupted (K1).
+      receive: (from, message) => queueMicrotask(() => this.receive(from, message)),
+    });
+    this.checkNotStopped();
+    this.state = "running";
+    this.ticker = setInterval(() => this.sessions.tick(), TICK_MS);
+    this.connect(this.currentMembers());
+    for (const each of this.hosted.values()) each.start();
+    let timer: NodeJS.Timeout | undefined;
+    const delayMs = this.reachable.size > 1 ? ANSWER_MS : 0;
+    await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() => clearTimeout(timer));
+    this.wake = undefined;
+    this.explainWait();
+  }
+
+  /** Waits during the start until `wake` is called. @throws The error that has stopped the node in the meantime. */
+  private async until(begin: (wake: () => void) => void): Promise<void> {
+    this.checkNotStopped();
+    await new Promise<void>((resolve) => begin((this.wake = resolve)));
+    this.checkNotStopped();
+  }
+
+  private checkNotStopped(): void {
+    if (this.state === "stopped") throw this.failure;
+  }
+
+  private explainWait(): void {
+    if (this.sessions.awaited.length === 0) return;
+    const explain = (): void => {
+      const { awaited } = this.sessions;
+      if (this.state !== "running" || awaited.length === 0) return;
+      const text = `waiting for ${awaited.join(", ")}: a member with a new storage must hear from all founders once`;
+      this.options.logger.warn({ awaited }, text);
+    };
+    unref(setTimeout(explain, PATIENCE_MS));
+  }
+
+  private recover(id: number, record: Uint8Array): void {
+    if (id === BOOK) return this.book.recover(record);
+    const hosted = this.hosted.get(id);
+    if (hosted !== undefined) return hosted.recover(record);
+    const reason = "this storage holds the data of another kind of process. Give each member a storage of its own";
+    throw new HostError({ code: "configuration", reason });
+  }
+
+  private onDurable(position: number): void {
+    this.durable = Math.min(position, this.appended);
+    this.book.onDurable(position);
+    for (const each of this.hosted.values()) each.onDurable(position);
+  }
+
+  private receive(from: NodeId, message: Uint8Array): void {
+    if (this.state !== "running" || from === this.name) return;
+    try {
+      this.sessions.receive(from, message);
+    } catch (error) {
+      if (!(error instanceof MalformedInput)) return this.fail(error);
+      this.warnings.warn(from, `dropped a malformed message: ${error.message}`);
+    }
+  }
+
+  /** Whether this node hosts groups and still waits to be added to them. */
+  private get isJoining(): boolean {
+    return isJoining(this.groups);
+  }
+
+  private get isRemoved(): boolean {
+    return departureOf(this.name, this.groups) === "certain";
+  }
+
+  /** The members in this node's log, or in its options if the log has none. */
+  private get members(): ReadonlyMap<NodeId, string> {
+    const configured = this.options.members;
+    if (this.isJoining) return configured;
+    return new Map(
+      this.groups.flatMap(({ log: { configuration } }) =>
+        members(configuration).map((member) => {
+          const address = traitsOf(configuration, member).address || configured.get(member);
+          return [member, address ?? this.reported.get(member) ?? ""] as const;
+        }),
+      ),
+    );
+  }
+
+  private currentMembers(): ReadonlyMap<NodeId, string> {
+    const added = [...this.reported].filter(([peer]) => departureOf(peer, this.groups) === undefined);
+    return new Map([[this.name, this.options.members.get(this.name)!], ...added, ...this.members]);
+  }
+
+  private connect(addresses: ReadonlyMap<NodeId, string>): void {
+    if (this.state !== "running") return;
+    this.reachable = addresses;
+    try {
+      this.options.transport.setMembers?.(addresses);
+    } catch (error) {
+      return this.fail(error);
+    }
+    this.sessions.setPeers([...addresses.keys()].filter((peer) => peer !== this.name));
+  }
+
+  private onMembers(): void {
+    if (this.state !== "running") return;
+    // This is called within a step of the group, which a failure of the transport must not interrupt.
+    soon(() => this.connect(new Map([...this.reachable, ...this.currentMembers()])));
+    clearTimeout(this.removal);
+    this.removal = setTimeout(() => {
+      this.connect(this.currentMembers());
+      if (this.isRemoved) this.fail(new HostError({ code: "removed", node: this.name }));
+    }, REMOVAL_MS);
+  }
+
+  private onReported(from: NodeId, reported: readonly { member: NodeId; address: string }[]): void {
+    const unknown = reported.filter(({ member }) => !this.reachable.has(member) && !this.reported.has(member));
+    for (const { member, address } of unknown) this.reported.set(member, address);
+    if (unknown.length === 0) return;
+    this.options.logger.debug({ peer: from, members: unknown }, "learned of other members");
+    this.connect(new Map([...this.reachable, ...this.currentMembers()]));
+  }
+
+  private refusalOf(peer: NodeId): Refusal | undefined {
+    if (this.reachable.has(peer)) return undefined;
+    return departureOf(peer, this.groups) === "certain"
+      ? { reason: "removedNode", text: `${peer} was removed from the cluster` }
+      : { reason: "unknownNode", text: `${peer} is not a member, according to ${this.name}` };
+  }
+
+  private onRefused(peer: NodeId, { reason, text }: Refusal): void {
+    // The peer's log may lag, or this node may be waiting to be added.
+    if (reason === "unknownNode") return this.options.logger.debug({ peer }, text);
+    this.warnings.warn(peer, text);
+    const isDataLost = reason === "replacedDirectory";
+    const voters = otherVoters(this.name, this.groups, this.options.members.keys());
+    // One witness proves that data is lost. For other reasons the peer may be the one that is wrong.
+    if (!isDataLost && !this.refusals.refuse(peer, reason, voters)) return;
+    if (reason === "removedNode") return this.fail(new HostError({ code: "removed", node: this.name }));
+    this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
+  }
+
+  private fail(error: unknown): void {
+    if (this.state === "stopped") return;
+    this.failure = error;
+    this.halt();
+    this.options.logger.error({ err: error }, error instanceof Error ? error.message : String(error));
+    // A start that is under way throws the error instead.
+    if (this.wake === undefined) this.options.onFatal(error);
+  }
+
+  private halt(): void {
+    this.state = "stopped";
+    clearInterval(this.ticker);
+    clearTimeout(this.removal);
+    for (const each of this.hosted.values()) each.stop();
+    this.wake?.();
+  }
+
+  private async close(graceMs: number): Promise<void> {
+    if (this.state === "running" && this.reachable.size > 1) {
+      const leading = this.groups.filter((group) => group.isLeader);
+      // If no successor takes over in time, the others elect a leader.
+      await Promise.allSettled(leading.map((group) => group.transfer(undefined, graceMs)));
+    }
+    if (this.state === "running") this.sessions.savePositions();
+    this.halt();
+    await this.starting?.catch(() => {});
+    const closed = await Promise.allSettled([
+      (async () => this.isTransportOpen && this.options.transport.close())(),
+      this.log?.close(),
+    ]);
+    for (const result of closed) {
+      if (result.status === "rejected") this.options.logger.error({ err: result.reason as unknown }, "cannot close");
+    }
+  }
+}

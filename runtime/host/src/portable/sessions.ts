@@ -1,0 +1,306 @@
+/**
+ * Decides with whom a member exchanges messages, on a transport that has no connections and promises no order.
+ *
+ * Each start of a member has a random id. Members send each other a `hello` with the state of their storage. The receiver
+ * compares that with its book, and refuses a storage that has lost something (K21). Otherwise it records the new start
+ * durably, and only then _admits_ it. Every other frame names the starts of both its sender and its receiver, so a
+ * delayed or repeated frame can never reach a member, or speak for one, that was not admitted.
+ *
+ * A refusal needs a witness who remembers, and two members that have both lost their storage would admit each other and
+ * form a majority. That is an everyday event with storage in memory. So a founder with a new storage exchanges no messages
+ * until _all_ other founders have admitted it. From then on it is _established_, and any quorum suffices.
+ */
+
+import {
+  bool,
+  type Codec,
+  type DiskState,
+  diskStateCodec,
+  isSetBack,
+  list,
+  type NodeId,
+  oneOf,
+  Reader,
+  struct,
+  text,
+  uint,
+  union,
+  Writer,
+} from "@quorate/kernel";
+
+import type { SharedTransport } from "../driver.ts";
+import type { MemberBook } from "./member-book.ts";
+
+/** How often {@link Sessions.tick} is called. */
+export const TICK_MS = 100;
+/** A hello is repeated after this many ticks, since any of them may be lost. */
+const HELLO_TICKS = 10;
+/** The positions of other members are written to the book at this interval, if they have changed. */
+const SAVE_TICKS = 50;
+/** Messages wait for a handshake up to this size and number of ticks, so that the first ones after a start are not lost. */
+const WAITING_BYTES = 256 << 10;
+const WAITING_TICKS = 20;
+
+const REASONS = ["cluster", "unknownNode", "replacedDirectory", "removedNode"] as const;
+
+export interface Refusal {
+  readonly reason: (typeof REASONS)[number];
+  readonly text: string;
+}
+
+interface Hello {
+  readonly type: "hello";
+  readonly cluster: string;
+  readonly disk: DiskState;
+  /** The receiver's start that the sender has admitted, or "". */
+  readonly admitted: string;
+  /** Whether the sender still waits to hear that the receiver has admitted it. */
+  readonly wantsAnswer: boolean;
+  /** The members in the sender's log. A receiver that was down learns from it who was added in the meantime. */
+  readonly members: readonly { readonly member: NodeId; readonly address: string }[];
+}
+
+type Frame =
+  | Hello
+  | ({ readonly type: "refusal"; readonly to: string } & Refusal)
+  | { readonly type: "position"; readonly from: string; readonly position: number }
+  /** The bytes of a process's message follow. */
+  | { readonly type: "message"; readonly from: string; readonly to: string; readonly group: number };
+
+/** The tags double as the version of this protocol: a release with another layout uses new ones. */
+const frameCodec: Codec<Frame> = union<Frame>({
+  hello: [
+    1,
+    {
+      cluster: text,
+      disk: diskStateCodec,
+      admitted: text,
+      wantsAnswer: bool,
+      members: list(struct({ member: text, address: text })),
+    },
+  ],
+  refusal: [2, { to: text, reason: oneOf(REASONS), text }],
+  position: [3, { from: text, position: uint }],
+  message: [4, { from: text, to: text, group: uint }],
+});
+
+interface Session {
+  /** The peer's start that this member has admitted, or "". */
+  admitted: string;
+  /** The peer's start that is being written to the book. */
+  admitting: string;
+  /** Whether the peer has admitted this member's present start. */
+  isAdmittedThere: boolean;
+  /** Encoded messages that wait for the handshake. */
+  waiting: { readonly group: number; readonly body: Uint8Array; readonly tick: number }[];
+  waitingBytes: number;
+}
+
+export interface SessionsOptions {
+  readonly book: MemberBook;
+  readonly founders: readonly NodeId[];
+  /** Whether the processes persist anything. Those that do not have nothing to lose, so a new storage is no danger. */
+  readonly isPersistent: boolean;
+  readonly send: (to: NodeId, frame: Uint8Array) => void;
+  /**
+   * The position of the last durable record of a process. The book's own records must not count, because two idle members
+   * would keep each other writing for ever.
+   */
+  readonly durablePosition: () => number;
+  /** The members in this member's log, with their addresses. */
+  readonly members: () => ReadonlyMap<NodeId, string>;
+  /** Returns the reason why a sender is no member, or undefined if it is one. */
+  readonly refusalOf: (peer: NodeId) => Refusal | undefined;
+  readonly onMembers: (from: NodeId, members: Hello["members"]) => void;
+  readonly onAdmitted: (by: NodeId) => void;
+  readonly onRefused: (by: NodeId, refusal: Refusal) => void;
+  /** @throws MalformedInput */
+  readonly onMessage: (from: NodeId, group: number, reader: Reader) => void;
+}
+
+export class Sessions implements SharedTransport {
+  private readonly options: SessionsOptions;
+  private readonly book: MemberBook;
+  private readonly sessions = new Map<NodeId, Session>();
+  private readonly writer = new Writer();
+  private ticks = 0;
+  private reportedPosition = 0;
+  private hasUnsavedPositions = false;
+
+  constructor(options: SessionsOptions) {
+    this.options = options;
+    this.book = options.book;
+  }
+
+  /** The founders for which a member with a new storage still waits. */
+  get awaited(): readonly NodeId[] {
+    const { founders, isPersistent } = this.options;
+    const { name, isEstablished } = this.book;
+    if (isEstablished || !isPersistent || !founders.includes(name)) return [];
+    return founders.filter((each) => each !== name && !this.sessions.get(each)?.isAdmittedThere);
+  }
+
+  /** Sets the other members, and greets all of them, which also tells them of the change. */
+  setPeers(peers: readonly NodeId[]): void {
+    for (const peer of this.sessions.keys()) if (!peers.includes(peer)) this.sessions.delete(peer);
+    for (const peer of peers) {
+      const session = { admitted: "", admitting: "", isAdmittedThere: false };
+      if (!this.sessions.has(peer)) this.sessions.set(peer, { ...session, waiting: [], waitingBytes: 0 });
+    }
+    this.establish();
+    for (const [peer, session] of this.sessions) this.greet(peer, session);
+  }
+
+  tick(): void {
+    const isHelloDue = ++this.ticks % HELLO_TICKS === 0;
+    const position = this.options.durablePosition();
+    for (const [peer, session] of this.sessions) {
+      // Right after a start, the transport is probably still connecting, and has dropped the first hello.
+      if (isHelloDue || (this.ticks < HELLO_TICKS && !session.isAdmittedThere)) this.greet(peer, session);
+      if (session.isAdmittedThere && (isHelloDue || position !== this.reportedPosition)) {
+        this.transmit(peer, { type: "position", from: this.book.disk.start, position });
+      }
+      while ((session.waiting[0]?.tick ?? Infinity) < this.ticks - WAITING_TICKS) {
+        session.waitingBytes -= session.waiting.shift()!.body.length;
+      }
+    }
+    this.reportedPosition = position;
+    if (this.ticks % SAVE_TICKS === 0) this.savePositions();
+  }
+
+  savePositions(): void {
+    if (this.hasUnsavedPositions) this.book.save();
+    this.hasUnsavedPositions = false;
+  }
+
+  send<M>(to: NodeId, group: number, codec: Codec<M>, message: M): void {
+    const session = this.sessions.get(to);
+    if (session === undefined) return;
+    const { writer } = this;
+    writer.length = 0;
+    if (this.isOpen(session)) {
+      frameCodec.write(writer, { type: "message", from: this.book.disk.start, to: session.admitted, group });
+      codec.write(writer, message);
+      this.options.send(to, writer.finish());
+    } else if (session.waitingBytes < WAITING_BYTES) {
+      codec.write(writer, message);
+      session.waiting.push({ group, body: writer.finish(), tick: this.ticks });
+      session.waitingBytes += writer.length;
+    }
+  }
+
+  /** @throws MalformedInput */
+  receive(from: NodeId, data: Uint8Array): void {
+    const reader = new Reader(data);
+    const frame = frameCodec.read(reader);
+    const { start } = this.book.disk;
+    if (frame.type === "hello") return this.onHello(from, frame);
+    const session = this.sessions.get(from);
+    if (session === undefined) return;
+    if (frame.type === "refusal") {
+      if (frame.to === start) this.options.onRefused(from, frame);
+    } else if (frame.from !== session.admitted) {
+      // The frame is from an earlier start of its sender, or from one that was refused.
+    } else if (frame.type === "position") {
+      this.onPosition(from, frame.from, frame.position);
+    } else if (frame.to === start && this.isEstablished) {
+      this.options.onMessage(from, frame.group, reader);
+    }
+  }
+
+  private get isEstablished(): boolean {
+    return this.book.isEstablished || !this.options.isPersistent;
+  }
+
+  private isOpen(session: Session): boolean {
+    return session.admitted !== "" && session.isAdmittedThere && this.isEstablished;
+  }
+
+  private onHello(from: NodeId, hello: Hello): void {
+    const refusal = this.judge(from, hello);
+    if (refusal !== undefined) return this.transmit(from, { type: "refusal", to: hello.disk.start, ...refusal });
+    const session = this.sessions.get(from);
+    if (session === undefined) return;
+    const { start } = hello.disk;
+    if (start !== session.admitting) {
+      session.admitting = start;
+      session.admitted = "";
+      session.isAdmittedThere = false;
+      // A repeated hello must not take back the positions that were reported after it.
+      if (this.book.known.get(from)?.start !== start) this.book.known.set(from, hello.disk);
+      this.book.save(() => {
+        if (session.admitting !== start) return;
+        session.admitted = start;
+        this.greet(from, session);
+        this.release();
+      });
+    }
+    if (hello.admitted === this.book.disk.start && !session.isAdmittedThere) {
+      session.isAdmittedThere = true;
+      this.establish();
+      this.options.onAdmitted(from);
+    }
+    if (hello.wantsAnswer && session.admitted === start) this.greet(from, session, false);
+    this.release();
+    this.options.onMembers(from, hello.members);
+  }
+
+  private judge(from: NodeId, { cluster, disk }: Hello): Refusal | undefined {
+    const { book, options } = this;
+    if (cluster !== book.cluster) {
+      const difference = `${from} belongs to the cluster ${cluster}, and ${book.name} to ${book.cluster}`;
+      return { reason: "cluster", text: `${difference}. All members need the same \`founders\` and \`cluster\`` };
+    }
+    const stranger = options.refusalOf(from);
+    if (stranger !== undefined) return stranger;
+    const seen = book.known.get(from);
+    // Until this member is established it has relied on nobody's vote, so a founder may still begin again.
+    if (!book.isEstablished || !options.isPersistent || seen === undefined) return undefined;
+    if (!isSetBack(disk, seen)) return undefined;
+    return {
+      reason: "replacedDirectory",
+      text: `the storage of ${from} is empty or an older copy, so ${from} has forgotten its votes and must not take part. Remove ${from} from the cluster, and add a member with a new name and an empty storage`,
+    };
+  }
+
+  private onPosition(from: NodeId, start: string, position: number): void {
+    const seen = this.book.known.get(from);
+    if (seen?.start !== start || position <= seen.position) return;
+    this.book.known.set(from, { ...seen, position });
+    this.hasUnsavedPositions = true;
+  }
+
+  private establish(): void {
+    if (this.book.isEstablished || this.awaited.length > 0) return;
+    this.book.isEstablished = true;
+    // Nothing waits for this record, because any vote is appended after it and so cannot be durable without it.
+    this.book.save();
+  }
+
+  /** Sends the messages that have waited for sessions that are now open. */
+  private release(): void {
+    for (const [peer, session] of this.sessions) {
+      if (!this.isOpen(session)) continue;
+      session.waitingBytes = 0;
+      for (const { group, body } of session.waiting.splice(0)) this.send(peer, group, RAW, body);
+    }
+  }
+
+  private greet(peer: NodeId, { admitted, isAdmittedThere }: Session, wantsAnswer = !isAdmittedThere): void {
+    const { cluster, disk } = this.book;
+    const members = Array.from(this.options.members(), ([member, address]) => ({ member, address }));
+    this.transmit(peer, { type: "hello", cluster, disk, admitted, wantsAnswer, members });
+  }
+
+  private transmit(to: NodeId, frame: Frame): void {
+    this.writer.length = 0;
+    frameCodec.write(this.writer, frame);
+    this.options.send(to, this.writer.finish());
+  }
+}
+
+/** Bytes that are encoded already, and take up the rest of their frame. */
+export const RAW: Codec<Uint8Array> = {
+  write: (writer, body) => writer.raw(body),
+  read: (reader) => reader.take(reader.left),
+};
