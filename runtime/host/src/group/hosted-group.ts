@@ -106,7 +106,7 @@ export function hostGroup<Result>(
   const onError = (error: unknown): void => {
     logger.error({ err: error }, "a call or a listener failed");
   };
-  const repeated = new PeerWarnings((_type, text, fact) => logger.info(fact, text));
+  const repeated = new PeerWarnings((_type, text, fact) => logger.info(fact ?? {}, text));
   const onFault = (isPermanent: boolean): void => {
     const { fault: reason } = group;
     group.emit({ type: "fault", reason, isPermanent });

@@ -50,7 +50,7 @@ export async function createHost(options: HostOptions, onFatal: (error: unknown)
 }
 
 /**
- * @param isPersistent - False if no process persists anything, so that the node needs no storage.
+ * @param isPersistent - False if the processes stay correct when they lose their records, so that a storage is optional.
  * @throws HostError `configuration`, which names the wrong option.
  */
 export async function createPortableNode(
@@ -59,7 +59,7 @@ export async function createPortableNode(
   isPersistent: boolean,
 ): Promise<PortableNode> {
   const settings = settingsOf(options, onFatal, isPersistent);
-  const storage = isPersistent ? settings.storage : memoryStorage();
+  const storage = settings.storage ?? (settings.dataDir === undefined ? memoryStorage() : undefined);
   const transport = settings.transport ?? (await nodeDefaults()).tcpTransport(settings);
   const openLog = storage ? blockLog(storage) : (await nodeDefaults()).diskLog(settings);
   return new PortableNode({ ...settings, transport, openLog, isPersistent });
@@ -85,11 +85,14 @@ function settingsOf(options: HostOptions, onFatal: Settings["onFatal"], isPersis
   }
   if (storage !== undefined) checkMethods("storage", storage, ["read", "write", "deleteBefore"]);
   const places = Number(storage !== undefined) + Number(dataDir !== undefined);
-  if (isPersistent) check(places === 1 && dataDir !== "", "pass either `dataDir` or `storage`, to say where this member keeps its log");
-  else check(places === 0, "`dataDir` and `storage` have no effect on a process without a `records` codec");
+  check(
+    dataDir !== "" && (places === 1 || (places === 0 && !isPersistent)),
+    "pass either `dataDir` or `storage`, to say where this member keeps its log",
+  );
   const { cluster = "quorate", logger = SILENT } = options;
   checkMethods("logger", logger, ["debug", "info", "warn", "error"]);
-  return { ...options, members, founders, cluster, logger, onFatal };
+  // Members that may forget everything have no founding, so their lists may differ.
+  return { ...options, members, founders: isPersistent ? founders : [], cluster, logger, onFatal };
 }
 
 function checkMethods<T>(option: string, value: T, methods: readonly (keyof T & string)[]): void {

@@ -10,10 +10,13 @@ import {
   type DiskState,
   diskStateCodec,
   encode,
+  type Fields,
+  isSetBack,
   list,
   type NodeId,
   struct,
   text,
+  uint,
 } from "@quorate/kernel";
 
 import { HostError } from "../errors.ts";
@@ -25,11 +28,34 @@ export const BOOK = 0;
 /** The book is checkpointed after this many records, in case no process ever asks for a checkpoint. */
 const CHECKPOINT_RECORDS = 1000;
 
+/** A member remembers this many of its earlier starts. */
+const REMEMBERED_STARTS = 32;
+
+/** The state of a storage, with the starts before the present one. */
+export interface Lineage {
+  readonly disk: DiskState;
+  /** The latest comes first. `position` is the last one that the run has left in this storage. */
+  readonly earlier: readonly Pick<DiskState, "start" | "position">[];
+}
+
+export const lineageFields: Fields<Lineage> = {
+  disk: diskStateCodec,
+  earlier: list(struct({ start: text, position: uint })),
+};
+
+/**
+ * Whether a storage lacks something that another member has `seen` of it. The counters alone would not show that for long,
+ * because a rolled-back storage catches up with them when its tab is reloaded a few times.
+ */
+export function hasLostData({ disk, earlier }: Lineage, seen: DiskState): boolean {
+  const run = earlier[disk.starts - seen.starts - 1];
+  return isSetBack(disk, seen) || (run !== undefined && (run.start !== seen.start || run.position < seen.position));
+}
+
 /** Each record holds the whole book, which is small, so only the last one counts. */
-interface Page {
+interface Page extends Lineage {
   readonly name: NodeId;
   readonly cluster: string;
-  readonly disk: DiskState;
   readonly isEstablished: boolean;
   readonly known: readonly { readonly member: NodeId; readonly disk: DiskState }[];
 }
@@ -37,7 +63,7 @@ interface Page {
 const pageCodec: Codec<Page> = struct<Page>({
   name: text,
   cluster: text,
-  disk: diskStateCodec,
+  ...lineageFields,
   isEstablished: bool,
   known: list(struct({ member: text, disk: diskStateCodec })),
 });
@@ -48,6 +74,7 @@ export class MemberBook {
   readonly cluster: string;
   /** This member's storage at the present start. */
   disk: DiskState = { directory: randomId(), starts: 0, start: "", position: 0 };
+  earlier: Lineage["earlier"] = [];
   /** Whether the other founders have confirmed that this storage replaces none that they knew. */
   isEstablished = false;
   readonly known: Map<NodeId, DiskState> = new Map();
@@ -70,6 +97,7 @@ export class MemberBook {
       throw new HostError({ code: "configuration", reason });
     }
     this.disk = page.disk;
+    this.earlier = page.earlier;
     this.isEstablished = page.isEstablished;
     for (const { member, disk } of page.known) this.known.set(member, disk);
   }
@@ -77,7 +105,8 @@ export class MemberBook {
   /** Counts a start. The member must not announce it before `then` is called. */
   begin(log: MemberLog, then: () => void): void {
     this.log = log;
-    const { directory, starts } = this.disk;
+    const { directory, starts, start } = this.disk;
+    this.earlier = [{ start, position: log.durablePosition }, ...this.earlier].slice(0, REMEMBERED_STARTS);
     this.disk = { directory, starts: starts + 1, start: randomId(), position: log.durablePosition };
     this.save(then);
   }
@@ -101,9 +130,9 @@ export class MemberBook {
   }
 
   private page(): Uint8Array {
-    const { name, cluster, disk, isEstablished } = this;
+    const { name, cluster, disk, earlier, isEstablished } = this;
     const known = Array.from(this.known, ([member, state]) => ({ member, disk: state }));
-    return encode(pageCodec, { name, cluster, disk, isEstablished, known });
+    return encode(pageCodec, { name, cluster, disk, earlier, isEstablished, known });
   }
 }
 

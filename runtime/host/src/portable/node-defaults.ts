@@ -8,7 +8,7 @@ import { DataDirectory } from "@quorate/storage";
 
 import { clusterIdOf } from "../cluster-id.ts";
 import { Node } from "../node.ts";
-import type { HostTls, PeerTls } from "../transport/certificates.ts";
+import { type HostTls, type PeerTls, PRE_SHARED_KEYS } from "../transport/certificates.ts";
 import { Transport as TcpLinks } from "../transport/transport.ts";
 import { check, type Settings } from "./create-host.ts";
 import type { OpenLog } from "./member-log.ts";
@@ -129,12 +129,11 @@ function addressOf(what: string, text: string): Address {
   return address;
 }
 
-/** TLS with a pre-shared key. Its ephemeral key exchange keeps recorded traffic secret even if the secret leaks later. */
+/** TLS with a pre-shared key. The key is derived slowly, which makes it expensive to guess a weak secret. */
 function sharedKeyTls(secret: string): HostTls {
   const psk = scryptSync(secret, "quorate members", 32);
   return {
-    ciphers: "ECDHE-PSK-CHACHA20-POLY1305",
-    maxVersion: "TLSv1.2",
+    ...PRE_SHARED_KEYS,
     pskCallback: () => ({ psk, identity: "member" }),
     keyOf: () => psk,
     // The cipher excludes certificates, and only a member knows the key.

@@ -71,7 +71,7 @@ export function messagePortTransport(ports: Readonly<Record<string, Port>> | Rea
  */
 export function broadcastChannelTransport(name: string): Transport {
   if (typeof name !== "string") throw new TypeError("broadcastChannelTransport needs a name that all members share");
-  let channel: BroadcastChannel | undefined;
+  let channel: InstanceType<typeof BroadcastChannel> | undefined;
   let self = "";
   return {
     open(endpoint) {

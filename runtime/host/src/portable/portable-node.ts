@@ -32,7 +32,7 @@ export interface PortableNodeOptions {
   readonly cluster: string;
   readonly transport: Transport;
   readonly openLog: OpenLog;
-  /** False if no process persists anything, so that a member may come back with an empty log. */
+  /** False if the processes stay correct when they lose their records, so that a member may come back with an empty log. */
   readonly isPersistent: boolean;
   readonly logger: Log;
   /** The node has stopped because of this error, after its start. */
@@ -252,7 +252,7 @@ export class PortableNode {
 
   /** Whether this node hosts groups and still waits to be added to them. */
   private get isJoining(): boolean {
-    return isJoining(this.groups);
+    return this.groups.length > 0 && isJoining(this.groups);
   }
 
   private get isRemoved(): boolean {
@@ -262,7 +262,7 @@ export class PortableNode {
   /** The members in this node's log, or in its options if the log has none. */
   private get members(): ReadonlyMap<NodeId, string> {
     const configured = this.options.members;
-    if (this.isJoining) return configured;
+    if (isJoining(this.groups)) return configured;
     return new Map(
       this.groups.flatMap(({ log: { configuration } }) =>
         members(configuration).map((member) => {
@@ -316,9 +316,10 @@ export class PortableNode {
   }
 
   private onRefused(peer: NodeId, { reason, text }: Refusal): void {
-    // The peer's log may lag, or this node may be waiting to be added.
-    if (reason === "unknownNode") return this.options.logger.debug({ peer }, text);
+    if (reason === "unknownNode" && this.isJoining) return this.options.logger.debug({ peer }, text);
     this.warnings.warn(peer, text);
+    // The peer's log may lag behind.
+    if (reason === "unknownNode") return;
     const isDataLost = reason === "replacedDirectory";
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     // One witness proves that data is lost. For other reasons the peer may be the one that is wrong.

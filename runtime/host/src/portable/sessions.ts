@@ -14,9 +14,6 @@
 import {
   bool,
   type Codec,
-  type DiskState,
-  diskStateCodec,
-  isSetBack,
   list,
   type NodeId,
   oneOf,
@@ -29,7 +26,7 @@ import {
 } from "@quorate/kernel";
 
 import type { SharedTransport } from "../driver.ts";
-import type { MemberBook } from "./member-book.ts";
+import { hasLostData, type Lineage, lineageFields, type MemberBook } from "./member-book.ts";
 
 /** How often {@link Sessions.tick} is called. */
 export const TICK_MS = 100;
@@ -48,10 +45,9 @@ export interface Refusal {
   readonly text: string;
 }
 
-interface Hello {
+interface Hello extends Lineage {
   readonly type: "hello";
   readonly cluster: string;
-  readonly disk: DiskState;
   /** The receiver's start that the sender has admitted, or "". */
   readonly admitted: string;
   /** Whether the sender still waits to hear that the receiver has admitted it. */
@@ -73,7 +69,7 @@ const frameCodec: Codec<Frame> = union<Frame>({
     1,
     {
       cluster: text,
-      disk: diskStateCodec,
+      ...lineageFields,
       admitted: text,
       wantsAnswer: bool,
       members: list(struct({ member: text, address: text })),
@@ -99,7 +95,7 @@ interface Session {
 export interface SessionsOptions {
   readonly book: MemberBook;
   readonly founders: readonly NodeId[];
-  /** Whether the processes persist anything. Those that do not have nothing to lose, so a new storage is no danger. */
+  /** False if the processes stay correct when they lose their records, so that a new storage is no danger. */
   readonly isPersistent: boolean;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /**
@@ -245,7 +241,8 @@ export class Sessions implements SharedTransport {
     this.options.onMembers(from, hello.members);
   }
 
-  private judge(from: NodeId, { cluster, disk }: Hello): Refusal | undefined {
+  private judge(from: NodeId, hello: Hello): Refusal | undefined {
+    const { cluster } = hello;
     const { book, options } = this;
     if (cluster !== book.cluster) {
       const difference = `${from} belongs to the cluster ${cluster}, and ${book.name} to ${book.cluster}`;
@@ -256,7 +253,7 @@ export class Sessions implements SharedTransport {
     const seen = book.known.get(from);
     // Until this member is established it has relied on nobody's vote, so a founder may still begin again.
     if (!book.isEstablished || !options.isPersistent || seen === undefined) return undefined;
-    if (!isSetBack(disk, seen)) return undefined;
+    if (!hasLostData(hello, seen)) return undefined;
     return {
       reason: "replacedDirectory",
       text: `the storage of ${from} is empty or an older copy, so ${from} has forgotten its votes and must not take part. Remove ${from} from the cluster, and add a member with a new name and an empty storage`,
@@ -287,9 +284,9 @@ export class Sessions implements SharedTransport {
   }
 
   private greet(peer: NodeId, { admitted, isAdmittedThere }: Session, wantsAnswer = !isAdmittedThere): void {
-    const { cluster, disk } = this.book;
+    const { cluster, disk, earlier } = this.book;
     const members = Array.from(this.options.members(), ([member, address]) => ({ member, address }));
-    this.transmit(peer, { type: "hello", cluster, disk, admitted, wantsAnswer, members });
+    this.transmit(peer, { type: "hello", cluster, disk, earlier, admitted, wantsAnswer, members });
   }
 
   private transmit(to: NodeId, frame: Frame): void {

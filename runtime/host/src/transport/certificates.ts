@@ -1,5 +1,6 @@
 /** The certificates of nodes at connections between them. */
 
+import { constants } from "node:crypto";
 import type {
   CommonConnectionOptions,
   ConnectionOptions,
@@ -34,6 +35,18 @@ export interface HostTls extends SecureContextOptions, CommonConnectionOptions {
   /** The pre-shared key of an identity that may connect to this node. */
   readonly keyOf?: (identity: string) => Uint8Array | undefined;
 }
+
+/**
+ * The TLS settings for members that share a key instead of having certificates.
+ * The only cipher suite has no certificates, whereas in TLS 1.3 a server may ignore the key and show a certificate.
+ * Its key exchange gives forward secrecy, which a session ticket would undo.
+ */
+export const PRE_SHARED_KEYS: SecureContextOptions = {
+  minVersion: "TLSv1.2",
+  maxVersion: "TLSv1.2",
+  ciphers: "ECDHE-PSK-CHACHA20-POLY1305",
+  secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+};
 
 export function isHostTls(certificates: PeerTls | HostTls | undefined): certificates is HostTls {
   return certificates !== undefined && "checkServerIdentity" in certificates;

@@ -4,10 +4,10 @@
  * password. A handshake succeeds only if both ends have that key. Every user can act as any server.
  */
 
-import { constants, scryptSync } from "node:crypto";
-import { createSecureContext, type SecureContextOptions } from "node:tls";
+import { scryptSync } from "node:crypto";
+import { createSecureContext } from "node:tls";
 
-import type { HostTls } from "@quorate/host";
+import { type HostTls, PRE_SHARED_KEYS } from "@quorate/host";
 
 import { readFile, ZooConfigError } from "./config-error.ts";
 import { checkPassword, parseJaasSection, usersOf } from "./jaas.ts";
@@ -16,16 +16,6 @@ import type { Settings } from "./settings.ts";
 const ENABLE = "quorum.auth.enableSasl";
 const REQUIRE = ["quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl"];
 
-/**
- * The only cipher suite has no certificates, whereas in TLS 1.3 a server may ignore the key and show a certificate.
- * Its key exchange gives forward secrecy, which a session ticket would undo.
- */
-const PROTOCOL: SecureContextOptions = {
-  minVersion: "TLSv1.2",
-  maxVersion: "TLSv1.2",
-  ciphers: "ECDHE-PSK-CHACHA20-POLY1305",
-  secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
-};
 /** All servers must derive the same keys, so the cost and the salt are part of the protocol. */
 const COST = { N: 1 << 15, r: 8, p: 3, maxmem: 64 << 20 };
 const SALT = "quorate quorum.auth 1:";
@@ -56,8 +46,8 @@ export function readQuorumLogin(settings: Settings): HostTls | undefined {
   const keys = new Map([...users].map(([name, each]) => [name, deriveKey(name, each)]));
   const psk = users.get(user) === password ? keys.get(user)! : deriveKey(user, password);
   return {
-    ...PROTOCOL,
-    secureContext: createSecureContext(PROTOCOL),
+    ...PRE_SHARED_KEYS,
+    secureContext: createSecureContext(PRE_SHARED_KEYS),
     pskCallback: () => ({ identity: user, psk }),
     keyOf: (identity) => keys.get(identity),
     checkServerIdentity: () => undefined,
