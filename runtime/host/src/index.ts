@@ -1,7 +1,12 @@
 export { type Ports } from "./members/announced-ports.ts";
 export { BACKGROUND_SLICE_MS, yieldToRequests } from "./group/background.ts";
 export { changeGroup, type ChangeMembers, type MemberProblem } from "./members/change-members.ts";
-export { type HostTls, mutualTls, type PeerTls, PRE_SHARED_KEYS } from "./transport/certificates.ts";
+export {
+  type HostTls,
+  mutualTls,
+  type PeerTls,
+  PRE_SHARED_KEYS,
+} from "./transport/certificates.ts";
 export { type SharedSetting } from "./transport/shared-settings.ts";
 export { Driver, type DriverOptions, type SharedLog, type SharedTransport } from "./driver.ts";
 export { type EngineName, engines, isEngineName, type LogSettings } from "@quorate/consensus";

@@ -23,7 +23,9 @@ export function createLogger(
 type Levels = "debug" | "info" | "warn" | "error";
 
 /** A logger that passes each line to the logger of an application, which decides what to keep. */
-export function forwardingLogger(target: Record<Levels, (facts: object, text: string) => void>): Logger {
+export function forwardingLogger(
+  target: Record<Levels, (facts: object, text: string) => void>,
+): Logger {
   const write = (line: string): void => {
     // pino has written this line, with the options below.
     const { level, msg, ...facts } = JSON.parse(line) as { level: Levels | "fatal"; msg: string };

@@ -147,4 +147,3 @@ export function hostGroup<Result>(
   const group = new Group(id, name, hosted.driver, replica, log, onError, node.clock);
   return { group, hosted };
 }
-

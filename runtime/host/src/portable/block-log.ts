@@ -35,9 +35,19 @@ const SLICE_MS = 3;
 /** A checkpoint is known by `begin`, the first block whose records it does not replace. */
 type Entry =
   | { readonly type: "record"; readonly group: number; readonly record: Uint8Array }
-  | { readonly type: "piece"; readonly group: number; readonly begin: number; readonly record: Uint8Array }
+  | {
+      readonly type: "piece";
+      readonly group: number;
+      readonly begin: number;
+      readonly record: Uint8Array;
+    }
   /** `keepFrom` is the first block that any group still needs. */
-  | { readonly type: "commit"; readonly group: number; readonly begin: number; readonly keepFrom: number };
+  | {
+      readonly type: "commit";
+      readonly group: number;
+      readonly begin: number;
+      readonly keepFrom: number;
+    };
 
 const entryCodec: Codec<Entry> = union<Entry>({
   record: [1, { group: uint, record: bytes }],

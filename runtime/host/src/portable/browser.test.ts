@@ -15,8 +15,13 @@ test("the portable host bundles for a browser without a module of Node or of ano
     metafile: true,
     write: false,
   });
-  assert.deepEqual(Object.keys(metafile.inputs).filter((file) => file.includes("node_modules")), []);
+  assert.deepEqual(
+    Object.keys(metafile.inputs).filter((file) => file.includes("node_modules")),
+    [],
+  );
   // `soon` and `unref` test for these before they use them.
-  const uses = outputFiles[0]!.text.match(/\bsetImmediate\(|\.unref\(|\bBuffer\b|\bprocess\.(?:env|nextTick)/g);
+  const uses = outputFiles[0]!.text.match(
+    /\bsetImmediate\(|\.unref\(|\bBuffer\b|\bprocess\.(?:env|nextTick)/g,
+  );
   assert.deepEqual(uses?.toSorted(), [".unref(", "setImmediate("]);
 });

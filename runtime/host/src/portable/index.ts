@@ -11,4 +11,9 @@ export { indexedDbStorage } from "./indexed-db-storage.ts";
 export { memoryStorage } from "./memory-storage.ts";
 export type { Endpoint, HostOptions, Log, Storage, Transport } from "./options.ts";
 export { broadcastChannelTransport, messagePortTransport, type Port } from "./port-transports.ts";
-export { type WebSocketLike, type WebSocketOptions, webSocketRelay, webSocketTransport } from "./web-socket-transport.ts";
+export {
+  type WebSocketLike,
+  type WebSocketOptions,
+  webSocketRelay,
+  webSocketTransport,
+} from "./web-socket-transport.ts";

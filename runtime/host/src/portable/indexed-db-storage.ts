@@ -5,9 +5,14 @@ import type { Storage } from "./options.ts";
 /** The parts of IndexedDB and Web Locks that are used here. This package is compiled without the types of the DOM. */
 interface Browser {
   readonly indexedDB?: { open(name: string, version: number): Request<Database> };
-  readonly IDBKeyRange: Record<"lowerBound" | "upperBound", (key: number, isOpen: boolean) => object>;
+  readonly IDBKeyRange: Record<
+    "lowerBound" | "upperBound",
+    (key: number, isOpen: boolean) => object
+  >;
   readonly navigator?: {
-    readonly locks?: { request(name: string, options: object, hold: () => Promise<void>): Promise<void> };
+    readonly locks?: {
+      request(name: string, options: object, hold: () => Promise<void>): Promise<void>;
+    };
   };
 }
 
@@ -57,7 +62,8 @@ const browser = globalThis as unknown as Browser;
  * const storage = indexedDbStorage("notes-a");
  */
 export function indexedDbStorage(name: string): Storage {
-  if (typeof name !== "string" || name === "") throw new TypeError("indexedDbStorage needs the name of a database");
+  if (typeof name !== "string" || name === "")
+    throw new TypeError("indexedDbStorage needs the name of a database");
   let database: Database | undefined;
   let unlock: (() => void) | undefined;
   const change = (action: (store: Store) => void): Promise<void> => {
@@ -65,14 +71,17 @@ export function indexedDbStorage(name: string): Storage {
       // By default a browser may report success before the data is on disk, and a vote must survive a power cut.
       const transaction = database!.transaction(STORE, "readwrite", { durability: "strict" });
       transaction.addEventListener("complete", () => resolve());
-      transaction.addEventListener("abort", () => reject(transaction.error ?? new Error(`a write to ${name} was aborted`)));
+      transaction.addEventListener("abort", () =>
+        reject(transaction.error ?? new Error(`a write to ${name} was aborted`)),
+      );
       action(transaction.objectStore(STORE));
     });
   };
   return {
     async open() {
       const { indexedDB } = browser;
-      if (indexedDB === undefined) throw new Error("this runtime has no IndexedDB: use `dataDir` or another `storage`");
+      if (indexedDB === undefined)
+        throw new Error("this runtime has no IndexedDB: use `dataDir` or another `storage`");
       unlock = await lock(name);
       const request = indexedDB.open(name, 1);
       request.addEventListener("upgradeneeded", () => request.result.createObjectStore(STORE));
@@ -84,7 +93,7 @@ export function indexedDbStorage(name: string): Storage {
       database.addEventListener("versionchange", () => database?.close());
     },
     async *read() {
-      for (let last = 0; ; ) {
+      for (let last = 0; ;) {
         const store = database!.transaction(STORE, "readonly").objectStore(STORE);
         const range = browser.IDBKeyRange.lowerBound(last, true);
         const [indexes, blocks] = await Promise.all([
@@ -98,7 +107,8 @@ export function indexedDbStorage(name: string): Storage {
     },
     // Unlike `put`, `add` fails if the key exists. That stops a second writer on pages that have no Web Locks.
     write: (index, block) => change((store) => store.add(block, index)),
-    deleteBefore: (index) => change((store) => store.delete(browser.IDBKeyRange.upperBound(index, true))),
+    deleteBefore: (index) =>
+      change((store) => store.delete(browser.IDBKeyRange.upperBound(index, true))),
     close() {
       database?.close();
       unlock?.();
@@ -113,16 +123,22 @@ function lock(name: string): Promise<() => void> {
   if (locks === undefined) return Promise.resolve(() => {});
   return new Promise((resolve, reject) => {
     const hold = () => new Promise<void>((release) => resolve(release));
-    locks.request(`quorate ${name}`, { signal: AbortSignal.timeout(LOCK_MS) }, hold).catch((cause: unknown) => {
-      const advice = "close that one, or give each member a database of its own";
-      reject(new Error(`another tab or worker is using the database ${name}: ${advice}`, { cause }));
-    });
+    locks
+      .request(`quorate ${name}`, { signal: AbortSignal.timeout(LOCK_MS) }, hold)
+      .catch((cause: unknown) => {
+        const advice = "close that one, or give each member a database of its own";
+        reject(
+          new Error(`another tab or worker is using the database ${name}: ${advice}`, { cause }),
+        );
+      });
   });
 }
 
 function resultOf<T>(request: Request<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     request.addEventListener("success", () => resolve(request.result));
-    request.addEventListener("error", () => reject(request.error ?? new Error("IndexedDB has failed")));
+    request.addEventListener("error", () =>
+      reject(request.error ?? new Error("IndexedDB has failed")),
+    );
   });
 }

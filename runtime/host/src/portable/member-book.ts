@@ -49,7 +49,10 @@ export const lineageFields: Fields<Lineage> = {
  */
 export function hasLostData({ disk, earlier }: Lineage, seen: DiskState): boolean {
   const run = earlier[disk.starts - seen.starts - 1];
-  return isSetBack(disk, seen) || (run !== undefined && (run.start !== seen.start || run.position < seen.position));
+  return (
+    isSetBack(disk, seen) ||
+    (run !== undefined && (run.start !== seen.start || run.position < seen.position))
+  );
 }
 
 /** Each record holds the whole book, which is small, so only the last one counts. */
@@ -106,7 +109,10 @@ export class MemberBook {
   begin(log: MemberLog, then: () => void): void {
     this.log = log;
     const { directory, starts, start } = this.disk;
-    this.earlier = [{ start, position: log.durablePosition }, ...this.earlier].slice(0, REMEMBERED_STARTS);
+    this.earlier = [{ start, position: log.durablePosition }, ...this.earlier].slice(
+      0,
+      REMEMBERED_STARTS,
+    );
     this.disk = { directory, starts: starts + 1, start: randomId(), position: log.durablePosition };
     this.save(then);
   }

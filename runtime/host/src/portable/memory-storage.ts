@@ -14,7 +14,8 @@ export function memoryStorage(): Storage {
   let isOpen = false;
   return {
     open() {
-      if (isOpen) throw new Error("this storage is in use: call memoryStorage() once for each member");
+      if (isOpen)
+        throw new Error("this storage is in use: call memoryStorage() once for each member");
       isOpen = true;
     },
     read: () => blocks.entries(),

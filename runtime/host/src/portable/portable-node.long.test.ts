@@ -39,11 +39,22 @@ class Tabs {
     this.transports.set(name, inner);
     const send = (to: string, frame: Uint8Array): void => {
       if (this.isolated.has(name) || this.isolated.has(to)) return;
-      this.sent.push({ from: name, to, frame, resend: () => this.transports.get(name)!.send(to, frame) });
+      this.sent.push({
+        from: name,
+        to,
+        frame,
+        resend: () => this.transports.get(name)!.send(to, frame),
+      });
       inner.send(to, frame);
     };
     const storage = storageIn(this.blocks.get(name)!);
-    return startMember(this.t, { name, members: NAMES, transport: { ...inner, send }, storage, ...options });
+    return startMember(this.t, {
+      name,
+      members: NAMES,
+      transport: { ...inner, send },
+      storage,
+      ...options,
+    });
   }
 
   /** Resolves when each of three members has executed a command. */
@@ -56,13 +67,20 @@ class Tabs {
   /** Resolves when `from` has sent this many more frames to `to`, which takes some rounds of hellos. */
   async sends(from: string, to: string, count: number): Promise<void> {
     const known = this.sent.length;
-    await until(() => this.sent.slice(known).filter((each) => each.from === from && each.to === to).length >= count);
+    await until(
+      () =>
+        this.sent.slice(known).filter((each) => each.from === from && each.to === to).length >=
+        count,
+    );
   }
 }
 
 async function isRefusedForLostData({ errors }: TestMember): Promise<void> {
   const error = await until("the member stops", () => errors[0]);
-  assert.ok(error instanceof HostError && error.data.code === "refused" && error.data.isDataLost, String(error));
+  assert.ok(
+    error instanceof HostError && error.data.code === "refused" && error.data.isDataLost,
+    String(error),
+  );
   assert.match(error.message, /empty or an older copy.*add a member with a new name/);
 }
 
@@ -107,7 +125,10 @@ describe("a portable node", { concurrency: 3 }, () => {
     await Promise.all([a.stop(), b.stop()]);
     for (const name of ["a", "b"]) tabs.blocks.delete(name);
     const empty = await Promise.all(["a", "b"].map((name) => tabs.start(name)));
-    await assert.rejects(empty[0]!.group.execute(Uint8Array.of(1), { timeoutMs: 2000 }), /no answer/);
+    await assert.rejects(
+      empty[0]!.group.execute(Uint8Array.of(1), { timeoutMs: 2000 }),
+      /no answer/,
+    );
     tabs.isolated.clear();
     for (const member of empty) await isRefusedForLostData(member);
   });
@@ -129,7 +150,10 @@ describe("a portable node", { concurrency: 3 }, () => {
     await members[2].write();
     for (const { resend } of tabs.sent.toReversed()) resend();
     for (const [i, member] of members.entries()) assert.equal(await member.write(), 4 + i);
-    assert.deepEqual(members.flatMap(({ errors }) => errors), []);
+    assert.deepEqual(
+      members.flatMap(({ errors }) => errors),
+      [],
+    );
   });
 
   test("a member joins, a founder that was down follows it, and a removed one stops", async (t) => {
@@ -179,7 +203,10 @@ describe("a portable node", { concurrency: 3 }, () => {
     },
     "another transport and the write-ahead log": (t) => {
       const directory = temporaryDirectory(t);
-      return (name) => ({ transport: broadcastChannelTransport(directory), dataDir: path.join(directory, name) });
+      return (name) => ({
+        transport: broadcastChannelTransport(directory),
+        dataDir: path.join(directory, name),
+      });
     },
   };
   for (const [title, variant] of Object.entries(variants)) {
@@ -187,9 +214,15 @@ describe("a portable node", { concurrency: 3 }, () => {
       const [host, optionsOf] = [ownAddress(), variant(t)];
       const members = Object.fromEntries(NAMES.map((name, i) => [name, `${host}:${7001 + i}`]));
       for (const expected of [0, 3]) {
-        const all = await Promise.all(NAMES.map((name) => startMember(t, { name, members, ...optionsOf(name) })));
-        assert.deepEqual(all.flatMap(({ errors }) => errors), []);
-        for (const [i, member] of all.entries()) assert.equal(await member.write("x".repeat(3000)), expected + i);
+        const all = await Promise.all(
+          NAMES.map((name) => startMember(t, { name, members, ...optionsOf(name) })),
+        );
+        assert.deepEqual(
+          all.flatMap(({ errors }) => errors),
+          [],
+        );
+        for (const [i, member] of all.entries())
+          assert.equal(await member.write("x".repeat(3000)), expected + i);
         await Promise.all(all.map((member) => member.stop()));
       }
     });
@@ -209,7 +242,10 @@ describe("a portable node", { concurrency: 3 }, () => {
       [{ storage: memoryStorage as never }, /`storage` must be an object with the methods read/],
     ];
     for (const [options, message] of cases) {
-      await assert.rejects(createHost({ name: "a", members, ...options }, () => {}), message);
+      await assert.rejects(
+        createHost({ name: "a", members, ...options }, () => {}),
+        message,
+      );
     }
   });
 });

@@ -199,7 +199,9 @@ export class PortableNode {
     for (const each of this.hosted.values()) each.start();
     let timer: NodeJS.Timeout | undefined;
     const delayMs = this.reachable.size > 1 ? ANSWER_MS : 0;
-    await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() => clearTimeout(timer));
+    await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() =>
+      clearTimeout(timer),
+    );
     this.wake = undefined;
     this.explainWait();
   }
@@ -230,7 +232,8 @@ export class PortableNode {
     if (id === BOOK) return this.book.recover(record);
     const hosted = this.hosted.get(id);
     if (hosted !== undefined) return hosted.recover(record);
-    const reason = "this storage holds the data of another kind of process. Give each member a storage of its own";
+    const reason =
+      "this storage holds the data of another kind of process. Give each member a storage of its own";
     throw new HostError({ code: "configuration", reason });
   }
 
@@ -274,7 +277,9 @@ export class PortableNode {
   }
 
   private currentMembers(): ReadonlyMap<NodeId, string> {
-    const added = [...this.reported].filter(([peer]) => departureOf(peer, this.groups) === undefined);
+    const added = [...this.reported].filter(
+      ([peer]) => departureOf(peer, this.groups) === undefined,
+    );
     return new Map([[this.name, this.options.members.get(this.name)!], ...added, ...this.members]);
   }
 
@@ -301,7 +306,9 @@ export class PortableNode {
   }
 
   private onReported(from: NodeId, reported: readonly { member: NodeId; address: string }[]): void {
-    const unknown = reported.filter(({ member }) => !this.reachable.has(member) && !this.reported.has(member));
+    const unknown = reported.filter(
+      ({ member }) => !this.reachable.has(member) && !this.reported.has(member),
+    );
     for (const { member, address } of unknown) this.reported.set(member, address);
     if (unknown.length === 0) return;
     this.options.logger.debug({ peer: from, members: unknown }, "learned of other members");
@@ -316,7 +323,8 @@ export class PortableNode {
   }
 
   private onRefused(peer: NodeId, { reason, text }: Refusal): void {
-    if (reason === "unknownNode" && this.isJoining) return this.options.logger.debug({ peer }, text);
+    if (reason === "unknownNode" && this.isJoining)
+      return this.options.logger.debug({ peer }, text);
     this.warnings.warn(peer, text);
     // The peer's log may lag behind.
     if (reason === "unknownNode") return;
@@ -324,7 +332,8 @@ export class PortableNode {
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     // One witness proves that data is lost. For other reasons the peer may be the one that is wrong.
     if (!isDataLost && !this.refusals.refuse(peer, reason, voters)) return;
-    if (reason === "removedNode") return this.fail(new HostError({ code: "removed", node: this.name }));
+    if (reason === "removedNode")
+      return this.fail(new HostError({ code: "removed", node: this.name }));
     this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
   }
 
@@ -332,7 +341,10 @@ export class PortableNode {
     if (this.state === "stopped") return;
     this.failure = error;
     this.halt();
-    this.options.logger.error({ err: error }, error instanceof Error ? error.message : String(error));
+    this.options.logger.error(
+      { err: error },
+      error instanceof Error ? error.message : String(error),
+    );
     // A start that is under way throws the error instead.
     if (this.wake === undefined) this.options.onFatal(error);
   }
@@ -359,7 +371,8 @@ export class PortableNode {
       this.log?.close(),
     ]);
     for (const result of closed) {
-      if (result.status === "rejected") this.options.logger.error({ err: result.reason as unknown }, "cannot close");
+      if (result.status === "rejected")
+        this.options.logger.error({ err: result.reason as unknown }, "cannot close");
     }
   }
 }

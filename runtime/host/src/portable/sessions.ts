@@ -61,7 +61,12 @@ type Frame =
   | ({ readonly type: "refusal"; readonly to: string } & Refusal)
   | { readonly type: "position"; readonly from: string; readonly position: number }
   /** The bytes of a process's message follow. */
-  | { readonly type: "message"; readonly from: string; readonly to: string; readonly group: number };
+  | {
+      readonly type: "message";
+      readonly from: string;
+      readonly to: string;
+      readonly group: number;
+    };
 
 /** The tags double as the version of this protocol: a release with another layout uses new ones. */
 const frameCodec: Codec<Frame> = union<Frame>({
@@ -141,7 +146,8 @@ export class Sessions implements SharedTransport {
     for (const peer of this.sessions.keys()) if (!peers.includes(peer)) this.sessions.delete(peer);
     for (const peer of peers) {
       const session = { admitted: "", admitting: "", isAdmittedThere: false };
-      if (!this.sessions.has(peer)) this.sessions.set(peer, { ...session, waiting: [], waitingBytes: 0 });
+      if (!this.sessions.has(peer))
+        this.sessions.set(peer, { ...session, waiting: [], waitingBytes: 0 });
     }
     this.establish();
     for (const [peer, session] of this.sessions) this.greet(peer, session);
@@ -152,7 +158,8 @@ export class Sessions implements SharedTransport {
     const position = this.options.durablePosition();
     for (const [peer, session] of this.sessions) {
       // Right after a start, the transport is probably still connecting, and has dropped the first hello.
-      if (isHelloDue || (this.ticks < HELLO_TICKS && !session.isAdmittedThere)) this.greet(peer, session);
+      if (isHelloDue || (this.ticks < HELLO_TICKS && !session.isAdmittedThere))
+        this.greet(peer, session);
       if (session.isAdmittedThere && (isHelloDue || position !== this.reportedPosition)) {
         this.transmit(peer, { type: "position", from: this.book.disk.start, position });
       }
@@ -175,7 +182,12 @@ export class Sessions implements SharedTransport {
     const { writer } = this;
     writer.length = 0;
     if (this.isOpen(session)) {
-      frameCodec.write(writer, { type: "message", from: this.book.disk.start, to: session.admitted, group });
+      frameCodec.write(writer, {
+        type: "message",
+        from: this.book.disk.start,
+        to: session.admitted,
+        group,
+      });
       codec.write(writer, message);
       this.options.send(to, writer.finish());
     } else if (session.waitingBytes < WAITING_BYTES) {
@@ -214,7 +226,8 @@ export class Sessions implements SharedTransport {
 
   private onHello(from: NodeId, hello: Hello): void {
     const refusal = this.judge(from, hello);
-    if (refusal !== undefined) return this.transmit(from, { type: "refusal", to: hello.disk.start, ...refusal });
+    if (refusal !== undefined)
+      return this.transmit(from, { type: "refusal", to: hello.disk.start, ...refusal });
     const session = this.sessions.get(from);
     if (session === undefined) return;
     const { start } = hello.disk;
@@ -246,7 +259,10 @@ export class Sessions implements SharedTransport {
     const { book, options } = this;
     if (cluster !== book.cluster) {
       const difference = `${from} belongs to the cluster ${cluster}, and ${book.name} to ${book.cluster}`;
-      return { reason: "cluster", text: `${difference}. All members need the same \`founders\` and \`cluster\`` };
+      return {
+        reason: "cluster",
+        text: `${difference}. All members need the same \`founders\` and \`cluster\``,
+      };
     }
     const stranger = options.refusalOf(from);
     if (stranger !== undefined) return stranger;
@@ -283,9 +299,16 @@ export class Sessions implements SharedTransport {
     }
   }
 
-  private greet(peer: NodeId, { admitted, isAdmittedThere }: Session, wantsAnswer = !isAdmittedThere): void {
+  private greet(
+    peer: NodeId,
+    { admitted, isAdmittedThere }: Session,
+    wantsAnswer = !isAdmittedThere,
+  ): void {
     const { cluster, disk, earlier } = this.book;
-    const members = Array.from(this.options.members(), ([member, address]) => ({ member, address }));
+    const members = Array.from(this.options.members(), ([member, address]) => ({
+      member,
+      address,
+    }));
     this.transmit(peer, { type: "hello", cluster, disk, earlier, admitted, wantsAnswer, members });
   }
 

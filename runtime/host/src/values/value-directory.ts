@@ -28,7 +28,9 @@ export interface ValueDirectoryOptions {
 }
 
 /** Opens the values of each group in a data directory, for `Surroundings.valuesOf`. */
-export function valuesIn(dataDir: string): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
+export function valuesIn(
+  dataDir: string,
+): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
   return (options) => new ValueDirectory({ ...options, dataDir });
 }
 
