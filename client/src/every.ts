@@ -47,7 +47,7 @@ export async function every(
   { repeatInterrupted = false, ...options }: EveryOptions,
 ): Promise<void> {
   if (!Number.isSafeInteger(periodMs) || periodMs < 1) {
-    throw new RangeError("a period is a whole number of milliseconds, at least 1");
+    throw new RangeError("periodMs must be a whole number of milliseconds, at least 1");
   }
   const key = `${name}.schedule/last-run`;
   const schedule = async (leader: Lock): Promise<never> => {
@@ -116,5 +116,8 @@ async function persist<T>({ signal }: Lock, call: () => Promise<T>): Promise<T> 
 function parse(key: string, text: string | undefined): LastRun | undefined {
   if (text === undefined) return undefined;
   if (/^\{"due":\d+,"missed":\d+,"hasEnded":(true|false)\}$/.test(text)) return JSON.parse(text);
-  throw new QuorateError("refused", `${key} is not the record of a run: delete it`);
+  throw new QuorateError(
+    "refused",
+    `${key} does not contain the record of a scheduled run: delete it`,
+  );
 }

@@ -117,7 +117,9 @@ export class Holder {
     checkKey(name);
     checkTtl(ttl);
     if (!Number.isInteger(delay) || delay < 0 || delay > MOST_DELAY_SECONDS) {
-      throw new RangeError(`a lock-delay is a whole number of seconds up to ${MOST_DELAY_SECONDS}`);
+      throw new RangeError(
+        `the lock-delay must be a whole number of seconds up to ${MOST_DELAY_SECONDS}`,
+      );
     }
     const { signal, detach } = anyOf(locking.stop, options.signal);
     const holder = new Holder(locking, { name, value, delay, isShared, ifFree, signal });

@@ -60,7 +60,7 @@ export async function register(
 ): Promise<Registration> {
   const prefix = prefixOf(name);
   if (typeof address !== "string" || address === "") {
-    throw new TypeError("an address is a text and not empty");
+    throw new TypeError("an address must be a non-empty string");
   }
   const add = async (): Promise<Instance> => {
     const lease = await client.lease(ttl);

@@ -22,7 +22,7 @@ export async function withPermit<T>(
 ): Promise<T> {
   checkKey(name);
   if (!Number.isInteger(permits) || permits < 1 || permits > MOST_PERMITS) {
-    throw new RangeError(`a semaphore has a whole number of permits from 1 to ${MOST_PERMITS}`);
+    throw new RangeError(`permits must be a whole number from 1 to ${MOST_PERMITS}`);
   }
   const prefix = `${name}/permit-`;
   const names = Array.from({ length: permits }, (_, index) => `${prefix}${index + 1}`);

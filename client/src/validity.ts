@@ -58,5 +58,5 @@ export function lostLock(name: string): QuorateError {
 /** @throws RangeError */
 export function checkTtl(seconds: number): void {
   if (Number.isInteger(seconds) && seconds >= 2) return;
-  throw new RangeError("the time of a lease is a whole number of seconds, at least 2");
+  throw new RangeError("the ttl of a lease must be a whole number of seconds, at least 2");
 }

@@ -14,6 +14,6 @@ testRecipes("ZooKeeper on Quorate", startZooKeeperNode);
 
 test("a key that is no path is refused with the rule", async (t) => {
   const { client } = await startZooKeeperNode(t);
-  const rule = /a path without its first slash, such as a\/b/;
+  const rule = /a path without the leading slash, such as a\/b/;
   await assert.rejects(client().put("/a", "1"), { code: "refused", message: rule });
 });

@@ -88,7 +88,7 @@ test("the command exits with these statuses", async () => {
   const both = ["--join", "127.0.0.1:7001", "--cluster", "n1=127.0.0.1:7001"];
   const join = await run(["serve", "--name", "n1", "--data-dir", "d", ...both]);
   assert.equal(join.status, 1);
-  assert.match(join.stderr, /^quorate: --cluster is for founders, [^\n]+\n$/);
+  assert.match(join.stderr, /^quorate: --cluster is only for the initial members, [^\n]+\n$/);
   const bad = await run(["serve", "--name", "n1"], { env: { QUORATE_PORT_BASE: "no" } });
   assert.equal(bad.status, 2);
   assert.equal((await run(["serve", "--data-dir", "d"])).status, 2);

@@ -89,7 +89,7 @@ function addUp(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .description("run a cluster on this machine until Ctrl-C")
     .option(
       "--nodes <count>",
-      "number of nodes: 1, 3, 5, 7 or 9 (default: 3); for a chain alone, also an even number",
+      "number of nodes: 1, 3, 5, 7 or 9 (default: 3); an even number only if a chain is the only service",
     );
   addSettings(up, ({ isPerNode }) => isPerNode !== true, { dataDir: ".quorate" })
     .option("--json", "print events as JSON lines")
@@ -150,7 +150,7 @@ function addSettings(
 }
 
 function addStatus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  overHttp(root.command("status").description("show the nodes and whether the cluster works"))
+  overHttp(root.command("status").description("show the nodes and the health of the cluster"))
     .option("--watch", "repeat every second")
     .addHelpText("after", examples("quorate status", "quorate status --port-base 8000 --watch"))
     .action(async (flags) =>
@@ -159,7 +159,11 @@ function addStatus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
 }
 
 function addDoctor(root: Command, terminal: Terminal, onEnd: OnEnd): void {
-  overHttp(root.command("doctor").description("find what could cause an outage, with its remedy"))
+  overHttp(
+    root
+      .command("doctor")
+      .description("find problems that could cause an outage, and suggest fixes"),
+  )
     .addHelpText("after", examples("quorate doctor", "quorate doctor --endpoints 10.0.0.1:7000"))
     .action(async (flags) =>
       onEnd(await (await import("./doctor/doctor.ts")).doctor(flags, terminal)),
@@ -187,7 +191,7 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       onEnd(await (await import("./status/members.ts")).members(flags, terminal)),
     );
   overHttp(members.command("add <name>").description("add a node with a name that was never used"))
-    .requiredOption("--address <address>", "the node's address for the other nodes: HOST:PEERPORT")
+    .requiredOption("--address <address>", "the node's peer address: HOST:PEERPORT")
     .option("--learner", "add it as a learner, without a vote until it is promoted")
     .addHelpText(
       "after",
@@ -197,27 +201,30 @@ function addMembers(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       ),
     )
     .action(async (name, flags) => onEnd(await (await load()).add(name, flags, terminal)));
-  overHttp(members.command("promote <name>").description("make a learner a voter"))
+  overHttp(members.command("promote <name>").description("promote a learner to a voter"))
     .addHelpText("after", examples("quorate members promote n4"))
     .action(async (name, flags) => onEnd(await (await load()).promote(name, flags, terminal)));
   overHttp(
     members
       .command("step-down <name>")
-      .description("transfer the leadership of a member to others, before maintenance"),
+      .description("transfer a member's leadership to other members, such as before maintenance"),
   )
     .addHelpText("after", examples("quorate members step-down n1"))
     .action(async (name, flags) => onEnd(await (await load()).stepDown(name, flags, terminal)));
   overHttp(
     members.command("remove <name>").description("remove a member; its name cannot be reused"),
   )
-    .option("--dry-run", "only check that cluster and chain work without it, and show what is lost")
+    .option(
+      "--dry-run",
+      "only check that the cluster and the chain would work without it, and show what would be lost",
+    )
     .addHelpText(
       "after",
       examples("quorate members remove n1 --dry-run", "quorate members remove n1"),
     )
     .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
   overHttp(members.command("update <name>").description("change the address of a member"))
-    .requiredOption("--address <address>", "the node's address for the other nodes: HOST:PEERPORT")
+    .requiredOption("--address <address>", "the node's peer address: HOST:PEERPORT")
     .addHelpText("after", examples("quorate members update n2 --address 10.0.0.9:7001"))
     .action(async (name, flags) => onEnd(await (await load()).update(name, flags, terminal)));
 }
@@ -256,17 +263,17 @@ function addConsensus(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   overHttp(
     consensus
       .command("refresh <group>")
-      .description("replace a member's state of a group by that of another"),
+      .description("discard a member's state of a group, and fetch a snapshot from another member"),
   )
-    .requiredOption("--member <name>", "the member with the state that is discarded")
+    .requiredOption("--member <name>", "the member whose state is discarded")
     .addHelpText("after", examples("quorate consensus refresh etcd --member n2"))
     .action(async (group, flags) => onEnd(await (await load()).refresh(group, flags, terminal)));
   overHttp(
     consensus
       .command("defrag <group>")
-      .description("return the disk space of a group's deleted values, while it serves"),
+      .description("free the disk space of a group's deleted values, without downtime"),
   )
-    .option("--member <name>", "only on this member (default: on each in turn)")
+    .option("--member <name>", "only on this member (default: on all members, one at a time)")
     .addHelpText("after", examples("quorate consensus defrag documents"))
     .action(async (group, flags) => onEnd(await (await load()).defrag(group, flags, terminal)));
 }
@@ -298,7 +305,7 @@ function addKv(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .addHelpText("after", examples("quorate kv del greeting", "quorate kv del jobs/ --prefix"))
     .action(async (key, flags) => onEnd(await (await load()).del(key, flags, terminal)));
   overClient(kv.command("compact").argument("[revision]", "default: the current one", natural))
-    .description("remove versions of keys that were replaced before a revision")
+    .description("delete the history of all keys before a revision")
     .addHelpText("after", examples("quorate kv compact", "quorate kv compact 12000"))
     .action(async (rev, flags) => onEnd(await (await load()).compact(rev, flags, terminal)));
   overClient(kv.command("watch <key>").description("print changes as they happen, until Ctrl-C"))

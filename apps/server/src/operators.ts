@@ -69,7 +69,7 @@ export function denialOf(
   const token = header(OPERATOR_HEADER);
   if (tokenFile !== undefined && typeof token === "string") {
     if (isOperatorToken(token, tokenFile)) return undefined;
-    return "the operator token is not this node's: give its file by --operator-token-file";
+    return "the operator token does not match this node's: pass the right one with --operator-token-file";
   }
   if (operators.length > 0) {
     const names = operators.map((name) => `DNS:${name}`).join(" or ");

@@ -111,7 +111,7 @@ export class RunningNode {
       throw new ServerError({
         code: "node",
         node: name,
-        reason: "has not joined its cluster: findPlace comes first",
+        reason: "has not joined its cluster: call findPlace first",
       });
     }
     this.options = options;

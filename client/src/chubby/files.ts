@@ -18,7 +18,7 @@ export function pathOf(key: string): string {
 export function contentsOf(value: string | Uint8Array): Uint8Array {
   const contents = bytesOfValue(value);
   if (contents.length > 0) return contents;
-  throw new QuorateError("refused", "Chubby stores no empty values: delete the key");
+  throw new QuorateError("refused", "Chubby cannot store an empty value: delete the key instead");
 }
 
 /** The directory that contains all keys with a prefix. */

@@ -149,7 +149,10 @@ function create(
 
 function canceled({ compactRevision, cancelReason }: WatchResponse): QuorateError {
   return compactRevision > 0
-    ? new QuorateError("compacted", `changes before revision ${compactRevision} are not stored`)
+    ? new QuorateError(
+        "compacted",
+        `changes before revision ${compactRevision} have been compacted: read the keys again`,
+      )
     : new QuorateError("refused", `the watch was canceled: ${cancelReason}`);
 }
 

@@ -161,7 +161,10 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.ok(dues[1]! > dues[0]!);
     await assert.rejects(q.every("print", 0.5, work), RangeError);
     await q.put("print.schedule/last-run", "yesterday");
-    await assert.rejects(q.every("print", 20, work), /is not the record of a run/);
+    await assert.rejects(
+      q.every("print", 20, work),
+      /does not contain the record of a scheduled run/,
+    );
   },
 
   async "discover follows registrations, with each address once"({ client }) {

@@ -35,7 +35,7 @@ export function pathOf({ chroot }: EnsembleSession, key: string): string {
   checkKey(key);
   const path = `${chroot}/${key}`;
   if (isValidPath(path)) return path;
-  const rule = "a key is a path without its first slash, such as a/b";
+  const rule = "a key must be a path without the leading slash, such as a/b";
   throw new QuorateError("refused", `"${key}" cannot be a node in ZooKeeper: ${rule}`);
 }
 

@@ -48,9 +48,9 @@ function describe(fault: HistoryFault): string {
         ? "the history begins like a JSON array but is invalid"
         : `${at(fault.place)}: not JSON; use an array of operations, or one operation per line`;
     case "notAHistory":
-      return `a history is a text or an array of operations, not ${fault.found}`;
+      return `a history must be a string or an array of operations, not ${fault.found}`;
     case "notAnOperation":
-      return `${at(fault.place)}: an operation is an object, not ${fault.found}`;
+      return `${at(fault.place)}: an operation must be an object, not ${fault.found}`;
     case "badField":
       return `${at(fault.place)}: "${fault.field}" must be ${fault.expected}, not ${fault.found}`;
     case "tooLarge":

@@ -108,7 +108,7 @@ test("the error for an invalid run explains it", () => {
     }
     return assert.fail(`${text} was accepted`);
   };
-  assert.match(refused("maximum"), /begins with a protocol and its version/);
+  assert.match(refused("maximum"), /must begin with a protocol and its version/);
   assert.match(refused("maximum@1,nodes=1"), /nodes is 1, but must be a whole number from 2/);
   assert.match(refused("maximum@1,nodez=3"), /no parameter nodez; it has nodes/);
   assert.match(refused("maximum@1,seed=x"), /seed is "x"/);

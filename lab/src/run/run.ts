@@ -73,7 +73,7 @@ export function encodeRun(run: Run, subject: Subject): string {
 export function subjectOf(text: string): string {
   const name = /^([A-Za-z0-9-]+)@\d+(,|$)/.exec(text)?.[1];
   if (name === undefined)
-    throw new RunError("a run begins with a protocol and its version: raft@1");
+    throw new RunError("a run must begin with a protocol and its version, such as raft@1");
   return name;
 }
 

@@ -75,8 +75,11 @@ test("documents are served at a path of the application's server, with its hooks
 test("a misspelled or doubled hook is an error", async () => {
   const dataDir = path.join(os.tmpdir(), "quorate-never-created");
   const misspelled = { dataDir, onAuthenticate: () => {} };
-  await assert.rejects(Documents.start(misspelled), /onAuthenticate is none of the options/);
+  await assert.rejects(Documents.start(misspelled), /onAuthenticate is not an option/);
   const flags = { documentsLoadUrl: "http://127.0.0.1:1/" };
   await assert.rejects(Documents.start({ dataDir, flags }), /needs --documents-hook-key-file/);
-  await assert.rejects(Documents.start({ dataDir, flags, load: () => null }), /has that hook/);
+  await assert.rejects(
+    Documents.start({ dataDir, flags, load: () => null }),
+    /already provides that hook/,
+  );
 });

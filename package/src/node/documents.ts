@@ -57,7 +57,8 @@ export class Documents {
     if (!("on" in server && "close" in server)) {
       throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
     }
-    if (!path.startsWith("/")) throw new RangeError(`a path begins with a slash, unlike ${path}`);
+    if (!path.startsWith("/"))
+      throw new RangeError(`the path must begin with a slash, but is ${path}`);
     const start = path.replace(/\/+$/, "");
     const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
       const { url = "/" } = request;
@@ -193,7 +194,9 @@ function checkOptions(options: DocumentsOptions): void {
   for (const [name, value] of Object.entries(options)) {
     if (OPTIONS.includes(name)) continue;
     if (!HOOKS.includes(name)) {
-      throw new TypeError(`${name} is none of the options: ${[...OPTIONS, ...HOOKS].join(", ")}`);
+      throw new TypeError(
+        `${name} is not an option; the options are: ${[...OPTIONS, ...HOOKS].join(", ")}`,
+      );
     }
     if (value !== undefined && typeof value !== "function") {
       throw new TypeError(`${name} must be a function`);
@@ -204,7 +207,7 @@ function checkOptions(options: DocumentsOptions): void {
 function checkTexts(values: Readonly<Record<string, unknown>>): void {
   for (const [what, value] of Object.entries(values)) {
     if (typeof value !== "string" || value === "")
-      throw new TypeError(`a ${what} is a non-empty string`);
+      throw new TypeError(`the ${what} must be a non-empty string`);
   }
 }
 
@@ -212,5 +215,9 @@ function valueOf<T>(answer: Answer<T>): T {
   if (answer.type === "done") return answer.value;
   if (answer.type === "refused") throw new QuorateError("refused", answer.reason);
   const outcome = answer.type === "unknown" ? "unknown" : "never";
-  throw new QuorateError("unavailable", "this node does not reach a majority", outcome);
+  throw new QuorateError(
+    "unavailable",
+    "this node cannot reach a majority of the members",
+    outcome,
+  );
 }

@@ -51,10 +51,11 @@ export class Cluster {
     if (unknown !== undefined) {
       throw new RangeError(`${unknown} is not an option; settings of the nodes belong in flags`);
     }
-    if (!Number.isInteger(nodes) || nodes < 1) throw new RangeError("nodes is a number from 1 on");
+    if (!Number.isInteger(nodes) || nodes < 1)
+      throw new RangeError("nodes must be a whole number, at least 1");
     const own = OWN_FLAGS.find((flag) => flag in flags);
     if (own !== undefined)
-      throw new RangeError(`flags cannot have ${own}: the cluster places its nodes itself`);
+      throw new RangeError(`flags must not contain ${own}: the test cluster sets it for each node`);
     this.services = services;
     this.directory = mkdtempSync(path.join(os.tmpdir(), "quorate-test-"));
     directories.add(this.directory);

@@ -83,7 +83,7 @@ export class TestNode {
     worker.on("message", (message: FromNode) => this.receive(message));
     worker.on("error", (error) => this.ended(worker, error.message));
     this.exited = new Promise((resolve) => worker.once("exit", resolve));
-    void this.exited.then(() => this.ended(worker, "the node has ended"));
+    void this.exited.then(() => this.ended(worker, "the node has exited"));
     await this.wait();
     // A test that does not stop its cluster can end nevertheless.
     worker.unref();
@@ -92,7 +92,7 @@ export class TestNode {
   /** Sends a request and waits until it has taken effect. */
   async ask(request: ToNode): Promise<void> {
     const { worker } = this;
-    if (worker === undefined) throw new Error(`${this.name} does not run`);
+    if (worker === undefined) throw new Error(`${this.name} is not running`);
     if (this.isPaused) throw new Error(`${this.name} is paused`);
     worker.ref();
     worker.postMessage(request, []);
@@ -107,7 +107,7 @@ export class TestNode {
   /** Stands still, with all its connections, until {@link resume}. */
   async pause(): Promise<void> {
     const { worker } = this;
-    if (worker === undefined) throw new Error(`${this.name} does not run`);
+    if (worker === undefined) throw new Error(`${this.name} is not running`);
     if (this.isPaused) return;
     Atomics.store(this.gate, 0, 1);
     worker.ref();

@@ -325,7 +325,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     }
     const state = this.stateAfter(parent, block);
     if (typeof state === "string") throw new MalformedInput(state);
-    demand(this.rules.isProven(parent.state, block, hash), "the signatures of a block are correct");
+    demand(this.rules.isProven(parent.state, block, hash), "the signatures of a block are invalid");
     this.senders.set(hash, from);
     this.place(ctx, parent, { hash, block, state });
     return "new";

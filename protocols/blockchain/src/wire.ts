@@ -75,7 +75,7 @@ const BIG: Codec<bigint> = {
   write: (writer, value) => text.write(writer, value.toString(16)),
   read(reader) {
     const digits = text.read(reader);
-    demand(/^[\da-f]{1,128}$/.test(digits), "a large number is hexadecimal");
+    demand(/^[\da-f]{1,128}$/.test(digits), "a large number must be hexadecimal");
     return BigInt(`0x${digits}`);
   },
 };

@@ -35,7 +35,7 @@ export const actorCodec: Codec<Actor> = {
   write: (writer, actor) => text.write(writer, actor),
   read(reader) {
     const actor = text.read(reader);
-    if (actor === "") throw new MalformedInput("an actor without a name");
+    if (actor === "") throw new MalformedInput("the name of an actor must not be empty");
     return actor;
   },
 };
@@ -45,7 +45,7 @@ export const counterCodec: Codec<number> = {
   write: (writer, counter) => uint.write(writer, counter),
   read(reader) {
     const counter = uint.read(reader);
-    if (counter === 0) throw new MalformedInput("counters begin at 1");
+    if (counter === 0) throw new MalformedInput("a counter must be at least 1");
     return counter;
   },
 };

@@ -112,5 +112,5 @@ function isCount(json: unknown): json is number {
 }
 
 function malformed(): ClockError {
-  return new ClockError("malformed", "an interval tree stamp is [identity, events]");
+  return new ClockError("malformed", "an interval tree stamp must be [identity, events]");
 }

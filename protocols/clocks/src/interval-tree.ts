@@ -53,7 +53,10 @@ export class IntervalStamp {
   /** Adds an event. @throws ClockError `anonymous` without an identity, or `overflow` */
   event(): IntervalStamp {
     if (this.identity === 0)
-      throw new ClockError("anonymous", "fork a stamp for each source of events");
+      throw new ClockError(
+        "anonymous",
+        "this stamp owns no part of the identity: fork a stamp for each source of events",
+      );
     const filled = fill(this.identity, this.events);
     if (!sameEvents(filled, this.events)) return new IntervalStamp(this.identity, filled);
     return new IntervalStamp(this.identity, grow(this.identity, this.events).events);

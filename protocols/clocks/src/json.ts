@@ -68,7 +68,7 @@ function array(json: unknown): readonly unknown[] {
 
 function name(json: unknown): Actor {
   if (typeof json === "string" && json !== "") return json;
-  throw malformed("an actor is a text that is not empty");
+  throw malformed("an actor must be a non-empty string");
 }
 
 function integer(json: unknown, least: number, most: number = Number.MAX_SAFE_INTEGER): number {

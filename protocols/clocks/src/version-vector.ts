@@ -138,11 +138,17 @@ export class VersionVector {
   /** Reads the form of {@link toJSON}. A counter of 0 equals a missing one. @throws ClockError `malformed` */
   static fromJSON(json: unknown): VersionVector {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
-      throw new ClockError("malformed", "a version vector is an object from actor to counter");
+      throw new ClockError(
+        "malformed",
+        "a version vector must be an object that maps actors to counters",
+      );
     }
     for (const [actor, counter] of Object.entries(json)) {
       if (actor === "" || !Number.isSafeInteger(counter) || (counter as number) < 0) {
-        throw new ClockError("malformed", `"${actor}" is not an actor with a whole number from 0`);
+        throw new ClockError(
+          "malformed",
+          `the entry for "${actor}" needs a non-empty actor name and a whole number of at least 0`,
+        );
       }
     }
     return VersionVector.of(Object.entries(json as { [actor: Actor]: number }));

@@ -12,7 +12,7 @@ const TX: Codec<TxId> = {
   write: (writer, tx) => text.write(writer, tx),
   read(reader) {
     const tx = text.read(reader);
-    demand(parseTxId(tx) !== undefined, "a transaction has a valid name");
+    demand(parseTxId(tx) !== undefined, "the name of a transaction is invalid");
     return tx;
   },
 };

@@ -219,7 +219,10 @@ function readAll(reader: Reader, type: AnyType, expected: number, intern: Intern
   let schema = 0;
   for (let i = 0; i < 4; i++) schema = schema * 0x100 + reader.byte();
   if (schema !== expected) {
-    throw new CrdtError("wrongType", `the bytes have another schema than ${type.name}`);
+    throw new CrdtError(
+      "wrongType",
+      `the bytes were encoded with a different schema than ${type.name}`,
+    );
   }
   const written = { ms: uint.read(reader), count: uint.read(reader) };
   if (written.ms > MAX_MS || written.count >= COUNTS) throw new MalformedInput("time out of range");

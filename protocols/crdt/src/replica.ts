@@ -225,7 +225,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     if (after.size > 0 && !state.version.includes(after)) {
       throw new CrdtError(
         "gap",
-        "garbage was collected that depends on earlier deltas; merge these first",
+        "this delta was made after a garbage collection that depends on earlier deltas; merge these first",
       );
     }
     if (context.highest(0) > state.context.upTo(0)) {
@@ -278,7 +278,7 @@ function checkSame(type: AnyType, mine: Store, theirs: Store): void {
     if (at < 0 || isSame(items[at], theirs.items[i])) continue;
     throw new CrdtError(
       "duplicateActor",
-      "one dot with two items: one replica must change its actor",
+      "two different changes have the same dot, so two replicas use the same actor: one of them must change its actor",
     );
   }
 }

@@ -39,7 +39,7 @@ const CHANGE_PROBLEMS: { readonly [P in ChangeProblem]: (node: string) => string
   usedName: (node) =>
     `${node} is the name of a removed member, and names cannot be reused; choose another`,
   wrongRole: (node) => `only learners can be promoted and only voters demoted; ${node} is neither`,
-  noVoters: () => "the group would have no voter left that may lead",
+  noVoters: () => "the group would have no voter left that can become leader",
   lagging: (node) => `${node} has not caught up; try again later`,
   outdated: () => "the members have changed in the meantime; list them and try again",
   pending: () => "another change is in progress; try again later",
@@ -72,7 +72,7 @@ function describe(data: HostErrorData): string {
     case "removed":
       return `${data.node} was removed from the cluster; to join again it needs a new name and an empty directory`;
     case "beyondRepair":
-      return `${data.entries} entries of ${data.group} are damaged, and no other member has them: only a copy of the whole data directory can help, without the commands since it was made`;
+      return `${data.entries} entries of ${data.group} are damaged, and no other member has them: restore a copy of the whole data directory, which loses the commands since that copy was made`;
     case "valueLost":
       return `${data.group} cannot be recovered from this member, since ${data.reason}: recover another member, or restore a backup`;
     case "halted":

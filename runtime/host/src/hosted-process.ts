@@ -56,7 +56,7 @@ export class HostedProcess<V extends Vocabulary> {
   /** Handles a message from a peer. @throws MalformedInput */
   accept(from: NodeId, reader: Reader): void {
     const message = this.messages.read(reader);
-    demand(reader.left === 0, "nothing follows a message");
+    demand(reader.left === 0, "a message has extra bytes after its end");
     this.driver.receive(from, message);
   }
 }

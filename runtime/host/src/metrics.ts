@@ -53,7 +53,7 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
   ],
   [
     "quorate_group_generation",
-    "Number of consensus engines that the group has had, the current one included.",
+    "Number of consensus engines that the group has used, including the current one.",
     ({ generation }) => generation,
   ],
   ["quorate_group_version", "The cluster version in the group's log.", ({ version }) => version],
@@ -64,12 +64,12 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
   ],
   [
     "quorate_group_differs",
-    "Whether this node serves no client, since its state differs or is replaced.",
+    "Whether this node refuses clients because its state differs or is being replaced.",
     ({ fault }) => (fault === "" ? 0 : 1),
   ],
   [
     "quorate_group_snapshot_received_bytes",
-    "Bytes so far of a snapshot that is arriving; 0 if none is.",
+    "Bytes received so far of an incoming snapshot; 0 if there is none.",
     ({ receivedBytes }) => receivedBytes ?? 0,
   ],
   [
@@ -84,7 +84,7 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
   ],
   [
     "quorate_values_used_bytes",
-    "Size of that file without its free pages.",
+    "Size of the file with the large values, without its free pages.",
     ({ values }) => values?.usedBytes ?? 0,
   ],
 ];
@@ -172,15 +172,19 @@ export class NodeMetrics {
     }
     sampled.gauge(
       "quorate_setting_differences",
-      "Settings in which peers differ from this node.",
+      "Number of settings in which peers differ from this node.",
       () => {
         return transport.differences.length;
       },
     );
-    sampled.counter("quorate_peers_received_messages_total", "Messages from all peers.", () => {
-      return transport.receivedMessages;
-    });
-    sampled.counter("quorate_peers_received_bytes_total", "Bytes from all peers.", () => {
+    sampled.counter(
+      "quorate_peers_received_messages_total",
+      "Messages received from all peers.",
+      () => {
+        return transport.receivedMessages;
+      },
+    );
+    sampled.counter("quorate_peers_received_bytes_total", "Bytes received from all peers.", () => {
       return transport.receivedBytes;
     });
   }

@@ -319,7 +319,8 @@ export class Node {
           ...(options.segmentBytes !== undefined && { segmentBytes: options.segmentBytes }),
           onDurable: (place) => this.onDurable(place),
           onFailure: (error) => this.fail(error),
-          onCheckpointTooLarge: () => this.logger.warn("no space for a checkpoint: free some"),
+          onCheckpointTooLarge: () =>
+            this.logger.warn("there is not enough disk space for a checkpoint: free some"),
           onSync: (durationMs) => this.metrics.synced(durationMs / 1000),
         },
         (group, record) => this.recover(group, record),

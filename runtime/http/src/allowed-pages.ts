@@ -30,7 +30,7 @@ export function pageRefusal(
   if (origin === undefined || origins === "*" || origins.includes(origin)) return undefined;
   if (extensions && EXTENSION.test(origin)) return undefined;
   if (ofOwnHost && isSameHost(hostOf(origin), hostOf(`http://${host}`))) return undefined;
-  return `pages of ${origin} are not allowed: ${remedy}`;
+  return `web pages from ${origin} are not allowed: ${remedy}`;
 }
 
 /** Empty for an origin without a host, such as `null`. */

@@ -86,10 +86,10 @@ export function readBytes(
       chunks.push(chunk);
       if (bytes <= SHORT_BYTES) return;
       if (!partial.take(bytes - held, held)) {
-        return refuse(503, "too many long requests are arriving: try again");
+        return refuse(503, "too many large requests are in progress: try again");
       }
       held = bytes;
-      deadline ??= setTimeout(refuse, longMs, 408, "the body arrives too slowly");
+      deadline ??= setTimeout(refuse, longMs, 408, "the request body is arriving too slowly");
     };
     request.on("data", onData);
     request.on("error", (error) => {

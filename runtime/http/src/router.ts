@@ -29,7 +29,7 @@ export interface RouterOptions {
 }
 
 const NO_ROOM = json(503, {
-  error: "there is no room for the response: try again",
+  error: "the node has too little memory for the response right now: try again",
   code: "unavailable",
 });
 

@@ -26,7 +26,7 @@ export function upgradeRouter({ upgrades, hostNames }: UpgradeOptions): AcceptUp
       return refuseUpgrade(
         socket,
         "404 Not Found",
-        `${path} accepts no WebSocket; paths that do: ${paths || "none"}`,
+        `${path} does not accept WebSocket connections; paths that do: ${paths || "none"}`,
       );
     }
     const fault = foreignHost(request, hostNames);

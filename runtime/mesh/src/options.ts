@@ -46,13 +46,13 @@ const NAMES = ["name", "port", "seeds", "secret", "host", "advertise", "dataDir"
 export function meshSettings(options: MeshOptions): MeshSettings {
   const { name, port = DEFAULT_PORT, secret, dataDir, pruneAfterMs = 86_400_000 } = options;
   const unknown = Object.keys(options).find((key) => !NAMES.includes(key));
-  check(unknown === undefined, `${unknown} is not an option; these are: ${NAMES.join(", ")}`);
+  check(unknown === undefined, `${unknown} is not an option; the options are: ${NAMES.join(", ")}`);
   check(isText(name) && Buffer.byteLength(name) <= 256, "name must be a string of 1 to 256 bytes");
   check(
     Number.isInteger(port) && port >= 0 && port <= 0xffff,
     "port must be a number from 0 to 65535",
   );
-  check(secret === undefined || isText(secret), "secret must be a string that is not empty");
+  check(secret === undefined || isText(secret), "secret must be a non-empty string");
   check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
   check(
     Number.isSafeInteger(pruneAfterMs) && pruneAfterMs >= 2000,

@@ -192,7 +192,7 @@ export class Transport {
       WRONG_KEY.test(reason)
         ? new MeshError(
             "wrongSecret",
-            `${address} has another secret: all members need the same one`,
+            `${address} has a different secret: all members need the same one`,
           )
         : new MeshError("unreachable", `a connection from ${address} failed: ${reason}`, { cause }),
     );

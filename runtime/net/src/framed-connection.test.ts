@@ -162,7 +162,7 @@ test("offered messages beyond the limit take from a shared budget, and return to
 
 test("malformed input and errors of handlers close only their own connection", async () => {
   const cases: readonly (readonly [Uint8Array, string])[] = [
-    [Buffer.from("GET / HTTP/1.1\r\n\r\n"), "a message of 1195725856 bytes"],
+    [Buffer.from("GET / HTTP/1.1\r\n\r\n"), "a message of 1195725856 bytes is too long"],
     [Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]), "it uses TLS, which is not configured here"],
     [text("a"), "a message could not be handled"],
   ];
@@ -193,7 +193,7 @@ test("incomplete messages use only the memory of their own port", async () => {
   // With or without an error.
   await new Promise((resolve) => full.client.once("close", resolve));
   await full.port.close();
-  assert.deepEqual(full.warned, ["too much memory in incomplete messages"]);
+  assert.deepEqual(full.warned, ["incomplete messages take too much memory"]);
   assert.equal(incomplete.used, 0);
   const other = await serve((frame, done, connection) => {
     connection.send(framed(frame));

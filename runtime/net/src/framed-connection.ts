@@ -200,7 +200,7 @@ export class FramedConnection<Frame> {
       this.incompleteSince = undefined;
       this.connection.handshakeDone();
     } else if (received.length > frameBytes + PREFIX_BYTES) {
-      throw new MalformedInput(`a message of more than ${frameBytes} bytes`);
+      throw new MalformedInput(`a message exceeds the limit of ${frameBytes} bytes`);
     } else received.expected = Math.min(reader.expected, frameBytes + PREFIX_BYTES);
     return frame;
   }
@@ -216,7 +216,7 @@ export class FramedConnection<Frame> {
     const excess = Math.max(0, this.received.length - CHUNK_BYTES);
     if (excess < this.held) this.incomplete.give(this.held - excess);
     else if (!this.incomplete.take(excess - this.held, this.held)) {
-      return this.fail(new MalformedInput("too much memory in incomplete messages"));
+      return this.fail(new MalformedInput("incomplete messages take too much memory"));
     }
     this.held = excess;
     if (this.received.length === 0 || this.isBusy) return;

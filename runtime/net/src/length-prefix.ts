@@ -12,7 +12,7 @@ export function lengthPrefixed(reader: FrameReader, frameBytes: number): Uint8Ar
   const { bytes, offset: at } = reader;
   const high = (bytes[at]! << 24) | (bytes[at + 1]! << 16);
   const length = (high | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
-  if (length > frameBytes) throw new MalformedInput(`a message of ${length} bytes`);
+  if (length > frameBytes) throw new MalformedInput(`a message of ${length} bytes is too long`);
   if (reader.left < PREFIX_BYTES + length) {
     reader.expected = PREFIX_BYTES + length;
     return undefined;

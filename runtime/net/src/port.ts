@@ -196,7 +196,7 @@ export class Port {
       for (const connection of this.open.values()) {
         const { socket = connection.tcp } = connection.incoming ?? {};
         if (tls.refuses(socket)) this.refuse(connection, REVOKED);
-        else if (isUntrusted(socket)) this.refuse(connection, "closed: an authority was removed");
+        else if (isUntrusted(socket)) this.refuse(connection, "closed: a trusted CA was removed");
       }
     });
     server.on("tlsClientError", (_error, socket) => carrier(socket).destroy());

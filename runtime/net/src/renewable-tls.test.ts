@@ -116,7 +116,7 @@ test("a client is disconnected when its authority is removed, and stays when ano
   renewable.renew(options);
   assert.equal(warned.length, 0);
   renewable.renew({ ...options, ca: options.cert });
-  assert.deepEqual(warned, ["closed: an authority was removed"]);
+  assert.deepEqual(warned, ["closed: a trusted CA was removed"]);
   await ended;
 });
 

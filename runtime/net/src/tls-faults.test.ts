@@ -11,13 +11,13 @@ test("error codes of OpenSSL are explained, with old and new names", () => {
   const words: readonly (readonly [string, RegExp])[] = [
     ["CERT_HAS_EXPIRED", /has expired/],
     ["CERT_NOT_YET_VALID", /not valid yet/],
-    ["DEPTH_ZERO_SELF_SIGNED_CERT", /not signed by an authority trusted here/],
-    ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", /not signed by an authority trusted here/],
-    ["UNABLE_TO_GET_ISSUER_CERT_LOCALLY", /not signed by an authority trusted here/],
+    ["DEPTH_ZERO_SELF_SIGNED_CERT", /not signed by a CA that is trusted here/],
+    ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", /not signed by a CA that is trusted here/],
+    ["UNABLE_TO_GET_ISSUER_CERT_LOCALLY", /not signed by a CA that is trusted here/],
     ["ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED", /requires a certificate, but got none/],
     ["ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE", /does not accept this end's certificate/],
     ["ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE", /does not accept this end's certificate/],
-    ["ERR_SSL_TLSV1_ALERT_UNKNOWN_CA", /does not trust the authority/],
+    ["ERR_SSL_TLSV1_ALERT_UNKNOWN_CA", /does not trust the CA/],
     ["ERR_SSL_WRONG_VERSION_NUMBER", /does not use TLS/],
     ["ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION", /no TLS version/],
   ];

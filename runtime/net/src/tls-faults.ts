@@ -28,7 +28,7 @@ const CHECKED: Readonly<Record<string, string>> = {
   CERT_REVOKED: REVOKED,
   INVALID_PURPOSE: "its certificate is not valid for this end of a connection",
 };
-const UNTRUSTED = "its certificate is not signed by an authority trusted here";
+const UNTRUSTED = "its certificate is not signed by a CA that is trusted here";
 const UNSIGNED =
   /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_(GET_ISSUER_CERT(_LOCALLY)?|VERIFY_LEAF_SIGNATURE)|CERT_SIGNATURE_FAILURE|CERT_UNTRUSTED|INVALID_CA)$/;
 
@@ -36,13 +36,16 @@ const UNSIGNED =
 const FAILED: readonly (readonly [RegExp, string])[] = [
   [/_ALERT_CERTIFICATE_REQUIRED$/, "it requires a certificate, but got none"],
   [/_ALERT_CERTIFICATE_EXPIRED$/, "it reports that this end's certificate has expired"],
-  [/_ALERT_UNKNOWN_CA$/, "it does not trust the authority that signed this end's certificate"],
+  [/_ALERT_UNKNOWN_CA$/, "it does not trust the CA that signed this end's certificate"],
   [
     /_ALERT_(BAD_CERTIFICATE|CERTIFICATE_UNKNOWN|CERTIFICATE_REVOKED|UNSUPPORTED_CERTIFICATE)$/,
     "it does not accept this end's certificate",
   ],
   [/_PEER_DID_NOT_RETURN_A_CERTIFICATE$/, "it must present a certificate, but has none"],
-  [/_ALERT_NO_APPLICATION_PROTOCOL$/, "it uses TLS, but another protocol: is this the right port?"],
+  [
+    /_ALERT_NO_APPLICATION_PROTOCOL$/,
+    "it uses TLS, but a different protocol: is this the right port?",
+  ],
   [/_(WRONG_VERSION_NUMBER|HTTP_REQUEST|PACKET_LENGTH_TOO_LONG)$/, "it does not use TLS"],
   [
     /_(UNSUPPORTED_PROTOCOL|ALERT_PROTOCOL_VERSION)$/,

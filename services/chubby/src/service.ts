@@ -7,7 +7,9 @@ export const chubby: Service<ChubbySettings> = {
   name: "chubby",
   groupId: 3,
   engines: ["paxos", "raft", "zab"],
-  ports: [{ name: "dns", offset: 9, description: "names in the lock service, over DNS (UDP)" }],
+  ports: [
+    { name: "dns", offset: 9, description: "DNS queries for names in the lock service (UDP)" },
+  ],
   settings,
   accessSettings: ["chubbyTokensFile"],
   load: () => import("./prepare.ts"),

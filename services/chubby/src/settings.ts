@@ -5,5 +5,7 @@ export interface ChubbySettings {
 }
 
 export const settings: SettingTable<ChubbySettings> = {
-  chubbyTokensFile: file("clients of the lock service: a name and its token on each line"),
+  chubbyTokensFile: file(
+    "file with the clients of the lock service: a name and its token on each line",
+  ),
 };

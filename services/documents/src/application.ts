@@ -35,7 +35,10 @@ function hooksOf(settings: DocumentsSettings, own: Hooks): Hooks {
   const names = Object.entries(urls).flatMap(([name, url]) => (url === "" ? [] : [name]));
   if (names.length === 0) return own;
   const twice = names.find((name) => Reflect.get(own, name) !== undefined);
-  if (twice !== undefined) throw unusable(`--documents-${twice}-url: the program has that hook`);
+  if (twice !== undefined)
+    throw unusable(
+      `--documents-${twice}-url cannot be used, because the program already provides that hook as a function`,
+    );
   if (file === "") throw unusable(`--documents-${names[0]}-url needs --documents-hook-key-file`);
   const key = fromFile("--documents-hook-key-file", file, hookKey);
   return { ...own, ...httpHooks({ urls, key, timeoutMs }) };

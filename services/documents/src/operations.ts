@@ -52,8 +52,12 @@ function outcomeOf<T>(answer: Answer<T>, valueOf: (value: T) => object): Operati
     case "refused":
       return refused(409, "refused", answer.reason);
     case "unavailable":
-      return refused(503, "unavailable", "this node does not reach a majority");
+      return refused(503, "unavailable", "this node cannot reach a majority of the members");
     case "unknown":
-      return refused(504, "unknown", "it is unknown whether the change was made: look again");
+      return refused(
+        504,
+        "unknown",
+        "it is unknown whether the change was made: check the document before you retry",
+      );
   }
 }

@@ -28,32 +28,33 @@ export interface DocumentsSettings {
 
 export const settings: SettingTable<DocumentsSettings> = {
   documentsKeyFile: file(
-    "key that signs tokens for documents; without a key or a hook, clients need none",
+    "file with the key that signs document tokens; without a key or an authenticate hook, clients need no token",
   ),
-  documentsJwksUrl: url("address of public keys that verify tokens for documents"),
+  documentsJwksUrl: url("URL of a JWKS with the public keys that verify document tokens"),
   documentsTokenIssuer: claim("iss"),
   documentsTokenAudience: claim("aud"),
-  documentsAuthenticateUrl: url("hook that decides on the user and the access of a client"),
-  documentsLoadUrl: url("hook that returns the first content of a document"),
-  documentsChangeUrl: url("hook that receives the changes of documents"),
-  documentsStatelessUrl: url("hook that receives the stateless messages of clients"),
-  documentsHookKeyFile: file("key that signs the calls of hooks"),
+  documentsAuthenticateUrl: url("URL of the hook that decides a client's user and access rights"),
+  documentsLoadUrl: url("URL of the hook that returns the initial content of a document"),
+  documentsChangeUrl: url("URL of the hook that receives the changes of documents"),
+  documentsStatelessUrl: url("URL of the hook that receives the stateless messages of clients"),
+  documentsHookKeyFile: file("file with the key that signs requests to hooks"),
   documentsHookMs: {
     argument: "<ms>",
-    description: "time after which a call of a hook counts as failed",
+    description: "timeout of a call to a hook",
     ...wholeNumber("a whole number of milliseconds", 1, 600_000),
     fallback: 10_000,
   },
   documentsChangeMs: {
     argument: "<ms>",
     description:
-      "time without an edit after which a change is delivered; at most five times as long after the first edit",
+      "debounce time of the change hook: it is called after this long without an edit, and at most five times as long after the first edit",
     ...wholeNumber("a whole number of milliseconds", 0, 3_600_000),
     fallback: 2000,
   },
   documentsOrigins: {
     argument: "<list>",
-    description: "web pages on other hosts that may use documents: https://app.example.com,… or *",
+    description:
+      "origins of web pages on other hosts that may use documents: https://app.example.com,… or *",
     ...origins,
     fallback: [],
   },
@@ -66,12 +67,14 @@ export const settings: SettingTable<DocumentsSettings> = {
   },
   documentsRate: {
     argument: "<number>",
-    description: "messages of a client in a second, beyond which it is read more slowly",
+    description: "rate limit for each client in messages per second, beyond which it is throttled",
     ...wholeNumber("a whole number of messages", 1, 1_000_000),
     fallback: 500,
   },
   documentsKeepDeleted: {
-    ...toggle("keep deleted content in documents, as snapshots of Yjs need (its gc: false)"),
+    ...toggle(
+      "keep deleted content in documents, which Yjs snapshots need (like gc: false in Yjs)",
+    ),
     isCompared: true,
   },
 };
@@ -79,12 +82,12 @@ export const settings: SettingTable<DocumentsSettings> = {
 function url(description: string): Setting<string> {
   const isValid = (given: string): boolean =>
     /^https?:\/\/[^/@]+(\/|$)/.test(given) && URL.canParse(given);
-  const kind = text("an http or https address without a user", isValid);
+  const kind = text("an http or https URL without credentials", isValid);
   return { argument: "<url>", description, fallback: "", isCompared: "presence", ...kind };
 }
 
 function claim(name: string): Setting<string> {
-  const description = `value that tokens for documents must have in their claim ${name}`;
+  const description = `value that document tokens must have in their ${name} claim`;
   return {
     argument: "<text>",
     description,

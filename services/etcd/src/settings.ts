@@ -72,27 +72,30 @@ export const settings: SettingTable<EtcdSettings> = {
   },
   quotaMemoryBytes: {
     argument: "<bytes>",
-    description: "the same for its part in memory: keys, small values and leases",
+    description:
+      "size of the etcd state in memory (keys, small values and leases), above which writes are rejected",
     ...wholeNumber("a whole number of bytes", 1, 2 ** 40),
     fallback: 2 ** 31,
     isCompared: true,
   },
   etcdAdvertiseUrls: {
     argument: "<list>",
-    description: "this node's URLs in etcd's list of members, if clients use another host or port",
+    description:
+      "client URLs that etcd's member list shows for this node, if clients use a different host or port",
     ...urls,
     fallback: [],
     isPerNode: true,
   },
   etcdMetricsUrls: {
     argument: "<list>",
-    description: "further ports with only etcd's metrics and health checks: http://HOST:PORT,…",
+    description:
+      "additional addresses that serve only etcd's metrics and health checks: http://HOST:PORT,…",
     ...urls,
     fallback: [],
     isPerNode: true,
   },
   etcdClientsAreOperators: toggle(
-    "clients of etcd may change the members, as in etcd: limited only by its users and --trusted-ca-file",
+    "let etcd clients change the members, as in etcd; limited only by etcd's users and --trusted-ca-file",
   ),
   watchProgressMs: {
     argument: "<ms>",
@@ -103,39 +106,39 @@ export const settings: SettingTable<EtcdSettings> = {
   authToken: {
     argument: "<options>",
     description:
-      "what users of etcd get for their password: simple, or jwt,sign-method=RS256,priv-key=FILE",
+      "type of the tokens that etcd users get when they log in: simple, or jwt,sign-method=RS256,priv-key=FILE",
     ...text("simple, or jwt with options", (options) => /^(?:simple$|jwt,)/.test(options)),
     fallback: "simple",
   },
   authTokenTtl: {
     argument: "<seconds>",
-    description: "time without a use after which a simple token of etcd expires",
+    description: "idle time after which a simple etcd token expires",
     ...wholeNumber("a whole number of seconds", 1, 2 ** 31),
     fallback: 300,
   },
   bcryptCost: {
     argument: "<cost>",
-    description: "cost of bcrypt for new passwords of etcd's users; each step doubles the time",
+    description: "bcrypt cost for new passwords of etcd users; each step doubles the time",
     ...wholeNumber("a whole number", 4, 31),
     fallback: 10,
   },
   maxConcurrentStreams: {
     argument: "<count>",
     description:
-      "calls that one connection of an etcd client may have open; also all calls in JSON together",
+      "maximum number of concurrent calls on one etcd connection; also the limit for all JSON calls together",
     ...wholeNumber("a whole number", 1, 2 ** 31 - 1),
     fallback: 2 ** 31 - 1,
   },
   maxTxnOps: {
     argument: "<count>",
-    description: "operations that an etcd transaction may have",
+    description: "maximum number of operations in an etcd transaction",
     ...wholeNumber("a whole number", 1, 2 ** 31 - 1),
     fallback: 128,
     isCompared: true,
   },
   maxRequestBytes: {
     argument: "<bytes>",
-    description: "maximum size of a request of etcd clients",
+    description: "maximum size of an etcd request",
     ...wholeNumber("a whole number of bytes", 1, MOST_REQUEST_BYTES),
     fallback: 3 << 19,
     isCompared: true,

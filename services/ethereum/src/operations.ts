@@ -56,7 +56,11 @@ export function ethereumOperations(
       } catch (error) {
         return refused(409, "refused", reasonOf(error));
       }
-      return refused(409, "refused", "this node has no validator's key, or its chain no stakes");
+      return refused(
+        409,
+        "refused",
+        "this node has no validator key, or its chain does not use proof of stake",
+      );
     }),
     onChain(
       "/ethereum/vote",
@@ -66,7 +70,11 @@ export function ethereumOperations(
           const { length } = await chain.validators();
           return done({ votesNeeded: Math.floor(length / 2) + 1 });
         }
-        return refused(409, "refused", "this node is no validator, or its chain has no votes");
+        return refused(
+          409,
+          "refused",
+          "this node is not a validator, or its chain does not use proof of authority",
+        );
       },
     ),
   ];

@@ -34,10 +34,10 @@ function followingFault(
     return "--follow needs the --validators of the chain: a node with --accept-followers logs them at its start";
   }
   if (follow.length > 0 && kind === "proof-of-stake" && validatorKeyFile !== "") {
-    return "a validator by proof of stake must be a member: give --join instead of --follow, or no --validator-key-file";
+    return "a proof-of-stake validator must be a member: give --join instead of --follow, or no --validator-key-file";
   }
   if (kind !== "dev" || (follow.length === 0 && !acceptFollowers)) return undefined;
-  return "a chain for development has no followers: give another --chain";
+  return "a development chain cannot have followers: choose another --chain";
 }
 
 function prepareDevelopment(

@@ -46,13 +46,15 @@ export const settings: SettingTable<EthereumSettings> = {
   },
   ethereumOrigins: {
     argument: "<list>",
-    description: "web pages that may use the Ethereum port: https://app.example.com,… or *",
+    description:
+      "origins of web pages that may use the Ethereum port: https://app.example.com,… or *",
     ...origins,
     fallback: "*",
   },
   validators: {
     argument: "<list>",
-    description: "addresses of the Ethereum chain's first validators, the same on every node",
+    description:
+      "addresses of the Ethereum chain's initial validators; must be the same on every node",
     ...parsedText("a comma-separated list of addresses, 0x… with 40 digits", (list) => {
       const addresses = list.toLowerCase().split(",");
       return addresses.every((each) => /^0x[0-9a-f]{40}$/.test(each)) ? addresses : undefined;
@@ -73,19 +75,24 @@ export const settings: SettingTable<EthereumSettings> = {
     isPerNode: true,
   },
   acceptFollowers: toggle("exchange blocks and transactions with followers at the Ethereum port"),
-  genesisFile: file("first accounts of an Ethereum chain with validators, in go-ethereum's format"),
+  genesisFile: file(
+    "genesis file in go-ethereum's format, with the initial accounts of a chain with validators",
+  ),
   stateHistory: {
     argument: "<blocks>",
     description:
-      "for how many blocks an Ethereum chain with validators keeps the state, at least 128; 0: all",
-    ...wholeNumber("0 or a whole number from 128 on", 0, 2 ** 32),
+      "number of recent blocks whose state a chain with validators keeps: at least 128, or 0 for all",
+    ...wholeNumber("0, or a whole number of at least 128", 0, 2 ** 32),
     fallback: 0,
   },
   validatorKeyFile: {
-    ...file("key with which this node signs Ethereum blocks: an encrypted keystore"),
+    ...file("encrypted keystore with the key that signs this node's Ethereum blocks"),
     isPerNode: true,
   },
-  validatorPasswordFile: { ...file("password of --validator-key-file"), isPerNode: true },
+  validatorPasswordFile: {
+    ...file("file with the password of --validator-key-file"),
+    isPerNode: true,
+  },
 };
 
 /** A recovered cluster has one founder, too. With its validators it must not become a chain on which clients set balances. */

@@ -87,7 +87,10 @@ class NodeAgent {
       // The logger was created with one of these levels.
       logLevel: logger.level as LogLevel,
       onStopped: (reason) => {
-        logger.error({ reason: reason?.message ?? "a client has made it leave" }, "agent stopped");
+        logger.error(
+          { reason: reason?.message ?? "an RPC client has made the agent leave" },
+          "agent stopped",
+        );
       },
     });
     const { gossip, rpc } = await service.start();

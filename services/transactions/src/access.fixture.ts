@@ -48,7 +48,7 @@ export const access: AccessTable = () => ({
           const response = await post(http + path, onKeys[path]!(), headersOf(role));
           const text = await response.text();
           assert.ok(response.ok, text);
-          return !/restricted|belong to users/.test(text);
+          return !/restricted|transactions have no user/.test(text);
         },
       },
     ];

@@ -77,7 +77,9 @@ export class Administration {
   private async checkOwn(tx: TxId): Promise<void> {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (decider === undefined || !isOfLedger(tx, DATABASE_LEDGERS)) {
-      throw new Error(`${tx} is not a transaction without a cluster: give --endpoints instead`);
+      throw new Error(
+        `${tx} is not a transaction that ran without a cluster: pass --endpoints instead`,
+      );
     }
     if ((await this.participants.get(decider, ledger)) !== undefined) return;
     throw new Error(

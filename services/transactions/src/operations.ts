@@ -18,7 +18,7 @@ const registration = v.strictObject({
     ),
     v.check(
       (url) => !URL.canParse(url) || !hasPassword(new URL(url)),
-      "must not have a password: the log would keep it; name a variable or a file",
+      "must not have a password, because the replicated log would keep it: name a variable or a file instead",
     ),
   ),
   secret: v.pipe(text, v.regex(/^(|env:\w+|file:.+)$/, "must be env:NAME or file:PATH")),

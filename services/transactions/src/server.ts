@@ -286,8 +286,8 @@ const LEVELS = {
 } as const;
 const TEXTS: Readonly<Record<RecoveryEvent["type"], string>> = {
   settled: "recovery has ended a branch",
-  heuristic: "a branch has ended against the decision",
+  heuristic: "a branch has a heuristic outcome, contrary to the decision",
   unreachable: "a participant is unreachable",
   reachable: "a participant is reachable again",
-  ahead: "the time of the ledger is ahead of this node: check the clocks of all nodes",
+  ahead: "the ledger's time is ahead of this node's clock: check the clocks of all nodes",
 };

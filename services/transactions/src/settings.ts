@@ -10,9 +10,9 @@ export const settings: SettingTable<TransactionsSettings> = {
   keyspaces: {
     argument: "<list>",
     description:
-      "key spaces for transactions beside that of etcd, with its limits; the same on every node",
+      "additional key spaces for transactions, with the same limits as etcd's; must be the same on every node",
     ...parsedText(
-      `up to ${MAX_KEYSPACES} names of lower-case letters, digits, - and _, with commas`,
+      `a comma-separated list of up to ${MAX_KEYSPACES} names of lower-case letters, digits, - and _`,
       (list) => {
         const names = list.split(",").map((name) => name.trim());
         const areNames = names.every((name) => /^[a-z0-9][a-z0-9_-]{0,31}$/.test(name));

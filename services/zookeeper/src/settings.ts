@@ -52,7 +52,7 @@ const MAX_INT = 2 ** 31 - 1;
 
 export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperTickMs: time(
-    "ZooKeeper's tick; after one without a leader, connections are closed",
+    "ZooKeeper's tickTime; a server closes its connections after one tick without a leader",
     2000,
     1,
   ),
@@ -60,23 +60,24 @@ export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperMaxSessionMs: time("longest timeout of a ZooKeeper session; 0 for 20 ticks", 0),
   zookeeperLocalSessions: {
     argument: "<mode>",
-    description: "keep sessions at their server only; upgraded: until their first ephemeral node",
+    description:
+      "keep sessions local to their server; with upgraded, a session becomes global at its first ephemeral node",
     fallback: "off",
     ...oneOf(["off", "on", "upgraded"]),
   },
   zookeeperReadOnly: {
     argument: "<mode>",
-    description: "serve reads without a leader, to ZooKeeper clients that accept this",
+    description: "read-only mode: without a leader, serve reads to ZooKeeper clients that allow it",
     fallback: "on",
     ...oneOf(["off", "on"]),
   },
   zookeeperContainerMs: time("time until an empty container node is deleted", 86_400_000),
-  zookeeperMaxConnections: limit("connections of all ZooKeeper clients", 0),
+  zookeeperMaxConnections: limit("connections from all ZooKeeper clients", 0),
   zookeeperMaxConnectionsPerAddress: limit("ZooKeeper connections from one address", 0),
-  zookeeperMaxOutstanding: limit("requests of all ZooKeeper clients that wait for the log", 1000),
+  zookeeperMaxOutstanding: limit("outstanding requests of all ZooKeeper clients", 1000),
   zookeeperMaxPacketBytes: {
     argument: "<bytes>",
-    description: "largest request of a ZooKeeper client",
+    description: "maximum size of a ZooKeeper request (jute.maxbuffer)",
     fallback: 0xfffff,
     isCompared: true,
     ...wholeNumber("a whole number of bytes", 1, MAX_PACKET_BYTES),
@@ -99,16 +100,16 @@ export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperReconfig: toggle("let ZooKeeper's reconfig change the members of the cluster"),
   zookeeperSuperFile: file("identity of ZooKeeper's administrator, as super:DIGEST"),
   zookeeperSuperUsers: list(
-    "further administrators of ZooKeeper",
+    "additional ZooKeeper administrators",
     "sasl:USER or x509:SUBJECT, separated by semicolons",
     /^(sasl|x509):/,
     ";",
   ),
-  zookeeperJaasFile: file("ZooKeeper's SASL users, in the section Server of a JAAS file"),
+  zookeeperJaasFile: file("JAAS file with ZooKeeper's SASL users in its Server section"),
   zookeeperRequiredSchemes: {
     ...list(
       "reject ZooKeeper clients without an identity of one of these schemes",
-      "some of sasl,digest,x509,ip",
+      "a comma-separated subset of sasl,digest,x509,ip",
       /^(sasl|digest|x509|ip)$/,
     ),
     isCompared: true,
@@ -116,7 +117,8 @@ export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperSkipAcl: { ...toggle("give every ZooKeeper client all permissions"), isCompared: true },
   zookeeperDigest: {
     argument: "<hash>",
-    description: "hash of the passwords of ZooKeeper's scheme digest; off rejects such logins",
+    description:
+      "hash algorithm for passwords of ZooKeeper's digest scheme; off rejects such logins",
     fallback: "sha1",
     isCompared: true,
     ...oneOf([...DIGESTS, "off"]),
@@ -134,7 +136,7 @@ function time(description: string, fallback: number, least: number = 0): Setting
 }
 
 function limit(what: string, fallback: number): Setting<number> {
-  const description = `maximum number of ${what}; 0 for any`;
+  const description = `maximum number of ${what}; 0 for no limit`;
   return {
     argument: "<count>",
     description,

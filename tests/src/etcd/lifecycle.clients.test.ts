@@ -174,7 +174,10 @@ test("a member keeps data that is not below `member`, and warns", async (t) => {
   b.moveDataUp();
   b.start(listOf(a, b));
   await b.hasData();
-  assert.match(b.process!.stderr, /scripts that test or delete \S+member miss the data/);
+  assert.match(
+    b.process!.stderr,
+    /scripts that test or delete \S+member will not find this member's data/,
+  );
 });
 
 const FORCE = "--force-new-cluster";
@@ -204,7 +207,7 @@ test("the last of three members forces a new cluster, which grows again", async 
   for (const machine of [a, b]) machine.start(...flags);
   for (const machine of [a, b]) {
     await machine.hasData();
-    assert.match(machine.process!.stderr, /no effect, since the previous start had it/);
+    assert.match(machine.process!.stderr, /no effect, since the previous start also had this flag/);
     assert.deepEqual(await machine.names(), ["a", "b", "c"]);
   }
   assert.equal(await a.etcdctl.do(["get", "later"]), "later\nvalue\n");

@@ -56,6 +56,6 @@ test("a member is not removed if a chain would stop without it", () =>
         const ran = await quorate(...remove);
         return ran.status === 0 && ran;
       });
-      assert.match(stdout, /A removal is final.*\nWithout it, no more may fail\./);
+      assert.match(stdout, /Removal is permanent.*\nWithout it, no more may fail\./);
     },
   ));

@@ -109,14 +109,14 @@ test("both ends log why a connection was rejected", () =>
       [
         [...ca, ...shown({ names: ["operator"] }, stranger)],
         /it may not accept this end's certificate/,
-        "its certificate is not signed by an authority trusted here",
+        "its certificate is not signed by a CA that is trusted here",
       ],
       [
         ["--cacert", security.write(stranger.pem), ...own],
-        /its certificate is not signed by an authority trusted here/,
+        /its certificate is not signed by a CA that is trusted here/,
         "it may not accept this end's certificate",
       ],
-      [[...ca, ...expired], /^quorate: --cert: \S+ has expired on /, ""],
+      [[...ca, ...expired], /^quorate: --cert: \S+ expired on /, ""],
       [[...ca, ...own.slice(0, 2), ...expired.slice(2)], /^quorate: --key: .* not the key of /, ""],
       [
         ["--cacert", import.meta.filename, ...own],
@@ -144,7 +144,7 @@ test("a node with unusable certificates does not start or is rejected, with the 
       security.shown("--peer-cert-file", "--peer-key-file", ...rest);
     await cluster.process("n3").killed();
     const unfit = [
-      [peer({ names: ["n3"], until: new Date(0), from: new Date(0) }), /has expired on/],
+      [peer({ names: ["n3"], until: new Date(0), from: new Date(0) }), /expired on/],
       [peer({ names: ["n3"], from: new Date(Date.now() + 1e9) }), /is valid only from/],
       [peer({ names: ["n2"] }), /is for DNS:n2, but must be for DNS:n3/],
       [{ "--key-file": security.write("no key") }, /--key-file: .* contains no private key in PEM/],
@@ -157,7 +157,7 @@ test("a node with unusable certificates does not start or is rejected, with the 
 
     const stranger = new Authority("another authority");
     cluster.launch("n3", peer({ names: ["n3"] }, stranger));
-    const untrusted = "its certificate is not signed by an authority trusted here";
+    const untrusted = "its certificate is not signed by a CA that is trusted here";
     await complains(cluster, "n1", `"from":"n3","msg":"cannot communicate with it at `);
     await complains(cluster, "n1", untrusted);
     await complains(cluster, "n3", "it may not accept this end's certificate");

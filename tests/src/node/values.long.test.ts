@@ -52,7 +52,7 @@ test("documents and ZooKeeper keep their values through a kill, and defrag retur
     for (let i = 1; i < COUNT; i++) await q.delete(`key${i}`);
     await quorate("documents delete notes");
     for (const group of ["zookeeper", "documents"]) {
-      assert.match(await quorate(`consensus defrag ${group}`), /^n1 has returned the free space/);
+      assert.match(await quorate(`consensus defrag ${group}`), /^n1 has defragmented/);
       await until(`the file of ${group} is small`, async () => (await fileBytes(group)) < 2 * MIB);
     }
     assert.ok((await q.get("key0")) === text(0));

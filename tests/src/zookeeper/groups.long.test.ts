@@ -87,7 +87,7 @@ test("a server with other weights is refused by the others and by its own data, 
   await ensemble.kill(2);
   appendFileSync(path.join(ensemble.directory, "2.cfg"), "weight.2=9\n");
   ensemble.launch(2);
-  await logs(2, /has the data of an ensemble with other founders, groups or weights/);
+  await logs(2, /has the data of an ensemble with different initial servers, groups or weights/);
 
   await ensemble.kill(2);
   rmSync(path.join(ensemble.dataDir(2), "quorate"), { recursive: true });

@@ -66,17 +66,17 @@ async function connects(port: number, options: tls.ConnectionOptions): Promise<b
   return (await text(tls.connect({ ...options, host: HOST, port })).catch(() => "")) === "accepted";
 }
 
-test("the port for clients does not trust the authority in its key store", async (t) => {
+test("the port for clients does not trust the CA in its key store", async (t) => {
   const port = await listen(t, (await configure(t)).clientTls!);
   assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
 });
 
-test("a port for servers does not trust the authority in its key store", async (t) => {
+test("a port for servers does not trust the CA in its key store", async (t) => {
   const port = await listen(t, mutualTls((await configure(t)).quorumTls!));
   assert.deepEqual([await connects(port, member), await connects(port, stranger)], [true, false]);
 });
 
-test("a server that connects does not trust the authority in its key store", async (t) => {
+test("a server that connects does not trust the CA in its key store", async (t) => {
   const quorum = (await configure(t)).quorumTls!;
   assert.equal(await connects(await listen(t, member), quorum), true);
   assert.equal(await connects(await listen(t, stranger), quorum), false);

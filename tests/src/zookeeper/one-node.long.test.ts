@@ -63,7 +63,7 @@ test("an ensemble from zoo.cfg has a status and metrics, and continues from its 
     404,
     "the AdminServer is disabled",
   );
-  await assert.rejects(quorate("members", "remove", "3", endpoints), /edit its lines server\.N/);
+  await assert.rejects(quorate("members", "remove", "3", endpoints), /edit its server\.N lines/);
   const backup = path.join(directory, "backup");
   await quorate("backup", backup, endpoints);
 

@@ -99,7 +99,7 @@ test("a certificate of another authority is rejected, also without hostnameVerif
   launch(ensemble, 2, authority.issue({ names: ["elsewhere.example"] }), ANY_HOST);
   launch(ensemble, 3, new Authority("other").issue({ names: [ensemble.host] }), ANY_HOST);
   await writes(t, ensemble, 2);
-  await logs(ensemble, 1, /cannot communicate .* not signed by an authority trusted here/);
+  await logs(ensemble, 1, /cannot communicate .* not signed by a CA that is trusted here/);
   await logs(ensemble, 3, /cannot communicate .* this end's certificate/);
   assert.match(await ensemble.word(3, "srvr"), /not currently serving/);
 });

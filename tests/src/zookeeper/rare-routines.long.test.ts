@@ -41,7 +41,7 @@ test("a single server does not serve beside an ensemble that two new servers hav
   await ensemble.hasMode(2, /Mode: /);
   ensemble.launch(1);
   assert.equal(await ensemble.process(1).ended(), 2);
-  assert.match(ensemble.log(1), /the servers 2, 3 have founded another ensemble/);
+  assert.match(ensemble.log(1), /the servers 2, 3 have formed a different ensemble/);
 });
 
 test("two empty disks make no quorum, until the last server is recovered", async (t) => {

@@ -20,7 +20,7 @@ export function addAgentFlags(command: Command): Command {
     const whatFor =
       flag === "config-file"
         ? "JSON file of settings"
-        : "directory of such files, read in alphabetical order";
+        : "directory of JSON settings files, read in alphabetical order";
     command.option(
       `--${flag} ${what}`,
       `${whatFor}, in Serf's format; may be repeated`,

@@ -136,7 +136,7 @@ export async function restore(
   keepOwner(dataDir, isNewMember ? path.dirname(dataDir) : dataDir);
   const own = founders.find((founder) => founder.name === name)!;
   const lines = [
-    `${name} begins with the data of ${restored.cluster.created}, from ${restored.cluster.node}`,
+    `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
     ...(restored.cluster.services.includes("ethereum") ? [NEW_CHAIN] : []),
     ...aboutRevisions(
@@ -212,7 +212,7 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   const lines = [
     `${name} is now the only member of a new cluster. Start it with its previous settings (address, ports, certificates): quorate serve --name ${name} --data-dir ${dataDir} …`,
     "Never start the other members with their old data: empty their directories, then add them as new members, with --join instead of --cluster.",
-    `The old data of this member are in ${kept}: delete them when the new cluster works.`,
+    `This member's old data is in ${kept}: delete it when the new cluster works.`,
   ];
   terminal.write(`${lines.join("\n")}\n`);
   return EXIT.fine;
@@ -227,7 +227,7 @@ async function checkRestore(
   const { reports, silent } = await askMembers(cluster.members ?? [], tlsOf(flags, false));
   // Members of the new cluster may run at the old addresses already.
   const old = reports.filter(({ clusterId }) => clusterId === cluster.clusterId);
-  const remedy = "Stop it first, or give --force for a copy that runs beside it";
+  const remedy = "Stop it first, or pass --force to create a separate cluster next to it";
   refuse("restore", stillWorks({ reports: old, silent }), laterEntries(old, groups), remedy);
 }
 
@@ -271,7 +271,8 @@ function keepOwner(dataDir: string, model: string = dataDir): void {
 }
 
 function aboutInterruption(bumpRevision: number): readonly string[] {
-  const repeated = "A recovery of this directory was interrupted: its last steps are repeated.";
+  const repeated =
+    "An earlier recovery of this directory was interrupted. Its last steps will be repeated.";
   const ignored =
     "--bump-revision has no effect on these steps. If the interrupted command did not have it, run this command once more.";
   return bumpRevision === 0 ? [repeated] : [repeated, ignored];

@@ -6,8 +6,8 @@ import { overHttp, withTls } from "../cluster/flags.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-const ABOUT_BUMP = `Use --bump-revision if clients of etcd keep running (Kubernetes, watches, fencing tokens), with a number
-above that of the lost writes. Without it, revisions are used again, and watches miss changes without an error.`;
+const ABOUT_BUMP = `Use --bump-revision if etcd clients keep running (Kubernetes, watches, fencing tokens), with a number
+greater than the number of lost writes. Without it, revisions are reused, and watches miss changes without an error.`;
 
 export function addBackup(
   root: Command,
@@ -18,9 +18,12 @@ export function addBackup(
   overHttp(
     root
       .command("backup <file>")
-      .description("save the data of all services, from any member, while clients use them"),
+      .description("save a backup of all services from any member, without interrupting clients"),
   )
-    .option("--serializable", "save what one member has, also without a majority; may be stale")
+    .option(
+      "--serializable",
+      "save one member's local state, even without a quorum; it may be stale",
+    )
     .addHelpText(
       "after",
       `
@@ -30,18 +33,20 @@ Examples:
     )
     .action(async (file, flags) => onEnd(await (await load()).backup(file, flags, terminal)));
   newCluster(
-    root
-      .command("restore <file>")
-      .description("prepare a member of a new cluster that begins with the data of a backup"),
+    root.command("restore <file>").description("prepare one member of a new cluster from a backup"),
   )
     .option("--name <name>", "name of the member (default: n1)")
     .option("--cluster <members>", "all members of the new cluster: n1=HOST:PEERPORT,n2=…")
-    .option("--cluster-token <text>", "needed to restore a backup twice with the same members")
+    .option(
+      "--cluster-token <text>",
+      "token for the new cluster; needed to restore a backup twice with the same members",
+    )
     .addHelpText(
       "after",
       `
 Run it for each member, with the same file, --cluster and --bump-revision, then start the members with quorate serve.
-It is refused while the old cluster runs; for a copy beside it, give --force. With TLS, the old members are asked with --cacert, --cert and --key.
+It refuses while the old cluster is running; pass --force to create a separate cluster next to it.
+If the old members use TLS, pass --cacert, --cert and --key so that it can check them.
 ${ABOUT_BUMP}
 
 Examples:
@@ -53,16 +58,17 @@ Examples:
   newCluster(
     root
       .command("recover")
-      .description("found a new cluster with the data of one member, after the others are lost"),
+      .description("create a new cluster from one member's data, after the other members are lost"),
   )
     .requiredOption("--as <name>", "name of the member in the new cluster")
-    .option("--address <address>", "its address for other nodes (default: as before)")
+    .option("--address <address>", "its peer address (default: unchanged)")
     .option("--dry-run", "only show what the node has, and what may be missing")
     .addHelpText(
       "after",
       `
 Only for a cluster that has lost a majority of its disks for good. The node must be stopped.
-It is refused while other members have a leader or later entries. With TLS, they are asked with --cacert, --cert and --key.
+It refuses while other members have a leader or newer entries.
+If they use TLS, pass --cacert, --cert and --key so that it can check them.
 ${ABOUT_BUMP}
 
 Examples:
@@ -74,10 +80,10 @@ Examples:
 
 function newCluster(command: Command): Command {
   return withTls(command)
-    .option("--force", "do not refuse while members of the old cluster run")
-    .requiredOption("--data-dir <dir>", "directory for the data of the member")
+    .option("--force", "continue even if members of the old cluster are running")
+    .requiredOption("--data-dir <dir>", "data directory of the member")
     .option(
       "--bump-revision <n>",
-      "raise the revision of etcd by n, and compact its history there",
+      "increase etcd's revision by n, and compact its history up to that revision",
     );
 }

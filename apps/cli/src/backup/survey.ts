@@ -5,7 +5,7 @@ import type { Remains, SavedGroup } from "@quorate/server";
 import { counted } from "../terminal/units.ts";
 
 export const NEW_CHAIN =
-  "Not taken over: the Ethereum chain. A new one begins at block 0: give --chain, and another --chain-id, or old transactions are valid on it.";
+  "Not taken over: the Ethereum chain. A new one begins at block 0: pass --chain, and a new --chain-id so that old transactions cannot be replayed.";
 
 /** What the new cluster begins with, and what it may lack. */
 export function survey({ formerName, others, services, left }: Remains): readonly string[] {
@@ -26,7 +26,7 @@ export function survey({ formerName, others, services, left }: Remains): readonl
       : `May be missing: every later write, also acknowledged ones, that only ${others.join(" and ")} stored.`,
     ...(isAlone
       ? []
-      : ["May be added: the last writes of which no client was told whether they succeeded."]),
+      : ["May be added: the last writes whose clients never learned whether they succeeded."]),
     ...(services.some(({ name }) => name === "transactions")
       ? [
           "Transactions that were in progress may be committed in one service and aborted in another.",

@@ -139,7 +139,10 @@ export async function stake(
     throw new CliError({ code: "usage", reason: `${change} must be deposit, exit or withdraw` });
   }
   if ((change === "deposit") !== (amount !== undefined)) {
-    throw new CliError({ code: "usage", reason: "only a deposit needs an amount of ether" });
+    throw new CliError({
+      code: "usage",
+      reason: "only deposit takes an amount of ether, and it requires one",
+    });
   }
   const body = { change, wei: wei(amount ?? "0") };
   const answer = await ask(flags, "/ethereum/stake", body, v.object({ transaction: v.string() }));
@@ -160,7 +163,8 @@ export async function vote(
   const schema = v.object({ votesNeeded: v.number() });
   const { votesNeeded } = await ask(flags, "/ethereum/vote", body, schema);
   return print(flags, terminal, { ...body, votesNeeded }, () => {
-    const others = votesNeeded > 1 ? "; have the others vote with their --endpoints" : "";
+    const others =
+      votesNeeded > 1 ? "; repeat this command with the --endpoints of the other validators" : "";
     return `the node votes to ${change} ${address}; votes needed: ${votesNeeded}${others}\n`;
   });
 }

@@ -59,7 +59,7 @@ Examples:
     chain
       .command("stake <deposit|exit|withdraw> [ether]")
       .description(
-        "proof of stake: have one node deposit a stake for its own validator, end its work, or take the stake back",
+        "proof of stake: make one node's validator deposit a stake, exit, or withdraw its stake",
       ),
   ).action(async (change, amount, flags) => {
     onEnd(await (await load()).stake(change, amount, flags, terminal));
@@ -68,7 +68,7 @@ Examples:
     chain
       .command("vote <add|remove> <address>")
       .description(
-        "proof of authority: have one node vote to add or remove a validator; a majority must vote so",
+        "proof of authority: make one node vote to add or remove a validator; the change needs a majority",
       ),
   ).action(async (change, address, flags) => {
     onEnd(await (await load()).vote(change, address, flags, terminal));

@@ -50,7 +50,10 @@ test("commands run under locks, and files are read, written and watched", async 
   await ask("file", "set", "/cells/eu", endpoint, ...at);
   assert.equal((await ask("file", "get", elsewhere, ...at)).stdout, "4");
   const stale = await ask("file", "set", "/config/jobs", "5", "--generation", "1", ...at);
-  assert.deepEqual([stale.status, stale.stderr], [1, "quorate: /config/jobs was changed since\n"]);
+  assert.deepEqual(
+    [stale.status, stale.stderr],
+    [1, "quorate: /config/jobs has changed since the given generation: read it again\n"],
+  );
   const watch = new Running(t, ["file", "watch", "/config/jobs", "--json", ...at]);
   const lines = new Running(t, ["file", "watch", "/config/jobs", ...at]);
   await lines.line((line) => line === "4");

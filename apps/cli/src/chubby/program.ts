@@ -12,9 +12,11 @@ export function addProxy(lock: Command, terminal: Terminal, onEnd: OnEnd): void 
   overHttp(
     lock
       .command("proxy")
-      .description("serve many clients with few connections to the cell, until Ctrl-C"),
+      .description(
+        "run a caching proxy that serves many clients over few connections to the cell, until Ctrl-C",
+      ),
   )
-    .option("--listen <address>", "address for the clients", "127.0.0.1:7100")
+    .option("--listen <address>", "address to listen on for clients", "127.0.0.1:7100")
     .action(async (flags) => onEnd(await (await import("./daemons.ts")).proxy(flags, terminal)));
 }
 
@@ -36,7 +38,11 @@ Examples:
   overHttp(
     file.command("set <path> <contents>").description('write a file; "-" reads it from stdin'),
   )
-    .option("--generation <number>", "only if the file has this content generation", whole)
+    .option(
+      "--generation <number>",
+      "write only if the file has this content generation (compare-and-swap)",
+      whole,
+    )
     .action(async (path, contents, flags) =>
       onEnd(await (await load()).set(path, contents, flags, terminal)),
     );
@@ -51,8 +57,8 @@ Examples:
       .command("mirror <path>")
       .description("copy a file or directory to another cell, and keep the copy current"),
   )
-    .requiredOption("--to <endpoints>", "HOST:PORT of the other cell's nodes, with commas")
-    .option("--as <path>", "where the copy is (default: the same path)")
+    .requiredOption("--to <endpoints>", "addresses of the other cell's nodes: HOST:PORT,…")
+    .option("--as <path>", "path of the copy in the other cell (default: the same path)")
     .action(async (path, flags) =>
       onEnd(await (await import("./daemons.ts")).mirror(path, flags, terminal)),
     );

@@ -10,11 +10,11 @@ export function overHttp(command: Command): Command {
       .option("--port-base <port>", "first port of a cluster on this machine (default: 7000)")
       .option(
         "--data-dir <dir>",
-        "directory of a running quorate etcd or zookeeper, to use its socket",
+        "data directory of a running quorate etcd or zookeeper, to connect through its local socket",
       )
       .option(
         "--operator-token-file <file>",
-        "token for operations (default: that of this user's nodes)",
+        "file with the operator token (default: the token of this user's local nodes)",
       )
       .option("--json", "print JSON"),
   );
@@ -23,7 +23,10 @@ export function overHttp(command: Command): Command {
 /** Adds the flags of clients that can use TLS. */
 export function withTls(command: Command): Command {
   return command
-    .option("--cacert <file>", "authorities that sign the nodes' certificates (PEM); turns TLS on")
+    .option(
+      "--cacert <file>",
+      "CA certificates that sign the nodes' certificates (PEM); enables TLS",
+    )
     .option("--cert <file>", "client certificate (PEM)")
     .option("--key <file>", "private key of --cert (PEM)");
 }

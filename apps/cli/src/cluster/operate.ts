@@ -24,7 +24,7 @@ export async function ask<T>(
   const answer = v.safeParse(schema, await operate(target, path, body));
   if (answer.success) return answer.output;
   const reason =
-    "the operation was carried out, but the response comes from another release and cannot be shown";
+    "the operation succeeded, but its response comes from a different release and cannot be displayed";
   throw new CliError({ code: "refused", endpoint: target.endpoints.join(","), reason });
 }
 

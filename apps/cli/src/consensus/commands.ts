@@ -100,7 +100,7 @@ export async function refresh(
   const target = endpointsOf(flags, HTTP);
   const endpoint = endpointOf(member, await survey(target));
   await operate({ ...target, endpoints: [endpoint] }, "/consensus/refresh", { group });
-  const text = `${member} has discarded its state of ${group}, and fetches that of another member`;
+  const text = `${member} has discarded its state of ${group}, and is fetching a snapshot from another member`;
   terminal.write(`${json ? JSON.stringify({ group, member }) : text}\n`);
   return EXIT.fine;
 }
@@ -122,7 +122,7 @@ export async function defrag(
   for (const member of members) {
     const endpoints = [endpointOf(member, found)];
     await operate({ ...target, endpoints }, "/consensus/defrag", { group }, patiently);
-    const text = `${member} has returned the free space of ${group}`;
+    const text = `${member} has defragmented ${group}`;
     terminal.write(`${flags.json === true ? JSON.stringify({ group, member }) : text}\n`);
   }
   return EXIT.fine;

@@ -91,7 +91,10 @@ function versions(seen: Survey, reports: Reports): Result {
   ];
   const findings = problems.map((problem) => ({ problem, remedy }));
   for (const problem of rejectedBlocks(seen)) {
-    findings.push({ problem, remedy: "its log says why: run one release, or remove the proposer" });
+    findings.push({
+      problem,
+      remedy: "its log says why: run the same release on all nodes, or remove the proposer",
+    });
   }
   return { summary: reports[0]?.version ?? "", findings };
 }
@@ -100,9 +103,9 @@ function settings(reports: Reports): Result {
   const timeouts = differing(reports, ({ electionMs }) => String(electionMs));
   const problems = new Set(reports.flatMap(({ differences }) => differences));
   if (timeouts !== undefined) problems.add(`--election-ms is ${timeouts}`);
-  const remedy = "give all members the same value, and restart one after the other";
+  const remedy = "give all members the same value, and restart them one at a time";
   const findings = Array.from(problems, (problem) => ({ problem, remedy }));
-  return { summary: "those that affect results are the same on all members", findings };
+  return { summary: "the settings that affect results are the same on all members", findings };
 }
 
 function clocks(seen: Survey): Result {
@@ -115,7 +118,7 @@ function disks(reports: Reports): Result {
   const findings = reports.flatMap(({ name, syncs, electionMs = Infinity }) => {
     // A node that takes half of the timeout counts as slow, and gives up its leadership.
     if (!syncs || Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2) <= electionMs) return [];
-    const times = `${duration(syncs.medianMs)}, and one in a hundred ${duration(syncs.p99Ms)}`;
+    const times = `${duration(syncs.medianMs)} (99th percentile: ${duration(syncs.p99Ms)})`;
     const longerMs = 2 * Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2);
     return {
       problem: `a sync on ${name} takes ${times}; the election timeout is ${electionMs} ms`,
@@ -140,7 +143,7 @@ function roundTrips(reports: Reports): Result {
     if (ms * PER_TIMEOUT <= electionMs) continue;
     findings.push({
       problem: `a round trip from ${name} to ${peer} takes ${duration(ms)}; the election timeout is ${electionMs} ms`,
-      remedy: `relieve the link or the processors, or ${longerTimeout(2 * PER_TIMEOUT * ms)}`,
+      remedy: `reduce the load on the network or the CPUs, or ${longerTimeout(2 * PER_TIMEOUT * ms)}`,
     });
   }
   const all = reports.flatMap(({ roundTripsMs = {} }) => Object.values(roundTripsMs));

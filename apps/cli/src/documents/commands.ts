@@ -128,7 +128,7 @@ function applyTo(doc: Doc, update: Uint8Array): void {
     doc.apply(update);
   } catch (error) {
     if (!(error instanceof DocumentError || error instanceof MalformedInput)) throw error;
-    const reason = `the input is not an update for Yjs (${error.message}); use --text for plain text`;
+    const reason = `the input is not a Yjs update (${error.message}); use --text for plain text`;
     throw new CliError({ code: "usage", reason });
   }
 }

@@ -31,34 +31,41 @@ Set QUORATE_TOKEN for export and import if documents need a token.`,
   overHttp(addDefault(documents, "ls").description("list the documents")).action(async (flags) =>
     onEnd(await (await load()).list(flags, terminal)),
   );
-  overHttp(documents.command("export <name>").description("print a document as an update for Yjs"))
-    .option("--text [root]", "print its text instead, or that of one root")
+  overHttp(documents.command("export <name>").description("print a document as a Yjs update"))
+    .option("--text [root]", "print its text instead, or only the text of one root")
     .action(async (name, flags) => onEnd(await (await load()).exportOne(name, flags, terminal)));
   overHttp(
     documents
       .command("import <name>")
-      .description("merge an update for Yjs from the standard input into a document"),
+      .description("merge a Yjs update from standard input into a document"),
   )
-    .option("--text <root>", "replace the text with this name in the document instead")
+    .option(
+      "--text <root>",
+      "read plain text instead, and replace the document's text of this name with it",
+    )
     .option("--schema <number>", "the schema version of the document's editors", Number)
     .action(async (name, flags) => onEnd(await (await load()).importOne(name, flags, terminal)));
   overHttp(
     documents.command("versions <name>").description("list the versions of a document"),
   ).action(async (name, flags) => onEnd(await (await load()).versions(name, flags, terminal)));
-  overHttp(documents.command("keep <name> <label>").description("keep the current version")).action(
-    async (name, label, flags) => onEnd(await (await load()).keep(name, label, flags, terminal)),
+  overHttp(
+    documents
+      .command("keep <name> <label>")
+      .description("save the current content as a version with a label"),
+  ).action(async (name, label, flags) =>
+    onEnd(await (await load()).keep(name, label, flags, terminal)),
   );
   overHttp(
     documents
       .command("restore <name> <time>")
-      .description("give a document the content of a version"),
+      .description("restore a document to an earlier version"),
   ).action(async (name, time, flags) =>
     onEnd(await (await load()).restore(name, time, flags, terminal)),
   );
   overHttp(
     documents
       .command("revoke <user>")
-      .description("end the connections and earlier tokens of a user on all nodes"),
+      .description("disconnect a user on all nodes, and invalidate the user's earlier tokens"),
   ).action(async (user, flags) => onEnd(await (await load()).revoke(user, flags, terminal)));
   overHttp(documents.command("delete <name>").description("delete a document")).action(
     async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)),

@@ -158,8 +158,8 @@ test("the data is below `member`, unless --data-dir itself has some", async (t) 
   for (const name of ["FORMAT", "identity.json", "recovering", "recovered"]) {
     assert.equal(await directoryWith(name, "member"), "");
   }
-  await assert.rejects(directoryWith("FORMAT", "member/FORMAT"), /both .* have data/);
-  await assert.rejects(directoryWith("FORMAT", "member/snap"), /both .* have data/);
+  await assert.rejects(directoryWith("FORMAT", "member/FORMAT"), /both .* contain a member's data/);
+  await assert.rejects(directoryWith("FORMAT", "member/snap"), /both .* contain a member's data/);
   await assert.rejects(directoryWith("member/FORMAT", "member/snap"), /snap is from etcd/);
 });
 

@@ -38,7 +38,7 @@ export async function forceNewCluster(
   const marker = path.join(dataDir, MARKER);
   if (fs.existsSync(marker)) {
     return log(
-      `has no effect, since the previous start had it, too: the members stay. Remove the flag. If a majority is lost again, delete ${marker} and restart`,
+      `has no effect, since the previous start also had this flag, so the members are unchanged. Remove the flag. If a majority is lost again, delete ${marker} and restart`,
     );
   }
   const options = {

@@ -59,7 +59,7 @@ export async function membershipOf(
   }
   if (isJoining && !hasNodeData(dataDir)) {
     throw usage(
-      `${dataDir} has no data, and --initial-cluster lists no other member to join: check --data-dir, or found an empty cluster with --initial-cluster-state new`,
+      `${dataDir} has no data, and --initial-cluster lists no other member to join: check --data-dir, or create an empty cluster with --initial-cluster-state new`,
     );
   }
   const clusterToken = former ?? usual;

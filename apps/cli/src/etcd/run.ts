@@ -65,7 +65,7 @@ async function runMember(options: EtcdOptions, terminal: Terminal): Promise<Exit
   for (const note of options.notes) terminal.warn(`quorate: ${note}`);
   if (path.basename(dataDir) !== "member") {
     terminal.warn(
-      `quorate: scripts that test or delete ${path.join(dataDir, "member")} miss the data of this member: stop it, and move the content of ${dataDir} there`,
+      `quorate: scripts that test or delete ${path.join(dataDir, "member")} will not find this member's data: stop the member, and move the contents of ${dataDir} there`,
     );
   }
   return serveWith(read, terminal, {

@@ -145,7 +145,10 @@ async function withClient<T>(
 ): Promise<T> {
   const { protocol, endpoints, options } = targetOf(flags);
   if (protocol !== "etcd")
-    throw new CliError({ code: "usage", reason: `kv needs etcd ports, not ${protocol}://` });
+    throw new CliError({
+      code: "usage",
+      reason: `quorate kv needs etcd addresses, not ${protocol}://`,
+    });
   const { tls, user, password } = options;
   const client = new Endpoints({
     endpoints,

@@ -121,7 +121,7 @@ function findBug(
   }
   if (undetectableBugs(protocol).includes(bug)) {
     const instead = `quorate simulate ${protocol} --bug ${bug}`;
-    const reason = `models check neither reads nor progress, and ${bug} affects nothing else; try ${instead}`;
+    const reason = `the models check neither reads nor liveness, and ${bug} affects nothing else; try ${instead}`;
     throw new CliError({ code: "usage", reason });
   }
   const names = plantedOf(protocol);
@@ -284,7 +284,7 @@ function report(
   // An incomplete search does not prove that the invariants hold.
   const fine = coverage === "stopped" ? paint("yellow", "holds so far") : paint("green", "holds");
   const broken = isKnown(checked, verdict)
-    ? paint("yellow", "broken, as it must be")
+    ? paint("yellow", "broken, as expected")
     : paint("red", "broken");
   const sign = violation === undefined ? fine : broken;
   const lines = [

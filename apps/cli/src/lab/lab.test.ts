@@ -184,7 +184,7 @@ test("invalid usage gives status 2 and one line", async () => {
   assert.match(await wrong("simulate", "raft", "--shard", "3/2"), /it must be i\/n/);
   assert.match(await wrong("simulate", "raft", "--bug", "torn-log"), /has no bug torn-log/);
   assert.match(await wrong("simulate", "raft", "--trace", "-"), /need one --seed/);
-  assert.match(await wrong("replay", "raft@99,seed=1"), /it would have another result/);
+  assert.match(await wrong("replay", "raft@99,seed=1"), /a replay would give a different result/);
   assert.match(await wrong("replay", "raft@1,seed=1,scenario=storm"), /no scenario storm/);
   assert.match(await wrong("replay", "raft@1,do=1.crash.n8"), /no node n8/);
   assert.match(await wrong("exam", "raft", "--bug", "none"), /has no bug none/);

@@ -21,7 +21,9 @@ export function addLab(root: Command, terminal: Terminal, ended: Ended): void {
 function addPage(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("lab [run]")
-    .description("open the lab in a browser: disturb and rewind a protocol, or see a failing run")
+    .description(
+      "open the lab in a browser: inject faults into a protocol and rewind it, or view a failing run",
+    )
     .option("--out <directory>", "write the page as static files for any web server, and exit")
     .option("--port <port>", "port on this machine (default: a free one)", natural)
     .option("--no-open", "print the address without opening a browser")
@@ -44,7 +46,11 @@ function addCompare(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("compare [sections...]")
     .description("measure the protocols in simulated clusters: messages, writes, latency, crashes")
-    .option("--nodes <sizes>", "cluster sizes of the plots and of tables with several", sizes)
+    .option(
+      "--nodes <sizes>",
+      "cluster sizes for the plots, and for tables that compare sizes",
+      sizes,
+    )
     .option("--svg <directory>", "write the plots of messages and latency")
     .addHelpText(
       "after",
@@ -90,7 +96,7 @@ function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
       "--promise <name>",
       "linearizable, sequential, sessions or isolation (default: isolation of transactions, else linearizable)",
     )
-    .option("--budget <count>", "stop a search after this much work", natural)
+    .option("--budget <count>", "give up a search after this many steps", natural)
     .option("--json", "print one JSON line per file")
     .addHelpText(
       "after",
@@ -114,7 +120,7 @@ function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
     .option("--seed <seed>", "run this seed; with --seeds, the first one", natural)
     .option(
       "--seeds <count>",
-      "number of seeds to run, from --seed or 1 on, on all cores (default: 100)",
+      "number of seeds to run in parallel, starting at --seed or 1 (default: 100)",
       natural,
     )
     .option("--shard <i/n>", "run only the i-th of n parts of the seeds")
@@ -122,7 +128,7 @@ function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
     .option("--scenario <name>", "kind of faults (default: different for each seed)")
     .option(
       "--minutes <count>",
-      "duration of the faults in virtual time (default: some seconds)",
+      "duration of the faults in virtual time (default: a few seconds)",
       natural,
     )
     .option(
@@ -132,7 +138,7 @@ function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
     )
     .option(
       "--experiment <name>",
-      "measure instead; gossip: scale, lifeguard, detectors, detection, delivery or storm; " +
+      "run an experiment instead; gossip: scale, lifeguard, detectors, detection, delivery or storm; " +
         "proof-of-work: double-spend, selfish-mining or reorganisations; proof-of-stake: one-third",
     )
     .option(

@@ -72,7 +72,7 @@ export async function runFrom(
   const run = understood(() => decodeRun(text, subject));
   if (run.version !== subject.version) {
     const versions = `the run is of ${subject.name}@${run.version}, this is ${subject.name}@${subject.version}`;
-    throw usage(`${versions}: it would have another result`);
+    throw usage(`${versions}: a replay would give a different result`);
   }
   return { subject, run };
 }

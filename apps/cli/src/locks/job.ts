@@ -56,7 +56,7 @@ export class Job {
     if (this.state === "stopping") this.processes.killAfter(ORPHAN_MS);
     if (this.state === "stopping" || !leaveBackground) {
       await this.processes.ended((pids) => {
-        report(`waiting for the processes that the command has left: ${pids.join(", ")}`);
+        report(`waiting for the processes that the command left running: ${pids.join(", ")}`);
       });
     }
     this.state = "ended";

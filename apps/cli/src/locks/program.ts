@@ -18,7 +18,10 @@ export function addLocks(root: Command, terminal: Terminal, onEnd: OnEnd): void 
         "run a command while this process is the leader; without a command, show the leader",
       ),
   )
-    .option("--value <text>", "what others see of this leader (default: host name and process id)")
+    .option(
+      "--value <text>",
+      "value that others see for this leader (default: host name and process id)",
+    )
     .addHelpText(
       "after",
       `
@@ -38,7 +41,7 @@ const MOST_SECONDS = 604_800;
 function addLock(root: Command, terminal: Terminal, onEnd: OnEnd): void {
   const lock = root
     .command("lock")
-    .description("run commands under a lock of the cluster, and inspect locks")
+    .description("run commands under a distributed lock, and inspect locks")
     .addHelpText(
       "after",
       `
@@ -53,13 +56,13 @@ Examples:
       .command("run <name> <command...>")
       .description("run a command while holding a lock; QUORATE_SEQUENCER proves it to servers"),
   )
-    .option("--try", "end with status 75 if another process holds the lock")
+    .option("--try", "exit with status 75 if another process holds the lock")
     .option(
       "--wait <seconds>",
-      "end with status 75 without the lock after this time",
+      "exit with status 75 if the lock is not acquired within this time",
       seconds(1, MOST_SECONDS),
     )
-    .option("--shared", "with other holders of the shared lock")
+    .option("--shared", "take the lock in shared mode, together with other shared holders")
     .action(async (name, command, flags) =>
       onEnd(await (await import("./run.ts")).run(name, command, flags, terminal)),
     );
@@ -70,14 +73,16 @@ Examples:
     async (name, flags) => onEnd(await (await load()).info(name, flags, terminal)),
   );
   overAnyService(
-    lock.command("break <name>").description("take a lock from its holders, for an administrator"),
+    lock
+      .command("break <name>")
+      .description("forcibly release a lock that others hold (for administrators)"),
   )
-    .option("--operator-token-file <file>", "on Chubby: token of an operator")
+    .option("--operator-token-file <file>", "on Chubby: file with an operator's token")
     .action(async (name, flags) => onEnd(await (await load()).breakLock(name, flags, terminal)));
   overAnyService(
     lock
       .command("check <sequencer>")
-      .description("tell whether the lock of a sequencer is held still; status 1 if not"),
+      .description("check whether the lock that a sequencer names is still held; status 1 if not"),
   ).action(async (sequencer, flags) =>
     onEnd(await (await load()).check(sequencer, flags, terminal)),
   );
@@ -90,7 +95,10 @@ Examples:
 }
 
 function overAnyService(command: Command): Command {
-  return overClient(command, "host:port,… of etcd ports, or after zookeeper:// or chubby://");
+  return overClient(
+    command,
+    "node addresses, host:port,…: etcd ports, or prefixed with zookeeper:// or chubby://",
+  );
 }
 
 /** Adds the flags of commands that hold a lock. */
@@ -98,18 +106,18 @@ function holding(command: Command): Command {
   return overAnyService(command)
     .option(
       "--ttl <seconds>",
-      "time without the cluster after which the lock is lost (default: 10)",
+      "lease time: the lock is lost after this long without contact with the cluster (default: 10)",
       seconds(2, MOST_SECONDS),
     )
     .option(
       "--delay <seconds>",
-      "time from the loss of the lock to the next holder",
+      "lock-delay: how long a lost lock stays free before the next holder gets it",
       seconds(0, 60),
       10,
     )
     .option(
       "--leave-background",
-      "do not wait for processes that the command leaves running at its end",
+      "do not wait for processes that the command leaves running when it exits",
     );
 }
 

@@ -78,7 +78,10 @@ class Candidate {
 
   constructor(lock: NamedLock, command: readonly string[], flags: HoldFlags, terminal: Terminal) {
     if (lock.protocol === "chubby" && flags.ttl !== undefined) {
-      throw new CliError({ code: "usage", reason: "--ttl: Chubby chooses the time of sessions" });
+      throw new CliError({
+        code: "usage",
+        reason: "--ttl cannot be used with Chubby, whose master chooses the lease time of sessions",
+      });
     }
     this.lock = lock;
     this.command = command;

@@ -84,7 +84,7 @@ export async function remove(
     dryRun
       ? `${name} can be removed: the others have a quorum`
       : `${name} was removed; the members are ${others}`,
-    `A removal is final: neither the name nor the data of ${name} can be used again.`,
+    `Removal is permanent: neither the name nor the data of ${name} can be used again.`,
     ...(seen === undefined ? [] : lossesWithout(name, seen)),
   ]);
 }
@@ -102,7 +102,7 @@ function lossesWithout(name: string, { groups, nodes }: Survey): readonly string
     ...((stats?.["ownPower"] ?? 0) === 0
       ? []
       : [
-          "It stays a validator of the chain, and counts as a failed one: see quorate chain --help.",
+          "It remains a validator of the chain, and counts as a failed one: see quorate chain --help.",
         ]),
   ];
 }

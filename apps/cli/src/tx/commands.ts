@@ -52,8 +52,9 @@ const addedSchema = v.object({ warnings: v.array(v.string()) });
 /** What a state of a branch means for an administrator. */
 const ADVICE: Readonly<Record<string, string>> = {
   contrary:
-    "ended against the decision: correct the data by hand, then run quorate tx resolve with --acknowledge",
-  forgotten: "prepared, but decided too long ago: end it by hand at the participant",
+    "heuristic outcome, contrary to the decision: correct the data by hand, then run quorate tx resolve with --acknowledge",
+  forgotten:
+    "prepared, but its decision has been forgotten: commit or roll it back by hand at the participant",
 };
 
 /** @throws CliError if no node answers. Exits with 1 while something needs attention. */
@@ -131,7 +132,7 @@ export async function add(
 ): Promise<ExitStatus> {
   const { passwordEnv, passwordFile } = flags;
   if (passwordEnv !== undefined && passwordFile !== undefined) {
-    const reason = "--password-env and --password-file exclude each other";
+    const reason = "--password-env and --password-file cannot be used together";
     throw new CliError({ code: "usage", reason });
   }
   const file = passwordFile === undefined ? "" : `file:${passwordFile}`;
@@ -168,7 +169,7 @@ async function withoutCluster<T>(
   if (hasCluster && flags.participant !== undefined) {
     throw new CliError({
       code: "usage",
-      reason: "--participant and the flags of a cluster exclude each other",
+      reason: "--participant cannot be used together with the flags that address a cluster",
     });
   }
   const pairs = flags.participant ?? process.env["QUORATE_PARTICIPANTS"]?.match(/\S+/g) ?? [];

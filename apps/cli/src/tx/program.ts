@@ -28,7 +28,7 @@ Examples:
   quorate tx resolve q.k3v9x.mfw3k8zq.7c1e`,
     );
   inBothModes(
-    addDefault(tx, "list").description("list transactions that have not ended at all participants"),
+    addDefault(tx, "list").description("list transactions that are unfinished at some participant"),
   ).action(async (flags) => onEnd(await (await load()).list(flags, terminal)));
   inBothModes(
     tx.command("show <transaction>").description("show the outcome and branches of a transaction"),
@@ -36,10 +36,16 @@ Examples:
   inBothModes(
     tx
       .command("resolve <transaction>")
-      .description("abort an undecided transaction, or record what was done about a decided one"),
+      .description("abort an undecided transaction, or record how a decided one was repaired"),
   )
-    .option("--abandon <participant>", "give up its branch there: the participant is gone for good")
-    .option("--acknowledge", "drop it from the list: its heuristic outcomes were dealt with")
+    .option(
+      "--abandon <participant>",
+      "give up its branch at this participant, which is permanently lost",
+    )
+    .option(
+      "--acknowledge",
+      "remove it from the list, after you have repaired its heuristic outcomes",
+    )
     .action(async (id, flags) => onEnd(await (await load()).resolve(id, flags, terminal)));
   overHttp(tx.command("participants").description("list the registered participants")).action(
     async (flags) => onEnd(await (await load()).participants(flags, terminal)),
@@ -49,13 +55,19 @@ Examples:
       .command("add <name> <url>")
       .description("register or change a database, a service, or a key space of another cluster"),
   )
-    .option("--password-env <variable>", "variable with its password, on nodes and clients")
-    .option("--password-file <file>", "file with its password, on nodes and clients")
+    .option(
+      "--password-env <variable>",
+      "environment variable that holds its password, on nodes and clients",
+    )
+    .option("--password-file <file>", "file that holds its password, on nodes and clients")
     .action(async (name, url, flags) =>
       onEnd(await (await load()).add(name, url, flags, terminal)),
     );
   overHttp(tx.command("remove <name>").description("remove a participant"))
-    .option("--force", "even if it does not answer: its prepared branches keep their locks")
+    .option(
+      "--force",
+      "remove it even if it does not answer; its prepared branches keep their locks",
+    )
     .action(async (name, flags) => onEnd(await (await load()).remove(name, flags, terminal)));
 }
 

@@ -86,6 +86,9 @@ test("without a cluster, the participants are given by name", async () => {
   const shop = "--participant=shop=postgres://app:secret@127.0.0.1:1/shop";
   assert.match((await ask("tx", "list", shop)).stdout, /cannot ask shop: .*ECONNREFUSED/);
   assert.match((await ask("tx", "list", "--participant=postgres://db/shop")).stderr, /as NAME=URL/);
-  assert.match((await ask("tx", "list", shop, "--endpoints=db:1")).stderr, /exclude each other/);
-  assert.match((await ask("tx", "show", "q.k3v9x.1.x", shop)).stderr, /give --endpoints instead/);
+  assert.match(
+    (await ask("tx", "list", shop, "--endpoints=db:1")).stderr,
+    /cannot be used together/,
+  );
+  assert.match((await ask("tx", "show", "q.k3v9x.1.x", shop)).stderr, /pass --endpoints instead/);
 });

@@ -122,6 +122,6 @@ export async function lostFounders(
   const lost = missing.filter((name) => known.has(name));
   if (lost.length < majority || present.length >= majority) return lost;
   const [survivor] = present;
-  const reason = `the data of ${lost.join(" and ")} in ${dataDir} is gone, and the rest is no majority: restore it, or continue with the data of ${survivor}: quorate recover --data-dir ${path.join(dataDir, survivor!)} --as ${survivor}`;
+  const reason = `the data of ${lost.join(" and ")} in ${dataDir} is gone, and the remaining nodes are not a majority: restore it, or continue with the data of ${survivor}: quorate recover --data-dir ${path.join(dataDir, survivor!)} --as ${survivor}`;
   throw new ServerError({ code: "settings", reason });
 }

@@ -49,10 +49,10 @@ export function convertDirectory(file: string, terminal: Terminal): Promise<Exit
     const config = readZooConfig(file, jvmOptions(file, process.env));
     const place = finalPlace(config);
     if (place === undefined)
-      throw new ZooConfigError(`${config.dataLogDir} has no data of Quorate`);
+      throw new ZooConfigError(`${config.dataLogDir} contains no Quorate data`);
     const snapshot = await convertBack(config, place.dataDir);
     terminal.write(
-      `${snapshot}: start ZooKeeper; if the name of this file differs between the servers, first copy that of the last leader to the others, in place of theirs\n`,
+      `${snapshot}: start ZooKeeper; if the name of this file differs between the servers, first replace the other servers' files with the last leader's\n`,
     );
   });
 }

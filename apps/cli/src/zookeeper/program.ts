@@ -37,14 +37,14 @@ Examples:
     );
   zookeeper
     .command("convert-back <config>")
-    .description("turn the data of a stopped server into that of ZooKeeper")
+    .description("convert a stopped server's data back to Apache ZooKeeper's format")
     .action(async (config: string) =>
       onEnd(await (await load()).convertDirectory(config, terminal)),
     );
   overAdmin(
     zookeeper
       .command("import <directory>")
-      .description("replace the tree by that of a stopped server, from its dataDir"),
+      .description("replace the tree with the one in a stopped ZooKeeper server's dataDir"),
   )
     .option("--log-dir <directory>", "the server's dataLogDir, if it has one")
     .action(async (directory, flags) =>

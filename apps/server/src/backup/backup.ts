@@ -138,11 +138,12 @@ async function* readGroups(
   }
   while (next.done !== true && next.value.kind === FRAME.group) {
     const group = v.safeParse(groupSchema, jsonOf(next.value));
-    if (!group.success) throw damaged(file, `is of a later release (${group.issues[0].message})`);
+    if (!group.success)
+      throw damaged(file, `was written by a later release (${group.issues[0].message})`);
     yield { ...group.output, pieces: pieces() };
   }
   if (next.done === true || next.value.kind !== FRAME.end) throw damaged(file, "is incomplete");
-  if ((await frames.next()).done !== true) throw damaged(file, "continues after its end");
+  if ((await frames.next()).done !== true) throw damaged(file, "has extra data after its end");
 }
 
 function jsonOf(frame: Frame | undefined): unknown {

@@ -278,8 +278,8 @@ async function successorOf(node: string, group: AnyGroup): Promise<string> {
 function withoutQuorum(group: string, down: readonly string[]): string {
   const cause = down.length === 0 ? "" : `: no answer from ${down.join(", ")}`;
   return (
-    `${group} has no majority, which every change of the members needs${cause}. Start them. If their disks are lost ` +
-    "for good, stop this node and found a new cluster with its data: quorate recover --data-dir DIR --as NAME"
+    `${group} has no majority, which every membership change needs${cause}. Start them. If their disks are lost ` +
+    "for good, stop this node and create a new cluster with its data: quorate recover --data-dir DIR --as NAME"
   );
 }
 

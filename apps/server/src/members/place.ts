@@ -72,6 +72,6 @@ export function withoutLostData(settings: CompleteSettings, error: unknown): unk
   }
   const aside = `${dataDir}.lost-${Date.now()}`;
   fs.renameSync(dataDir, aside);
-  const reason = `${cause.message}. It is in ${aside} now, and the next start makes a new member`;
+  const reason = `${cause.message}. Its data was moved to ${aside}, and the next start will join as a new member`;
   return new ServerError({ code: "passing", reason });
 }

@@ -12,7 +12,7 @@ export function chainNeeds(node: string, running: readonly Stats[]): string | un
     const left = others.reduce((sum, { stats }) => sum + (stats[service]?.["ownPower"] ?? 0), 0);
     if (ownPower === 0 || left >= neededPower) continue;
     return (
-      `without ${node} the chain of ${service} would stop: the other validators that run have ${left} of the ${neededPower} votes ` +
+      `without ${node} the chain of ${service} would stop: the other running validators have ${left} of the ${neededPower} votes ` +
       `that it needs. Start more validators, or first take ${node} out with quorate chain vote remove or quorate chain stake exit`
     );
   }

@@ -63,7 +63,7 @@ export function readIdentity(
     throw wrong(keyFile, `is not the key of ${certFile.path}`);
   }
   const now = Date.now();
-  if (Date.parse(own.validTo) < now) throw wrong(certFile, `has expired on ${own.validTo}`);
+  if (Date.parse(own.validTo) < now) throw wrong(certFile, `expired on ${own.validTo}`);
   if (Date.parse(own.validFrom) > now) {
     throw wrong(certFile, `is valid only from ${own.validFrom} (or this machine's clock is wrong)`);
   }

@@ -85,7 +85,7 @@ export function nodeSettings(
   const isFounder = saved === undefined && values.join.length === 0 && name === values.name;
   if (!isFounder && given("cluster") && !values.rejoin && !continues(saved, name)) {
     const state = saved === undefined ? "will join" : "has joined";
-    const reason = `${sourceOf("cluster")} is for founders, and this node ${state} an existing cluster: leave it out`;
+    const reason = `${sourceOf("cluster")} is only for the initial members, and this node ${state} an existing cluster: leave it out`;
     throw new ServerError({ code: "settings", reason });
   }
   const portOf = readPorts(resolved, sources);
@@ -95,7 +95,7 @@ export function nodeSettings(
   checkTimes(resolved);
   const [lonely] = servicesForOneNode(values.services, sources);
   if (lonely !== undefined && cluster.length > 1) {
-    const reason = `${lonely} runs on one node with these settings, and the cluster has ${cluster.length}`;
+    const reason = `${lonely} runs only on a single node with these settings, but the cluster has ${cluster.length}`;
     throw new ServerError({ code: "settings", reason });
   }
   const ofService = new Map(

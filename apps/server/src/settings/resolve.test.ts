@@ -162,7 +162,7 @@ test("a node that has joined keeps the settings of the cluster, whatever its fla
   const cluster = "n4=127.0.0.1:7061";
   assert.match(
     refusal(() => read({ join: "h:7001", cluster })),
-    /--cluster is for founders, and this node will join/,
+    /--cluster is only for the initial members, and this node will join/,
   );
   const founder = { name: "n1", host: "h", port: 7001 };
   const self = { name: "n4", host: "far", port: 7061 };

@@ -71,7 +71,7 @@ const layout = ports
   .map(({ name, offset }) => `+${offset} ${name}`)
   .join(", ");
 
-const names = parsedText("a list of host names with commas", (list) => {
+const names = parsedText("a comma-separated list of host names", (list) => {
   const all = split(list);
   return all.every((name) => /^[A-Za-z0-9._-]+$/.test(name)) ? all : undefined;
 });
@@ -80,14 +80,14 @@ export const nodeTable: SettingTable<NodeSettings> = {
   name: {
     argument: "<name>",
     description: "name of this node: one of those in --cluster, or a new one with --join",
-    ...text("a name of letters, digits, dots, dashes and underscores, at most 63", (name) =>
+    ...text("a name of at most 63 letters, digits, dots, dashes and underscores", (name) =>
       NODE_NAME.test(name),
     ),
     isPerNode: true,
   },
   dataDir: {
     argument: "<dir>",
-    description: "directory for the data; created if missing, never deleted",
+    description: "data directory; created if missing, never deleted",
     ...text("the path of a directory", (path) => path !== ""),
   },
   host: {
@@ -109,7 +109,8 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   cluster: {
     argument: "<members>",
-    description: "the members that found the cluster, with peer addresses: n1=HOST:PEERPORT,n2=…",
+    description:
+      "the initial members of a new cluster, with their peer addresses: n1=HOST:PEERPORT,n2=…",
     allowed: "a comma-separated list of NAME=HOST:PEERPORT without duplicates",
     // Replaced by this node alone, see `nodeSettings`.
     fallback: [],
@@ -132,14 +133,14 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   rejoin: {
     ...toggle(
-      "after the loss of its data, take part again as a new member; its data is in <dir>/<name>",
+      "rejoin automatically as a new member if this node loses its data; the data is kept in <dir>/<name>",
     ),
     isPerNode: true,
   },
   clusterToken: {
     argument: "<text>",
     description: "distinguishes clusters with the same member names",
-    ...text("a text of 1 to 128 characters", ({ length }) => length >= 1 && length <= 128),
+    ...text("a string of 1 to 128 characters", ({ length }) => length >= 1 && length <= 128),
     fallback: "quorate",
   },
   services: {
@@ -154,39 +155,41 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   consensus: {
     argument: "<list>",
-    description: "protocol that replicates a service of a new cluster: etcd=raft",
+    description: "consensus protocol for each service of a new cluster: etcd=raft",
     ...parsedText(`a comma-separated list of SERVICE=PROTOCOL: ${engineChoices()}`, parseEngines),
     fallback: new Map(),
   },
-  certFile: file("certificate for clients (PEM); turns TLS on"),
+  certFile: file("server certificate that clients see (PEM); enables TLS"),
   keyFile: file("private key of --cert-file (PEM)"),
-  trustedCaFile: file("authorities that sign clients' certificates (PEM)"),
-  clientCrlFile: file("lists of clients' certificates that were revoked (PEM)"),
+  trustedCaFile: file("CA certificates that sign the clients' certificates (PEM)"),
+  clientCrlFile: file("revocation lists for client certificates (PEM)"),
   clientCertAuth: toggle("reject clients without a certificate signed by --trusted-ca-file"),
-  allowAnonymous: toggle("serve clients beyond this machine without certificates"),
+  allowAnonymous: toggle("serve clients on other machines even if they have no certificate"),
   operators: {
     argument: "<names>",
-    description: "DNS names in the certificates of clients that may change the cluster",
+    description:
+      "DNS names in client certificates that grant operator rights, such as changing the members",
     ...names,
     fallback: ["operator"],
   },
   operatorTokenFile: file(
-    "token of operators; created if missing (default: ~/.config/quorate/operator-token)",
+    "file with the operator token; created if missing (default: ~/.config/quorate/operator-token)",
   ),
   hostNames: {
     argument: "<names>",
-    description: "names of this node for browsers and other HTTP clients, besides its own address",
+    description:
+      "further host names under which browsers and other HTTP clients may reach this node",
     ...names,
     fallback: [],
   },
-  peerCertFile: file("certificate for the other nodes (PEM)"),
+  peerCertFile: file("certificate for connections between nodes (PEM)"),
   peerKeyFile: file("private key of --peer-cert-file (PEM)"),
-  peerTrustedCaFile: file("authorities that sign the nodes' certificates (PEM)"),
-  peerCrlFile: file("lists of nodes' certificates that were revoked (PEM)"),
-  insecure: toggle("listen beyond this machine without TLS"),
+  peerTrustedCaFile: file("CA certificates that sign the nodes' certificates (PEM)"),
+  peerCrlFile: file("revocation lists for the nodes' certificates (PEM)"),
+  insecure: toggle("allow listening on addresses that other machines can reach without TLS"),
   electionMs: {
     argument: "<ms>",
-    description: "time without a heartbeat after which a new leader is elected",
+    description: "election timeout: time without a heartbeat after which a new leader is elected",
     ...wholeNumber("a whole number of milliseconds", 50, 60_000),
     fallback: LEADER_TIMES.electionMs,
   },
@@ -199,7 +202,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   checkpointBytes: {
     argument: "<bytes>",
     description:
-      "size of the log at which a small state is checkpointed; a larger one has a longer log, and documents have a sixteenth",
+      "log size that triggers a checkpoint; a large state waits for a longer log, and documents use a sixteenth of this",
     ...wholeNumber("a whole number of bytes", 65_536, 68_719_476_736),
     fallback: REPLICA_DEFAULTS.checkpointBytes,
   },

@@ -28,13 +28,13 @@ export class CertificateEnds {
     const sampled = new SampledMetrics(node.metrics.registry);
     sampled.gauge(
       "quorate_certificate_near_end",
-      "Whether a certificate of this node, or its authority, should have been renewed.",
+      "Whether a certificate of this node, or of its CA, is overdue for renewal.",
       (report) => this.report().forEach(({ use, isNearEnd }) => report(Number(isNearEnd), { use })),
       ["use"],
     );
     sampled.gauge(
       "quorate_certificate_expires_in_seconds",
-      "Time until a certificate of this node, or its authority, expires.",
+      "Time until a certificate of this node, or of its CA, expires.",
       (report) => this.report().forEach(({ use, leftMs }) => report(leftMs / 1000, { use })),
       ["use"],
     );

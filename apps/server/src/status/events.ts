@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<string, string>> = {
   outdated: "a follower has a newer history",
   epochTaken: "a follower is in another epoch",
   handedOver: "the leadership was transferred",
-  counterFull: "the epoch has no number left",
+  counterFull: "the epoch has run out of zxids",
   surpassed: "another node has later entries",
 };
 
@@ -35,8 +35,8 @@ const SENTENCES: Readonly<Record<string, (note: Note) => string>> = {
   restored: ({ index }) => `installed a snapshot up to entry ${index}`,
   truncated: ({ from, to }) => `removed entries ${from} to ${to}, which were not committed`,
   damaged: ({ entries }) => `found ${entries} damaged entries on its disk`,
-  repaired: ({ from, to }) => `received entries ${from} to ${to} again`,
-  moved: ({ generation }) => `continues with ${generation.engine}`,
+  repaired: ({ from, to }) => `repaired entries ${from} to ${to} from another member`,
+  moved: ({ generation }) => `switched to ${generation.engine}`,
   slow: () => "disk or event loop became slow",
   well: () => "disk and event loop are fast again",
 };

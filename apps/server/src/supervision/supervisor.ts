@@ -55,9 +55,14 @@ export class Supervisor {
       for (const [service, supervised] of this.all) report(valueOf(supervised), { service });
     };
     const isUp = each(({ service, failure }) => Number(service !== undefined && !failure));
-    metrics.gauge("quorate_service_up", "Whether a service runs.", isUp, ["service"]);
+    metrics.gauge("quorate_service_up", "Whether a service is running.", isUp, ["service"]);
     const count = each(({ failureCount }) => failureCount);
-    metrics.counter("quorate_service_failures_total", "Failures of a service.", count, ["service"]);
+    metrics.counter(
+      "quorate_service_failures_total",
+      "Number of times that a service has failed.",
+      count,
+      ["service"],
+    );
   }
 
   /** Why each service that has failed does not serve, by its name. */
@@ -175,5 +180,5 @@ export class Supervisor {
 }
 
 function usedHasFailed(name: string): Error {
-  return new Error(`it uses ${name}, which has failed on this node`);
+  return new Error(`it depends on ${name}, which has failed on this node`);
 }

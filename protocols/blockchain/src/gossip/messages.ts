@@ -56,7 +56,7 @@ const NAME: Codec<string> = {
   write: (writer, name) => text.write(writer, name),
   read(reader) {
     const name = text.read(reader);
-    demand(name.length <= 300, "hashes and names of nodes are short");
+    demand(name.length <= 300, "a hash or a node's name is too long");
     return name;
   },
 };

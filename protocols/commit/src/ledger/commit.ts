@@ -136,7 +136,7 @@ export class Commit {
     }
     if (!hasKeys && (yield* this.canDecide(decidedBy))) return decidedBy;
     throw new Error(
-      `${decidedBy} cannot decide: it must be a database, and the transaction must use no key spaces`,
+      `${decidedBy} cannot decide the transaction: decidedBy must be a database, and the transaction must not use key spaces`,
     );
   }
 

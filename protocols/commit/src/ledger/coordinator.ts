@@ -109,7 +109,7 @@ export class Coordinator<Work = unknown> {
   whyForeign(tx: TxId): string {
     const { name } = this.ledger;
     if (parseTxId(tx)?.ledger === name) return "";
-    return `${tx} is not a transaction of this cluster, with the ledger ${name}`;
+    return `${tx} is not a transaction of this cluster, whose ledger is ${name}`;
   }
 
   execute(command: LedgerCommand): Task<Executed> {

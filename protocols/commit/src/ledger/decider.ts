@@ -54,7 +54,7 @@ export function* abortAtDecider(
   if (outcome !== undefined) return outcome;
   throw new Error(
     mayBeForgotten(tx, clock.nowMs)
-      ? `${decider} decided ${tx} more than a day ago, and has forgotten it: end the branches by hand`
+      ? `${decider} decided ${tx} more than a day ago, and has forgotten it: commit or roll back the branches by hand`
       : `${decider}, which decides ${tx}, is not registered`,
   );
 }

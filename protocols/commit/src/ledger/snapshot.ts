@@ -93,7 +93,7 @@ export class LedgerReader implements RowSink, LedgerSnapshot {
   readRow(kind: number, reader: Reader): void {
     if (kind === DECISION) this.decisions.push(decisionCodec.read(reader));
     else if (kind === KEY) this.retained.push(retainedKeyCodec.read(reader));
-    else throw new MalformedInput("a row of an unknown type");
+    else throw new MalformedInput("the ledger's snapshot has a row of an unknown type");
   }
 
   readEnd(reader: Reader): void {

@@ -238,7 +238,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     const cluster = new Cluster(engine, 0, ["a", "b"]);
     cluster.journal("a").push("only here");
     cluster.sim.runFor(20_000);
-    for (const node of cluster.nodes) assert.match(cluster.at(node).fault, /no majority decides/);
+    for (const node of cluster.nodes) assert.match(cluster.at(node).fault, /no majority agrees/);
     assert.deepEqual(cluster.discarded, []);
     cluster.ask("b", { type: "refresh", reason: "chosen" });
     cluster.sim.partition(["a"]);

@@ -186,7 +186,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       fault += isAlone ? "; restore a backup" : "; it is fetched from another member";
     }
     if (stop === undefined && this.dispute && this.dispute.intervals >= DISPUTE_INTERVALS) {
-      fault = `${this.dispute.reason}, and no majority decides: start the other members, or choose with quorate consensus refresh`;
+      fault = `${this.dispute.reason}, and no majority agrees on one state: start the other members, or choose with quorate consensus refresh`;
     }
     if (fault === this.fault) return;
     this.fault = fault;

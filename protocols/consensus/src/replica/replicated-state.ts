@@ -182,7 +182,7 @@ export class StateSink<Result> {
 
   /** @throws MalformedInput if pieces are missing. */
   finish(): void {
-    if (!this.hasHead) throw new MalformedInput("a snapshot without pieces");
+    if (!this.hasHead) throw new MalformedInput("the snapshot has no pieces");
     this.machine.finish?.();
   }
 }

@@ -145,7 +145,8 @@ export class Sessions<Result> {
     const results = list(result);
     const sessions = new Map<string, Session<Result>>();
     const count = uint.read(reader);
-    if (count > this.capacity) throw new MalformedInput("more sessions than are remembered");
+    if (count > this.capacity)
+      throw new MalformedInput("the snapshot has more client sessions than the limit");
     for (let i = 0; i < count; i++) {
       const name = text.read(reader);
       const epoch = uint.read(reader);

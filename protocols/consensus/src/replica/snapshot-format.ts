@@ -165,7 +165,8 @@ export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
         (bytes[start + 1]! << 8) |
         (bytes[start + 2]! << 16) |
         (bytes[start + 3]! << 24);
-      if (size < 1 || size > ITEM_BYTES) throw new MalformedInput("an item of impossible length");
+      if (size < 1 || size > ITEM_BYTES)
+        throw new MalformedInput("an item in the snapshot has an impossible length");
       const end = start + 4 + size;
       if (end > input.length) break;
       const kind = bytes[start + 4]!;
@@ -184,14 +185,14 @@ export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
 
   /** @param reader - Reads the body. The bytes are overwritten later. */
   private readItem(kind: number, reader: Reader): void {
-    if (this.isEnded) throw new MalformedInput("the snapshot continues after its end");
+    if (this.isEnded) throw new MalformedInput("the snapshot has extra data after its end");
     if ((kind === HEADER) === this.isBegun) {
-      throw new MalformedInput(this.isBegun ? "a second header" : "a snapshot without a header");
+      throw new MalformedInput(this.isBegun ? "a second header" : "the snapshot has no header");
     }
     if (kind === HEADER) {
       this.isBegun = true;
       if (uint.read(reader) !== this.rows.format) {
-        throw new MalformedInput("the snapshot is of another release");
+        throw new MalformedInput("the snapshot was written by a release with a different format");
       }
       this.rows.readHeader(reader);
     } else if (kind === END) {

@@ -68,7 +68,7 @@ export class SnapshotSender {
     for (const [to, transfer] of this.transfers) {
       const { reader, isOpen } = transfer;
       if (!isOpen && (stop !== undefined || reader?.values !== machine.values)) {
-        transfer.failure ||= "the state here was given up";
+        transfer.failure ||= "this member has discarded its own state";
       }
       if (transfer.failure !== "") failed.push(this.fail(ctx, to, transfer, transfer.failure));
       else if (!isOpen) {

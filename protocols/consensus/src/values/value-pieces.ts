@@ -169,7 +169,7 @@ export class ValueSink {
     const reader = new Reader(piece);
     const kind = reader.byte();
     if (kind === BYTES) {
-      demand(!this.isOfFile && this.lastRef === 0, "values precede their list");
+      demand(!this.isOfFile && this.lastRef === 0, "a value follows the list of values");
       const before = this.stored.length;
       while (reader.left > 0) this.readPart(reader);
       const { file } = this.values;
@@ -177,7 +177,7 @@ export class ValueSink {
     }
     if (kind === LIVE) this.readLive(reader);
     else {
-      demand(kind === STORED && isOwn, "an unknown piece about values");
+      demand(kind === STORED && isOwn, "a piece about values has an unknown kind");
       this.isOfFile = true;
       this.values.open(text.read(reader));
       for (const ref of readRefs(reader)) this.stored.push(ref);

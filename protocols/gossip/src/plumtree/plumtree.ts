@@ -176,7 +176,7 @@ export class Plumtree
   private onBroadcast(ctx: Ctx, request: RequestId, id: BroadcastId, payload: Uint8Array): void {
     const limit = this.config.payloadBytes;
     if (payload.length > limit) {
-      const reason = `a payload has at most ${limit} bytes`;
+      const reason = `a payload must have at most ${limit} bytes`;
       return ctx.replyEagerly(request, { type: "refused", reason });
     }
     if (!this.seen.has(id)) this.deliver(ctx, id, payload, 0, ctx.self);

@@ -43,7 +43,7 @@ export class UserEvents {
   ): void {
     const { maxBytes } = this;
     if (name.length + payload.length > maxBytes) {
-      const reason = `an event has at most ${maxBytes} bytes of name and payload`;
+      const reason = `an event must have at most ${maxBytes} bytes of name and payload`;
       return ctx.replyEagerly(id, { type: "refused", reason });
     }
     const ltime = this.clock.increment();

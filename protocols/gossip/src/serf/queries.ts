@@ -103,7 +103,7 @@ export class Queries {
     };
     const bytes = config.wire.partBytes({ type: "user", body: query });
     if (bytes > config.queryBytes) {
-      return `a query has at most ${config.queryBytes} bytes, this one has ${bytes}`;
+      return `a query must have at most ${config.queryBytes} bytes, but this one has ${bytes}`;
     }
     this.clock.increment();
     const { ltime, id } = query;
@@ -161,7 +161,7 @@ export class Queries {
     if (received === undefined) return refuse("no such query, or it was answered");
     if (ctx.now > received.expiresAt) return refuse("the query has timed out");
     if (payload.length > responseBytes) {
-      return refuse(`a response has at most ${responseBytes} bytes`);
+      return refuse(`a response must have at most ${responseBytes} bytes`);
     }
     this.received.delete(queryKey(ltime, id));
     this.send(ctx, swim, received.query, false, payload);

@@ -153,11 +153,11 @@ export class Cell implements StateMachine<CellResult> {
     if (same !== undefined) {
       // The client repeats its request.
       if (same.result.type === "opened" && same.path === path) return same.result;
-      return refused("badRequest", `handle ${number} is open`);
+      return refused("badRequest", `handle ${number} is already open`);
     }
     if (!isPath(path)) return refused("badRequest", `${path} is not a path such as /a/b`);
     if (this.handles.countOf(session) >= MOST_HANDLES) {
-      return refused("quota", `a session has at most ${MOST_HANDLES} handles`);
+      return refused("quota", `a session can have at most ${MOST_HANDLES} handles`);
     }
     const found = this.files.get(path);
     if (found === undefined && create === "never")
@@ -180,7 +180,7 @@ export class Cell implements StateMachine<CellResult> {
   private create(op: OpenOp): FileNode | Refused {
     const { path, isDirectory, isEphemeral, contents, principals } = op;
     if (isDirectory && contents.length > 0)
-      return refused("badRequest", "a directory has no contents");
+      return refused("badRequest", "a directory cannot have contents");
     if (contents.length > FILE_BYTES) return tooLarge();
     if (this.files.size >= MOST_FILES) return refused("quota", "the cell has too many files");
     const missing: string[] = [];
@@ -268,7 +268,8 @@ export class Cell implements StateMachine<CellResult> {
       return refused("staleSequencer", `${sequencer} is no longer valid`);
     }
     const right = op.type === "setAcl" ? "change" : "write";
-    if (!rights.includes(right)) return refused("permission", `the handle is not open to ${right}`);
+    if (!rights.includes(right))
+      return refused("permission", `the handle was not opened with the right "${right}"`);
     switch (op.type) {
       case "set":
         return this.write(node, op.contents, op.generation);
@@ -285,7 +286,10 @@ export class Cell implements StateMachine<CellResult> {
           return refused("busy", `the lock of ${path} is held: release or break it first`);
         }
         if (node.lockDelayMs > 0) {
-          return refused("busy", `the holder of the lock of ${path} was lost: wait for its delay`);
+          return refused(
+            "busy",
+            `the holder of the lock on ${path} was lost: wait until its lock-delay has passed`,
+          );
         }
         this.remove(path);
         this.reap(parentOf(path));
@@ -382,11 +386,11 @@ function expired(): CellResult {
 }
 
 function forbidden(right: Right, path: string): Refused {
-  return refused("permission", `the ACL of ${path} does not allow to ${right}`);
+  return refused("permission", `the ACL of ${path} does not grant the right "${right}"`);
 }
 
 function tooLarge(): Refused {
-  return refused("quota", `a file has at most ${FILE_BYTES} bytes`);
+  return refused("quota", `a file can have at most ${FILE_BYTES} bytes`);
 }
 
 function isOutdated(wanted: number | undefined, actual: number): boolean {
@@ -394,5 +398,8 @@ function isOutdated(wanted: number | undefined, actual: number): boolean {
 }
 
 function outdated(path: string): CellResult {
-  return refused("staleGeneration", `${path} was changed since`);
+  return refused(
+    "staleGeneration",
+    `${path} has changed since the given generation: read it again`,
+  );
 }

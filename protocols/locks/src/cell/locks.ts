@@ -41,10 +41,12 @@ export function acquire(
   const { files, handles, events, revision } = state;
   const { path } = handle;
   if (handle.lock === "held") {
-    if (handle.mode !== mode) return refused("badRequest", `the ${handle.mode} lock is held`);
+    if (handle.mode !== mode)
+      return refused("badRequest", `this handle already holds the ${handle.mode} lock`);
     return { type: "held", generation: files.get(path)!.lockGeneration };
   }
-  if (handle.lock === "waiting") return refused("badRequest", "the handle waits for the lock");
+  if (handle.lock === "waiting")
+    return refused("badRequest", "this handle is already waiting for the lock");
   // A request does not overtake those that wait, or the first might wait forever.
   if (handles.waitingCount(path) === 0 && isFree(state, path, mode)) {
     return hold(state, { ...handle, mode });

@@ -319,7 +319,7 @@ export class Master {
         this.waiting.delete(key);
         const handle = step.cell.handles.get(session, event.handle);
         const isHeld = handle?.lock === "held";
-        const gone = refused("invalidHandle", "the handle waits no longer for the lock");
+        const gone = refused("invalidHandle", "the handle is no longer waiting for the lock");
         return step.answer(waiting?.call, isHeld ? handle.result : gone);
       }
       case "ended": {

@@ -27,7 +27,7 @@ export function view(cell: Cell, epoch: number, read: Read, isCacheable: boolean
     }
     case "list": {
       const node = cell.files.get(read.path);
-      if (node?.isDirectory !== true) return refused("notFound", `${read.path} is no directory`);
+      if (node?.isDirectory !== true) return refused("notFound", `${read.path} is not a directory`);
       if (!isAllowed(cell.files, node, "read", read.principals)) return forbidden(read.path);
       return { type: "listing", children: cell.files.in(read.path).map(statOf) };
     }
@@ -52,5 +52,5 @@ function statOf(node: FileNode): Stat {
 }
 
 function forbidden(path: string): Answer {
-  return refused("permission", `the ACL of ${path} does not allow to read`);
+  return refused("permission", `the ACL of ${path} does not grant the right "read"`);
 }

@@ -67,7 +67,7 @@ export class JsonClient {
         let bytes = 0;
         response.on("data", (chunk: Buffer) => {
           bytes += chunk.length;
-          if (bytes > this.responseBytes) response.destroy(new Error("the answer is too long"));
+          if (bytes > this.responseBytes) response.destroy(new Error("the response is too large"));
           else chunks.push(chunk);
         });
         response.on("error", reject);

@@ -344,7 +344,7 @@ export class Group<Result> {
     const response = await this.ask({ type: "refresh", reason }, timeoutMs);
     if (response.type === "noted") return;
     if (response.type !== "rejected" || response.reason !== "stale") throw failure(response);
-    const lack = `no other member that is connected has a usable state of ${this.name}`;
+    const lack = `no other connected member has a usable state of ${this.name}`;
     throw new HostError({ code: "configuration", reason: lack });
   }
 

@@ -58,7 +58,8 @@ export class UnusedGroups {
       if (log.logBytes(group) === 0) continue;
       if (bytes <= MAX_BYTES) log.checkpoint(group, records);
       else {
-        const text = "the data of a service that is switched off keeps the log long: start it once";
+        const text =
+          "the log cannot be truncated, because it holds data of a disabled service: enable that service once";
         logger.warn({ group, bytes }, text);
       }
     }

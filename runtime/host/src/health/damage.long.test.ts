@@ -156,7 +156,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
         assert.ok(error instanceof HostError);
         assert.match(
           error.message,
-          /^\d+ entries of count are damaged.*only a copy of the whole data directory/,
+          /^\d+ entries of count are damaged.*restore a copy of the whole data directory/,
         );
         return true;
       });

@@ -54,7 +54,7 @@ test("a log that was sealed without a successor is unhealthy, even if reads stil
   await writeSealedLog(dataDir, node.clusterId);
   await node.start();
   await group.read("linearizable");
-  const ended = "the log of journal has ended without a successor and takes no writes";
+  const ended = "the log of journal was sealed without a successor, and accepts no writes";
   assert.equal(node.faultOf(group), ended);
   assert.equal(await node.confirmedFaultOf(group), ended);
   await assert.rejects(group.execute(new Uint8Array(1)), /sealed/);

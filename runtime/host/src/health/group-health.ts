@@ -30,7 +30,7 @@ export function faultOf(node: NodeView, group: ObservedGroup): string {
   if (members.every((member) => member.node !== node.name)) {
     return `the node is not a member of ${name} yet`;
   }
-  if (hasEnded) return `the log of ${name} has ended without a successor and takes no writes`;
+  if (hasEnded) return `the log of ${name} was sealed without a successor, and accepts no writes`;
   return leader === undefined ? `${name} has no leader` : "";
 }
 

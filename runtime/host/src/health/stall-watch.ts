@@ -16,7 +16,8 @@ export class StallWatch {
   start(isWaiting: () => boolean, onChange: () => void): void {
     this.timer = setInterval(() => {
       this.ticks = isWaiting() ? this.ticks + 1 : 0;
-      const fault = this.ticks > STALLED_TICKS ? "the disk of this node completes no write" : "";
+      const fault =
+        this.ticks > STALLED_TICKS ? "the disk of this node is not completing writes" : "";
       if (fault === this.fault) return;
       this.fault = fault;
       onChange();

@@ -147,7 +147,7 @@ export class LmdbFile implements ValueFile {
     const lost = (how: string, cause?: unknown): ValueLost => {
       return new ValueLost(`value ${ref} in ${this.database?.path ?? this.name} ${how}`, { cause });
     };
-    if (this.closing !== undefined) throw lost("is not available any more");
+    if (this.closing !== undefined) throw lost("is no longer available");
     let stored: Buffer | undefined;
     try {
       stored = this.database?.get(ref);

@@ -83,7 +83,7 @@ export function storeViews<Reader>(group: string, source: StoreSource<Reader>): 
       return refused(
         503,
         "unavailable",
-        `status pages have ${WATCHES} watches at this node already`,
+        `this node already serves the maximum of ${WATCHES} watches for status pages`,
       );
     }
     const watch = source.watch(reader, path);
@@ -154,7 +154,7 @@ function read<Reader, T>(
 }
 
 export function notServing(): Refused {
-  return refused(503, "unavailable", "this node serves no client now");
+  return refused(503, "unavailable", "this node is not serving clients right now");
 }
 
 export function isRefused(result: unknown): result is Refused {

@@ -87,6 +87,6 @@ export class Cells {
     const cell = parsed && this.cells.get(parsed.cell);
     if (cell !== undefined) return { cell, path: parsed!.path };
     const known = [...this.cells.keys()].map((each) => `/ls/${each}`).join(", ");
-    throw new ChubbyError("notFound", `${name} is in no known cell: ${known}`);
+    throw new ChubbyError("notFound", `${name} is not in a known cell; the cells are: ${known}`);
   }
 }

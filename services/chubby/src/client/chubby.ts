@@ -116,7 +116,7 @@ export class Chubby {
     const request = session.request(this.clock.now(), path);
     try {
       const answer = await this.call("get", { path, session: name });
-      if (answer.type !== "file") throw new Error(`get was answered with ${answer.type}`);
+      if (answer.type !== "file") throw new Error(`unexpected response to get: ${answer.type}`);
       const file = { ...answer, contents: Buffer.from(answer.contents, "base64") };
       session.keep(this.clock.now(), request, file);
       return contentsOf(file);
@@ -193,7 +193,7 @@ export class Chubby {
       path,
       ...(contents !== undefined && { contents: Buffer.from(contents).toString("base64") }),
     });
-    if (answer.type !== "opened") throw new Error(`open was answered with ${answer.type}`);
+    if (answer.type !== "opened") throw new Error(`unexpected response to open: ${answer.type}`);
     const { isCreated, instance } = answer;
     const file = new OpenFile(this, session, { path, isCreated, instance, handle }, onEvent);
     this.files.set(handle, file);

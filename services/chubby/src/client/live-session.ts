@@ -61,7 +61,7 @@ export class LiveSession {
       sentAt = clock.now();
       return { body: {}, waitMs: settings.leaseMs };
     });
-    if (answer.type !== "begun") throw new Error(`begin was answered with ${answer.type}`);
+    if (answer.type !== "begun") throw new Error(`unexpected response to begin: ${answer.type}`);
     return new LiveSession(
       new Session(answer, sentAt, settings),
       master,

@@ -266,7 +266,7 @@ export class OpenFile {
 
   private hold(answer: JsonAnswer, mode: LockMode): HeldLock {
     const { path, session } = this;
-    if (answer.type !== "held") throw new Error(`acquire was answered with ${answer.type}`);
+    if (answer.type !== "held") throw new Error(`unexpected response to acquire: ${answer.type}`);
     const { generation } = answer;
     const sequencer = sequencerText({ mode, generation, path });
     if (this.lock?.sequencer === sequencer && this.lock.isHeld) return this.lock;

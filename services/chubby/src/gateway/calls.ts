@@ -169,11 +169,11 @@ export function responseTo(answer: Answer): HttpResponse {
     }
     case "notMaster":
       return json(503, {
-        error: "this node is not the master: ask another one",
+        error: "this node is not the master: try another node",
         code: answer.type,
       });
     case "unavailable":
-      return json(503, { error: "the master has too much to do: ask again", code: answer.type });
+      return json(503, { error: "the master is overloaded: try again", code: answer.type });
     case "unknown":
       return json(504, { error: "the master has changed: repeat the request", code: answer.type });
     case "file":

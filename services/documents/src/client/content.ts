@@ -143,7 +143,7 @@ export class DocumentContent {
 
 /** The code is empty if the answer is not that of the service: a node is starting, or a proxy has answered. */
 export function refusalIn({ status, body }: Reply): { code: string; error: string } {
-  const other = { code: "", error: `the answer has the status ${status}` };
+  const other = { code: "", error: `unexpected response with HTTP status ${status}` };
   try {
     return { ...other, ...(JSON.parse(stringOf(body)) as object) };
   } catch {

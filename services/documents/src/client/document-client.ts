@@ -28,7 +28,8 @@ export class DocumentClient extends DocumentContent {
 function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientOptions): Send {
   const failover = new Failover(endpoints, { isRandom: true });
   return async (name, query, update) => {
-    if (/^\.{0,2}$/.test(name)) throw new RangeError(`"${name}" cannot be a name in a URL`);
+    if (/^\.{0,2}$/.test(name))
+      throw new RangeError(`"${name}" cannot be used as a document name in a URL`);
     const own = typeof token === "string" ? token : await token();
     const headers = own === "" ? {} : { Authorization: `Bearer ${own}` };
     const method = update === undefined ? "GET" : "PATCH";

@@ -116,7 +116,7 @@ test("a program is notified when the cluster refuses an edit", async (t) => {
   await sockets[0]!.open();
   text.insert(0, "a");
   sockets[0]!.receive(syncStatus(false));
-  assert.match(problem, /does not take edits/);
+  assert.match(problem, /does not accept edits/);
   notes.reconnect();
   await sockets[1]!.open();
   assert.equal(problem, "");

@@ -81,7 +81,7 @@ export class SharedDocument {
   constructor(options: SharedDocumentOptions) {
     const { doc, name, endpoints, schema = 0, WebSocket } = options;
     if (typeof doc.encode !== "function") {
-      throw new TypeError("doc is no replica: pass a Y.Doc as yjsReplica(Y, doc)");
+      throw new TypeError("doc is not a replica: wrap a Y.Doc with yjsReplica(Y, doc)");
     }
     this.options = options;
     this.prefix = addressOf(name);
@@ -284,7 +284,7 @@ export class SharedDocument {
   }
 
   private onStored(isStored: boolean): void {
-    if (!isStored) this.refusal = "the cluster does not take edits from this client";
+    if (!isStored) this.refusal = "the cluster does not accept edits from this client";
     this.exchange.onAnswer();
     this.report();
   }

@@ -75,7 +75,7 @@ const MERGED = 100;
 export function indexedDbStorage(prefix: string = "quorate-documents"): Storage {
   const { indexedDB } = globalThis as { readonly indexedDB?: Factory };
   if (indexedDB === undefined)
-    throw new Error("there is no IndexedDB here: it belongs to browsers");
+    throw new Error("IndexedDB is not available here: indexedDbStorage works only in browsers");
   return {
     open: async (name) => {
       const request = indexedDB.open(`${prefix}/${name}`, 1);

@@ -64,10 +64,10 @@ export function tokenAccess(verify: VerifyToken): Access {
       return denied("the token is for other documents");
     }
     if (access !== "read" && access !== "write") {
-      return denied('the token has an access other than "read" and "write"');
+      return denied(`the token's "access" claim must be "read" or "write"`);
     }
     if (!v.is(v.optional(userSchema), user)) {
-      return denied('the "sub" of the token is not a string of 1 to 500 characters');
+      return denied(`the token's "sub" claim must be a string of 1 to 500 characters`);
     }
     const canWrite = access === "write";
     return { type: "granted", canWrite, untilMs: exp * 1000, user, issuedMs: iat * 1000 };
@@ -85,9 +85,11 @@ export function hookAccess(
     const cookies = cookiesOf(headers.cookie ?? "");
     const request = { document, token, claims, cookies, headers: joined(headers), parameters };
     const grant = await authenticate(request);
-    if (!grant) return denied("the application has refused the access");
+    if (!grant) return denied("the application has denied access");
     if (!v.is(grantSchema, grant)) {
-      throw new TypeError('its result must be { user: string, access: "read" | "write" } or none');
+      throw new TypeError(
+        'its result must be { user: string, access: "read" | "write" } or nothing',
+      );
     }
     const untilMs = (claims?.exp ?? Infinity) * 1000;
     return { type: "granted", canWrite: grant.access === "write", untilMs, user: grant.user };

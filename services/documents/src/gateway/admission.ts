@@ -26,7 +26,7 @@ type OnLoaded = (hindrance: Hindrance | undefined) => void;
 
 const UNAVAILABLE: Hindrance = {
   type: "unavailable",
-  reason: "this node does not reach a majority",
+  reason: "this node cannot reach a majority of the members",
 };
 const NOT_AUTHENTICATED: Hindrance = { type: "failed", reason: "the access could not be checked" };
 const NOT_LOADED: Hindrance = { type: "failed", reason: "the document could not be loaded" };

@@ -63,7 +63,7 @@ export function nameFault(name: string): string {
   const isValid = name !== "" && name.length <= NAME_UNITS && !/[\u0000-\u001f\u007f]/.test(name);
   return isValid
     ? ""
-    : `a document's name has 1 to ${NAME_UNITS} characters, none of them control characters`;
+    : `a document's name must have 1 to ${NAME_UNITS} characters, none of them control characters`;
 }
 
 export class Connection {
@@ -179,7 +179,7 @@ export class Connection {
   private onAuth(address: string, reader: Reader): void {
     uint.read(reader);
     if (uint.read(reader) !== AUTH.token)
-      throw new MalformedInput("an authentication without a token");
+      throw new MalformedInput("the authentication message has no token");
     const token = text.read(reader);
     // Several copies of a document on one connection have the name and an id as their address.
     const [name = ""] = address.split("\0", 1);
@@ -187,7 +187,12 @@ export class Connection {
     if (fault !== "") throw new MalformedInput(fault);
     if (this.sessions.size < DOCUMENTS || this.sessions.has(address))
       this.open(name, address, token);
-    else this.refuse(address, `a connection has at most ${DOCUMENTS} documents`, CLOSE.malformed);
+    else
+      this.refuse(
+        address,
+        `a connection can have at most ${DOCUMENTS} open documents`,
+        CLOSE.malformed,
+      );
   }
 
   /** Later messages of the address wait until the client is admitted or refused. */

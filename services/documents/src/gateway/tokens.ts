@@ -31,7 +31,7 @@ export function tokenVerifier(keys: TokenKeys): VerifyToken {
   const { key, jwksUrl = "", issuer = "", audience = "" } = keys;
   if (key !== undefined && key.length < KEY_BYTES) {
     throw new RangeError(
-      `a key for tokens has at least ${KEY_BYTES} bytes, this one ${key.length}`,
+      `the key for tokens must have at least ${KEY_BYTES} bytes, but has ${key.length}`,
     );
   }
   const published = jwksUrl === "" ? undefined : publishedKeys(jwksUrl);
@@ -59,6 +59,8 @@ function publishedKeys(url: string): JWTVerifyGetKey {
       const isOfToken =
         error instanceof errors.JWKSNoMatchingKey ||
         error instanceof errors.JWKSMultipleMatchingKeys;
-      throw isOfToken ? error : new Error(`no keys from ${url}`, { cause: error });
+      throw isOfToken
+        ? error
+        : new Error(`cannot fetch the public keys from ${url}`, { cause: error });
     });
 }

@@ -39,12 +39,15 @@ export function hookHandler(
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const bytes = hookKey(key);
   const answer = async (request: IncomingMessage): Promise<HttpResponse> => {
-    if (request.readableEnded) throw new Error("the body was read before hookHandler");
+    if (request.readableEnded)
+      throw new Error("the body was read before hookHandler: mount it before any body parser");
     const body = await readText(request, BODY_BYTES);
     if (typeof body !== "string") return json(body.status, { error: body.error });
     // Not 401 or 403, which would refuse the user for good.
     if (!isSigned(bytes, body, request.headers, Date.now())) {
-      return json(400, { error: "the signature is wrong, or the clocks differ by five minutes" });
+      return json(400, {
+        error: "the signature is wrong, or the clocks differ by more than five minutes",
+      });
     }
     // A node has signed it.
     return run(hooks, JSON.parse(body) as Call);

@@ -349,7 +349,10 @@ test(
     await until(() => again.provider.synced);
 
     const down = await serve(t, (_, response) => response.writeHead(503).end());
-    await assert.rejects(tokenVerifier({ jwksUrl: down })(await sign({}), Date.now()), /no keys/);
+    await assert.rejects(
+      tokenVerifier({ jwksUrl: down })(await sign({}), Date.now()),
+      /cannot fetch the public keys/,
+    );
     const claims: unknown[] = [];
     const hooks = {
       authenticate: (request: AuthenticateRequest) => void claims.push(request.claims?.["sub"]),

@@ -32,8 +32,7 @@ const ATTEMPTS = 10;
  * The hooks `load` and `change` for a table of documents. A change is merged into its row, so a late or repeated call loses
  * nothing. Other columns stay as they are. A deleted document keeps its row, without content.
  *
- * @throws nothing itself for a database that is down: the hooks reject with the driver's error. A failed `change` may have
- *   written its row, and the node calls it again.
+ * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it again.
  * @example
  * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
  * await Documents.start({ dataDir: "data", ...postgresHooks(new pg.Pool()) });

@@ -19,7 +19,9 @@ export function hookKey(text: string): Uint8Array {
     ? Buffer.from(key.slice(PREFIX.length), "base64")
     : Buffer.from(key);
   if (bytes.length >= KEY_BYTES) return bytes;
-  throw new RangeError(`a key for hooks has at least ${KEY_BYTES} bytes, this one ${bytes.length}`);
+  throw new RangeError(
+    `the key for hooks must have at least ${KEY_BYTES} bytes, but has ${bytes.length}`,
+  );
 }
 
 export function signedHeaders(

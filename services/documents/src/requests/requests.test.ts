@@ -71,7 +71,7 @@ test("the rules for WebSocket clients apply: users, readers, schemas and pages",
   const doc = new Y.Doc();
   await as("ann").apply("a", typed(doc, "one"), { schema: 2 });
   const later = typed(doc, " two");
-  await assert.rejects(as("").text("a"), { code: "refused", message: /refused the access/ });
+  await assert.rejects(as("").text("a"), { code: "refused", message: /denied access/ });
   await assert.rejects(as("guest").apply("a", later, { schema: 2 }), { message: /only read/ });
   await assert.rejects(as("ann").apply("a", later), { code: "refused", message: /schema 2/ });
   assert.equal(await as("guest").text("a"), "one");

@@ -33,7 +33,7 @@ const SHORT_BYTES = 8 << 20;
 /** Maximum size of a client's copy, in relation to the stored form. */
 const COPY_RATIO = 8;
 const TOO_LARGE =
-  "the document would not fit into the memory of the server: split it, or give the nodes more";
+  "the document would not fit into the memory of the server: split it, or give the nodes more memory";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
  * Concurrent insertions that an edit may pass on its way to its place. Edits that might pass more are tried on a copy of

@@ -53,7 +53,7 @@ interface Entry<Owner> extends ClientState {
 export function readStates(update: Uint8Array): readonly ClientState[] {
   // Many empty states would exhaust the memory. A client may repeat those of all others.
   if (uint.read(new Reader(update)) > 2 * CLIENTS) {
-    throw new MalformedInput(`an awareness update with more than ${2 * CLIENTS} states`);
+    throw new MalformedInput(`an awareness update has more than ${2 * CLIENTS} states`);
   }
   return updateCodec.read(new Reader(update));
 }
@@ -182,5 +182,5 @@ function checkState(state: Uint8Array): void {
   } catch {
     // Falls through: invalid JSON is no state either.
   }
-  throw new MalformedInput("an awareness state is a JSON object or null");
+  throw new MalformedInput("an awareness state must be a JSON object or null");
 }

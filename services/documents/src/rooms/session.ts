@@ -212,7 +212,7 @@ export class Session implements Member {
 
   private onPart(part: Uint8Array): void {
     if (!this.permission.canWrite) return this.options.onInvalid(READ_ONLY);
-    if (part.length === 0) throw new MalformedInput("an empty part of an update");
+    if (part.length === 0) throw new MalformedInput("a part of an update is empty");
     const refusal = this.edits.addPart(part);
     if (refusal !== undefined) this.onStored(refusal);
   }

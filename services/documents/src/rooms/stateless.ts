@@ -9,7 +9,7 @@ import { STATELESS_UNITS, statelessMessage } from "../wire/messages.ts";
 import type { Rooms } from "./rooms.ts";
 import type { Session } from "./session.ts";
 
-const TOO_LONG = `a stateless message has at most ${STATELESS_UNITS} characters`;
+const TOO_LONG = `a stateless message must have at most ${STATELESS_UNITS} characters`;
 const textSchema = v.pipe(v.string(), v.maxLength(STATELESS_UNITS, TOO_LONG));
 const answerSchema = v.nullish(
   v.strictObject({ toOthers: v.optional(textSchema), toSender: v.optional(textSchema) }),

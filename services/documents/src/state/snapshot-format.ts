@@ -254,6 +254,6 @@ export class DocumentReader implements RowSink {
 
   readEnd(reader: Reader): void {
     if (uint.read(reader) !== this.documents.size)
-      throw new MalformedInput("documents are missing");
+      throw new MalformedInput("the snapshot has fewer or more documents than it states");
   }
 }

@@ -38,8 +38,9 @@ const REFUSED: Readonly<Record<string, string>> = {
   "only the v3 API is served; remove the flag if no client uses v2": "enable-v2 enable-v2v3",
   "no spans are exported; /metrics has the durations of calls": "enable-distributed-tracing",
   "rotate the file of --log-outputs with logrotate and copytruncate": "enable-log-rotation",
-  "stop the former process before the next one starts": "socket-reuse-port",
-  "the log stays with the other files, so put --data-dir on the disk for the log": "wal-dir",
+  "stop the previous process before you start the next one": "socket-reuse-port",
+  "the write-ahead log cannot be kept apart from the other files, so put --data-dir on the disk that you meant for it":
+    "wal-dir",
 };
 
 /** Flags by the reason why they have no effect. `flag=value` names what the member does. */

@@ -26,7 +26,7 @@ export function memberDirectory(
   const member = path.join(dataDir, "member");
   const isDirect = hasNodeData(dataDir);
   if (isDirect && fs.existsSync(member) && fs.readdirSync(member).length > 0) {
-    throw usage(`both ${dataDir} and ${member} have data of a member: move one of them away`);
+    throw usage(`both ${dataDir} and ${member} contain a member's data: move one of them away`);
   }
   const snap = path.join(member, "snap");
   if (fs.existsSync(snap) && hasNodeData(member)) {

@@ -122,7 +122,8 @@ export async function readEtcdOptions(
   const file = given.get("config-file") ?? "";
   given.delete("config-file");
   if (file !== "")
-    for (const name of given.keys()) options.note(`--${name}`, `only ${file} counts`);
+    for (const name of given.keys())
+      options.note(`--${name}`, `only the settings in ${file} are used`);
   // On demand, since the parser would slow down every start.
   options.add(file === "" ? [...given] : (await import("./config-file.ts")).readConfigFile(file));
   return options;

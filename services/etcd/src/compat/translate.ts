@@ -65,7 +65,10 @@ export function translate(
     hasNodeData,
   );
   if (options.get("auth-token")?.startsWith("jwt") === true) {
-    options.drop(["auth-token-ttl"], "JSON Web Tokens have the ttl in --auth-token");
+    options.drop(
+      ["auth-token-ttl"],
+      "the lifetime of JSON Web Tokens is set by ttl= in --auth-token",
+    );
   }
   const flags: Record<string, string | boolean> = {
     dataDir,
@@ -85,7 +88,7 @@ export function translate(
   else
     options.drop(
       ["advertise-client-urls"],
-      "clients cannot connect to it, so they get the host for peers",
+      "clients cannot connect to it, so the host of the peer URL is advertised to them instead",
     );
   if (urls.metrics.length > 0) flags["etcdMetricsUrls"] = urlList(urls.metrics);
   const level = options.isOn("debug") ? "debug" : options.get("log-level");
@@ -174,7 +177,7 @@ function historyOf(options: EtcdOptions): Flags {
     if (mode === "periodic") flags["autoCompactionRetention"] = `${seconds}s`;
     else if (isNumber) flags["autoCompactionRetention"] = retention;
     // etcd keeps a revision for each nanosecond of a duration, so it never compacts.
-    else options.note("--auto-compaction-retention", "the mode revision needs a number");
+    else options.note("--auto-compaction-retention", "revision mode needs a number of revisions");
   }
   const progressMs = options.ms("watch-progress-notify-interval") ?? 0;
   // In etcd, 0 selects the default, and less than 100 ms counts as 100 ms.

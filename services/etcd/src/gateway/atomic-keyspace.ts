@@ -76,7 +76,10 @@ export class AtomicKeyspace {
     const endMs = performance.now() + LOCKED_READ_MS;
     while (performance.now() < endMs) {
       await this.refresh();
-      if (this.store.accounts.enabled) return { refused: "its keys belong to users" };
+      if (this.store.accounts.enabled)
+        return {
+          refused: "authentication is enabled in this key space, and transactions have no user",
+        };
       if (!this.store.isLocked(request)) return this.valuesOf(request);
       await new Promise((resolve) => setTimeout(resolve, LOCK_MS));
     }
@@ -88,7 +91,7 @@ export class AtomicKeyspace {
     if (result.type !== "range") return { refused: result.message };
     const { revision, kvs, more } = result;
     if (more || (kvs instanceof Selection && kvs.byteLength > READ_BYTES)) {
-      return { refused: `at most ${READ_KEYS} keys and ${READ_BYTES >> 20} MiB are read at once` };
+      return { refused: `a read can return at most ${READ_KEYS} keys and ${READ_BYTES >> 20} MiB` };
     }
     const text = (key: Binary): string => Buffer.from(key, "latin1").toString("utf8");
     return { revision, kvs: listOf(kvs).map(({ key, value }) => ({ key: text(key), value })) };

@@ -87,7 +87,7 @@ export function readAuth(database: BoltReader, secret: string): AuthState | unde
 
 function revisionIn(value: Uint8Array | undefined): number {
   if (value === undefined) return 1;
-  demand(value.length === 8, "a revision has eight bytes");
+  demand(value.length === 8, "a revision must have eight bytes");
   return Math.max(1, Number(Buffer.from(value).readBigUInt64BE()));
 }
 
@@ -97,7 +97,7 @@ function permissionOf({
   rangeEnd,
 }: ReturnType<typeof permission.create>): KeyPermission {
   const allows = ALLOWS[permType];
-  demand(allows !== undefined, "a permission is to read, to write or both");
+  demand(allows !== undefined, "a permission must be read, write or both");
   return { key: binaryOf(key), rangeEnd: binaryOf(rangeEnd), allows };
 }
 

@@ -50,14 +50,17 @@ export class BoltReader {
     const first = metaAt(source, 0);
     this.pageBytes = first.getUint32(8, true);
     const isPossible = this.pageBytes >= 1024 && this.pageBytes <= LARGEST_PAGE;
-    demand(isPossible && source.size % this.pageBytes === 0, "the length is not that of pages");
+    demand(
+      isPossible && source.size % this.pageBytes === 0,
+      "the file's length is not a multiple of the page size",
+    );
     this.left = source.size / this.pageBytes;
     demand(this.left >= 2, "the file is too short");
     // Transactions write the first two pages in turn.
     const second = metaAt(source, this.pageBytes);
     const meta = second.getBigUint64(48, true) > first.getBigUint64(48, true) ? second : first;
     for (const { key, value, flags } of this.walk(pageId(meta, 16), MOST_LEVELS)) {
-      demand(flags === IS_BUCKET && value.length >= 16, "the root contains only buckets");
+      demand(flags === IS_BUCKET && value.length >= 16, "the root must contain only buckets");
       this.buckets.set(Buffer.from(key).toString(), value.slice());
     }
   }
@@ -70,7 +73,7 @@ export class BoltReader {
     // A small bucket is a page in its own value.
     const rows = root === 0 ? elements(pageIn(header.subarray(16))) : this.walk(root, MOST_LEVELS);
     for (const row of rows) {
-      demand(row.flags === 0, "the bucket contains no other buckets");
+      demand(row.flags === 0, "the bucket must not contain other buckets");
       yield row;
     }
   }
@@ -79,7 +82,7 @@ export class BoltReader {
     demand(levels > 0, "the tree is too deep");
     const page = this.page(id);
     if (page.flags === PAGE.leaf) return yield* elements(page);
-    demand(page.flags === PAGE.branch, "the page belongs to a tree");
+    demand(page.flags === PAGE.branch, "the page is neither a branch nor a leaf of a tree");
     for (let i = 0; i < page.count; i++) {
       yield* this.walk(pageId(page.view, PAGE_HEAD + ELEMENT * i + 8), levels - 1);
     }
@@ -88,13 +91,13 @@ export class BoltReader {
   private page(id: number): Page {
     const { source, pageBytes } = this;
     const offset = id * pageBytes;
-    demand(offset + pageBytes <= source.size, "the page is in the file");
+    demand(offset + pageBytes <= source.size, "the page is outside the file");
     const length = (viewOf(source.read(offset, PAGE_HEAD)).getUint32(12, true) + 1) * pageBytes;
-    demand(offset + length <= source.size, "all of the page is in the file");
+    demand(offset + length <= source.size, "the page extends beyond the end of the file");
     this.left -= length / pageBytes;
-    demand(this.left >= 0, "a page has one place in one tree");
+    demand(this.left >= 0, "a page is referenced twice");
     const bytes = source.read(offset, length);
-    demand(pageId(viewOf(bytes), 0) === id, "the page is in its place");
+    demand(pageId(viewOf(bytes), 0) === id, "the page has a different id than its position");
     return pageIn(bytes);
   }
 }
@@ -102,17 +105,17 @@ export class BoltReader {
 function metaAt(source: BoltSource, offset: number): DataView {
   const meta = viewOf(source.read(offset + PAGE_HEAD, META_BYTES + 8));
   demand(meta.getUint32(0, true) === MAGIC, "the file is not a bbolt database");
-  demand(meta.getUint32(4, true) === VERSION, "the database has another format");
+  demand(meta.getUint32(4, true) === VERSION, "the database has an unsupported format");
   const checksum = fnv64(new Uint8Array(meta.buffer, meta.byteOffset, META_BYTES));
   demand(meta.getBigUint64(META_BYTES, true) === checksum, "one of the first two pages is damaged");
   return meta;
 }
 
 function pageIn(bytes: Uint8Array): Page {
-  demand(bytes.length >= PAGE_HEAD, "the page is complete");
+  demand(bytes.length >= PAGE_HEAD, "the page is incomplete");
   const view = viewOf(bytes);
   const count = view.getUint16(10, true);
-  demand(PAGE_HEAD + ELEMENT * count <= bytes.length, "the elements are in the page");
+  demand(PAGE_HEAD + ELEMENT * count <= bytes.length, "the elements extend beyond the page");
   return { flags: view.getUint16(8, true), count, view };
 }
 
@@ -121,7 +124,7 @@ function* elements({ count, view }: Page): Generator<FlaggedRow, void> {
     const start = at + view.getUint32(at + 4, true);
     const middle = start + view.getUint32(at + 8, true);
     const end = middle + view.getUint32(at + 12, true);
-    demand(end <= view.byteLength, "the row is in the page");
+    demand(end <= view.byteLength, "the row extends beyond the page");
     const part = (from: number, to: number): Uint8Array => {
       return new Uint8Array(view.buffer, view.byteOffset + from, to - from);
     };
@@ -135,6 +138,7 @@ function viewOf(bytes: Uint8Array): DataView {
 
 function pageId(view: DataView, at: number): number {
   const id = view.getBigUint64(at, true);
-  if (id > BigInt(Number.MAX_SAFE_INTEGER)) throw new MalformedInput("no file has so many pages");
+  if (id > BigInt(Number.MAX_SAFE_INTEGER))
+    throw new MalformedInput("a page number is impossibly large");
   return Number(id);
 }

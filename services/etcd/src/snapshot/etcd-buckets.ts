@@ -151,7 +151,7 @@ export function readDatabase(source: BoltSource, secret: string, disk?: ValueDis
 function readBuckets(database: BoltReader, keyspace: Keyspace): void {
   for (const { value } of database.rows("lease")) {
     const { id, ttl } = leaseMessage.decode(value);
-    demand(id !== "" && keyspace.leases.get(id) === undefined, "each lease has its own id");
+    demand(id !== "" && keyspace.leases.get(id) === undefined, "two leases have the same id");
     keyspace.leases.grant(id, Math.max(1, ttl));
   }
   for (const { key, value } of database.rows("meta")) {
@@ -171,14 +171,14 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
     const at = revisionIn(row.key);
     const isLater =
       at.revision > last.revision || (at.revision === last.revision && at.sub > last.sub);
-    demand(isLater, "the changes are in order");
+    demand(isLater, "the changes are out of order");
     last = at;
     // `etcdutl snapshot restore --bump-revision` and `revisionRow` add an empty row at a compacted revision.
     if (row.value.length === 0 && at.revision <= keyspace.compactRevision) continue;
     const isDeletion = row.key[REVISION_BYTES] === TOMBSTONE;
     const pair = keyValueMessage.decode(row.value);
     const { createRevision, version, lease } = pair;
-    demand(isDeletion || version > 0, "a key that exists has a version");
+    demand(isDeletion || version > 0, "an existing key has no version");
     // The store copies the value.
     const { revision, sub } = at;
     const key = binaryOf(pair.key);
@@ -190,9 +190,9 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
 }
 
 function revisionIn(key: Uint8Array): { readonly revision: number; readonly sub: number } {
-  demand(key.length >= REVISION_BYTES, "a revision has 17 bytes");
+  demand(key.length >= REVISION_BYTES, "a revision must have 17 bytes");
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
   const [revision, sub] = [Number(view.getBigUint64(0)), Number(view.getBigUint64(9))];
-  demand(revision <= Number.MAX_SAFE_INTEGER && sub <= 0xffff_ffff, "the revision is possible");
+  demand(revision <= Number.MAX_SAFE_INTEGER && sub <= 0xffff_ffff, "a revision is out of range");
   return { revision, sub };
 }

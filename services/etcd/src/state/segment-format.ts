@@ -43,7 +43,10 @@ function arrayCodec<Numbers extends ArrayBufferView>(type: {
     },
     read(reader: Reader): Numbers {
       const view = reader.take(uint.read(reader));
-      demand(view.length % type.BYTES_PER_ELEMENT === 0, "an array has whole numbers");
+      demand(
+        view.length % type.BYTES_PER_ELEMENT === 0,
+        "an array's length is not a multiple of its element size",
+      );
       return new type(new Uint8Array(view).buffer);
     },
   };

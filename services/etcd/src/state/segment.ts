@@ -139,7 +139,7 @@ export class Segment {
         fits(history, HISTORY) &&
         fits(ancestry, ANCESTRY) &&
         fits(stored, STORED),
-      "the columns of a segment have one length",
+      "the columns of a segment differ in length",
     );
     const segment = new Segment(first, 0, 0);
     segment.count = count;
@@ -151,7 +151,7 @@ export class Segment {
     segment.stored = stored;
     segment.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     for (const { slot, id } of leases) segment.leases[slot] = id;
-    demand(segment.byteLength === bytes.length, "a segment has its keys and values");
+    demand(segment.byteLength === bytes.length, "a segment lacks some of its keys or values");
     for (let slot = 0; slot < count; slot++) {
       const earlier = Math.max(segment.previousAt(slot), segment.jumpAt(slot));
       const hasLengths = segment.keyLengthAt(slot) >= 0 && segment.smallLengthAt(slot) >= 0;

@@ -216,13 +216,13 @@ export class KeyspaceReader implements RowSink {
 
   private readSegment(reader: Reader): void {
     const segment = Segment.of(columnsCodec.read(reader));
-    demand(this.lastKey === undefined, "segments precede keys");
+    demand(this.lastKey === undefined, "a segment follows the keys");
     for (let slot = 0; slot < segment.count; slot++) {
       this.noteChange(segment.modAt(slot), segment.subAt(slot));
       const sequence = segment.sequenceAt(slot);
       demand(
         Number.isSafeInteger(sequence) && sequence > this.lastSequence,
-        "sequence numbers ascend",
+        "sequence numbers do not ascend",
       );
       this.lastSequence = sequence;
       if (segment.isNewestAt(slot, Infinity)) this.unindexed++;
@@ -236,9 +236,12 @@ export class KeyspaceReader implements RowSink {
     for (let at = 0; at < sequences.length; at += LEAF_KEYS) {
       const leaf = Array.from(sequences.subarray(at, at + LEAF_KEYS), (sequence) => {
         const newest = Number.isInteger(sequence) ? keyspace.log.find(sequence) : undefined;
-        demand(newest?.segment.isNewestAt(newest.slot, Infinity) === true, "a key has a change");
+        demand(
+          newest?.segment.isNewestAt(newest.slot, Infinity) === true,
+          "a key refers to no change",
+        );
         const key = newest.segment.keyAt(newest.slot);
-        demand(this.lastKey === undefined || this.lastKey < key, "keys ascend");
+        demand(this.lastKey === undefined || this.lastKey < key, "keys do not ascend");
         this.lastKey = key;
         return { key, newest };
       });

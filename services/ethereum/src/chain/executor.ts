@@ -198,7 +198,8 @@ export class Executor {
     if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
     try {
       const values = RLP.decode(decodable(bytes));
-      if (!Array.isArray(values) || values.length !== 2) return "a block has a header and a list";
+      if (!Array.isArray(values) || values.length !== 2)
+        return "a block must have a header and a list";
       const [fields, items] = values as [Uint8Array[], BlockItem[]];
       const header = createBlockHeaderFromBytesArray(fields, { common: rules });
       if (header.extraData.length > EXTRA_BYTES) return "the extra data is too long";

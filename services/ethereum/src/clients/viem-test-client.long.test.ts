@@ -61,7 +61,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     );
     await assert.rejects(
       client.dealErc20({ address: stranger, token: stranger, amount: 1n }),
-      /no slot/,
+      /no storage slot/,
     );
   },
   "mine increaseTime setTime setNextBlockTimestamp setBlockTimestampInterval removeBlockTimestampInterval":

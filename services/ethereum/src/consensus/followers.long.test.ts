@@ -52,7 +52,7 @@ test("a node is told why it is not accepted as a neighbour", async (t) => {
   const follower = await network.follow("f1", closed);
   assert.match(
     await refusalOf(follower),
-    /another chain.*--chain proof-of-authority .*--validators 0x/,
+    /different chain.*--chain proof-of-authority .*--validators 0x/,
   );
   assert.equal(follower.chain.stats()["height"], 0);
 });

@@ -117,9 +117,11 @@ export class NeighbourLinks {
   private refusalOf({ headers }: IncomingMessage, node: NodeId): string | undefined {
     const { chain, remedy } = this.options;
     if (this.self === undefined) return "it runs without --accept-followers";
-    if (headers[CHAIN] !== chain) return `it has another chain: ${remedy}`;
+    if (headers[CHAIN] !== chain) return `it is on a different chain: ${remedy}`;
     if (node === this.self) return "it is this node";
-    return this.links.size < LINKS_MAX ? undefined : "it has too many connections to nodes";
+    return this.links.size < LINKS_MAX
+      ? undefined
+      : "it already has too many connections to other nodes";
   }
 
   private dial(node: NodeId): WebSocket | undefined {

@@ -348,7 +348,7 @@ export class NetworkNode {
       if (!this.isClosed)
         this.options.node.logger.warn(
           { err: error },
-          "the deposit that ends the jail of this validator cannot be sent",
+          "cannot send the deposit that would release this validator from jail",
         );
     });
   }

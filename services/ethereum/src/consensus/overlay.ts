@@ -70,7 +70,7 @@ export class Overlay {
     this.options = options;
     this.links = new NeighbourLinks({
       chain: genesis,
-      remedy: `begin with an empty data directory and ${flags}`,
+      remedy: `start with an empty data directory and ${flags}`,
       tls,
       onMessage: (from, bytes) => this.receive(from, decode(PACKET, bytes)),
       onUnreachable: (other, reason) => {
@@ -125,7 +125,7 @@ export class Overlay {
 
   private receive(from: NodeId, packet: Packet): void {
     if (packet.type === "gossip") return this.gossip.receive(from, packet.message);
-    demand(OF_NEIGHBOURS.has(packet.message.type), "only members propose and vote");
+    demand(OF_NEIGHBOURS.has(packet.message.type), "only members may propose and vote");
     this.options.engine.receive(from, packet.message);
   }
 }

@@ -43,7 +43,9 @@ export function miningMethods(chain: DevelopmentChain): Methods {
   };
   const setTimestampInterval = (seconds: number): null => {
     if (seconds < 1 || !Number.isInteger(seconds)) {
-      throw invalidParams("invalid interval: blocks are whole seconds apart, and at least one");
+      throw invalidParams(
+        "invalid interval: blocks must be a whole number of seconds apart, and at least one",
+      );
     }
     chain.clock.interval = seconds;
     return null;

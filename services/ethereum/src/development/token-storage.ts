@@ -46,5 +46,5 @@ export async function tokenOverride(
       return { address: createAddressFromString(address), stateDiff };
     }
   }
-  throw refused(`no slot of storage contains the result of ${getter} of ${token.toString()}`);
+  throw refused(`no storage slot contains the result of ${getter} of ${token.toString()}`);
 }

@@ -60,7 +60,7 @@ function readTracer(given: Fields): TraceOptions["start"] {
     }
     default:
       throw invalidParams(
-        'the tracers are "callTracer", "prestateTracer" and, without a name, that of all steps',
+        'the tracers are "callTracer", "prestateTracer" and, without a name, the opcode tracer',
       );
   }
 }

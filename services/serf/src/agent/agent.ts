@@ -291,7 +291,8 @@ export class Agent {
   }
 
   private mustStay(): void {
-    if (this.leaving) throw new AgentError("the agent leaves the cluster: start it again to join");
+    if (this.leaving)
+      throw new AgentError("the agent is leaving the cluster: restart it to join again");
   }
 
   private mustRun(): Running {
@@ -333,7 +334,9 @@ export class Agent {
         return sink?.onDone();
       }
       case "nameTaken":
-        return this.fail(new AgentError(`the cluster knows ${this.config.name} at ${output.by}`));
+        return this.fail(
+          new AgentError(`the cluster already has a member ${this.config.name} at ${output.by}`),
+        );
       default:
         return unreachable(output);
     }
@@ -355,7 +358,7 @@ export class Agent {
 
   private fail(error: Error): void {
     if (this.ended) return;
-    this.logger.fatal({ reason: error.message }, "the agent stops");
+    this.logger.fatal({ reason: error.message }, "the agent is stopping");
     // The current step of the process ends first.
     setImmediate(() => {
       if (this.ended) return;

@@ -63,7 +63,7 @@ const schemas: { readonly [K in Kind]: v.GenericSchema<unknown, unknown> } = {
 const ALLOWED: { readonly [K in Kind]: string } = {
   text: "a text",
   secret: "a text",
-  list: "a list of texts",
+  list: "a list of strings",
   switch: "true or false",
   number: "a whole number",
   duration: "a duration such as 30s, 1m30s or 500ms",

@@ -70,7 +70,7 @@ export interface AgentRow<K extends AgentSetting = AgentSetting> {
 }
 
 export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
-  node_name: text("node", "<name>", "name of this node (default: the host's)"),
+  node_name: text("node", "<name>", "name of this node (default: the host name)"),
   role: text("role", "<role>", "deprecated form of -tag role=…"),
   tags: {
     kind: "tags",
@@ -87,7 +87,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
     "0.0.0.0",
   ),
   interface: text("iface", "<name>", "network interface to listen on"),
-  advertise: text("advertise", "<address>", "address for the other members"),
+  advertise: text("advertise", "<address>", "address to advertise to the other members"),
   /** 16, 24 or 32 bytes in base64. */
   encrypt_key: secret("encrypt"),
   keyring_file: text(

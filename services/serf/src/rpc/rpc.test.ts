@@ -59,7 +59,8 @@ test("keys are for clients with a password", async (t) => {
     if (rpcAuthKey !== undefined) await client.request("auth", { AuthKey: rpcAuthKey });
     return client.request("list-keys");
   };
-  const refusal = "keys are for clients with a password, and this agent has none set";
+  const refusal =
+    "key operations need a client with a password, and this agent has no RPC password";
   assert.deepEqual(await keys(), { Error: refusal, Seq: 1 });
   assert.deepEqual(await keys("secret"), NO_ERROR);
 });

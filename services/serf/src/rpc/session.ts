@@ -312,7 +312,9 @@ export class Session {
   private async keys(seq: number, operation: KeyOperation, text: string): Promise<true> {
     // Each user of this machine may be such a client.
     if (this.options.authKey === undefined) {
-      throw new AgentError("keys are for clients with a password, and this agent has none set");
+      throw new AgentError(
+        "key operations need a client with a password, and this agent has no RPC password",
+      );
     }
     const key = decodeBase64(text);
     if (key === undefined) throw new AgentError("the key is not base64");

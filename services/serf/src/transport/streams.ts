@@ -138,7 +138,7 @@ export class StreamPort {
     const hold = (bytes: number): void => {
       if (bytes < held) this.incomplete.give(held - bytes);
       else if (!this.incomplete.take(bytes - held, held)) {
-        throw new MalformedInput("too much memory in incomplete messages");
+        throw new MalformedInput("incomplete messages take too much memory");
       }
       held = bytes;
     };

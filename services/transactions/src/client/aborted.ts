@@ -15,7 +15,8 @@ const REASONS: Readonly<Record<string, (by: string) => string>> = {
   conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
   full: (by) =>
     `${by} has reached its quota: delete keys, then remove their history with quorate kv compact`,
-  tooLarge: (by) => `the ranges that it has read in ${by} have more than 100,000 keys: read fewer`,
+  tooLarge: (by) =>
+    `the ranges that the transaction has read in ${by} have more than 100,000 keys: read fewer`,
   noLease: (by) => `a given lease does not exist in ${by}: grant a new one`,
   restricted: (by) =>
     `${by} has authentication enabled, and transactions have no user: use a key space without it`,
@@ -81,7 +82,7 @@ function stepAfter(
     return `${place}: look for slow queries and held locks, or raise timeoutMs`;
   }
   if (REFUSED.test(error.message)) {
-    return `: recovery or an administrator has aborted it; check the clocks of all copies, then ${LONGER}`;
+    return `: recovery or an administrator has aborted it; check the clocks of all application instances, then ${LONGER}`;
   }
   return isTemporary(error)
     ? `: check that ${participant} runs and holds no old locks, then ${LONGER}`

@@ -7,7 +7,7 @@ export function bareWork<Query extends (...values: never[]) => unknown>(
 ): { readonly query: Query } {
   const refuse = (): never => {
     throw new TypeError(
-      `this is not a client of the driver: give the library ${pool}(transactions, name)`,
+      `this object is not a full client of the database driver: pass ${pool}(transactions, name) to the library`,
     );
   };
   const checked = (...values: never[]) =>

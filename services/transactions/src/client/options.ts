@@ -7,6 +7,6 @@ export function checkOptions<Options extends object>(
 ): void {
   const unknown = Object.keys(options).find((name) => !names.some((each) => each === name));
   if (unknown !== undefined) {
-    throw new TypeError(`${unknown} is none of the options: ${names.join(", ")}`);
+    throw new TypeError(`${unknown} is not an option; the options are: ${names.join(", ")}`);
   }
 }

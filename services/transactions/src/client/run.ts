@@ -86,7 +86,9 @@ export class Run<T> {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
     checkOptions(options, ["timeoutMs", "key", "decidedBy", "isolation"]);
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-      throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a number between 1 and an hour`);
+      throw new RangeError(
+        `timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`,
+      );
     }
     if (typeof key !== "string") throw new TypeError("key must be a string");
     this.work = work;

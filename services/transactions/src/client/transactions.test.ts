@@ -185,15 +185,15 @@ test("writes through a transaction that has ended are rejected", async () => {
 
 test("a time limit beyond an hour is refused at once", async () => {
   const work = transactions.run(() => Promise.resolve(), { timeoutMs: 7_200_001 });
-  await assert.rejects(work, /between 1 and an hour/);
+  await assert.rejects(work, /between 1 and one hour/);
 });
 
 test("a misspelled option, or one of another type, is refused before the work", async () => {
-  await assert.rejects(transfer(1, { idempotencyKey: "a" }), /idempotencyKey is none of the opt/);
+  await assert.rejects(transfer(1, { idempotencyKey: "a" }), /idempotencyKey is not an option/);
   await assert.rejects(transfer(1, { timeoutMs: "5000" }), /must be a number/);
   await assert.rejects(transfer(1, { key: 7 }), /key must be a string/);
   const options = { endpoints: [manager.endpoint], participant: {} };
-  assert.throws(() => new Transactions(options), /participant is none of the options/);
+  assert.throws(() => new Transactions(options), /participant is not an option/);
 });
 
 test("the error names a participant that is not registered", async () => {

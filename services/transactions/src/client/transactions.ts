@@ -66,7 +66,7 @@ export class Transactions {
       !own.some(({ type }) => type === "postgres" || type === "mariadb")
     ) {
       throw new TypeError(
-        "participants must have a database, which decides, unless there are endpoints",
+        "without endpoints, participants must include a database, which stores the commit decisions",
       );
     }
     this.addresses = new Map(own.map((each) => [each.name, each]));

@@ -140,7 +140,7 @@ export class Waits {
     for (const { text, isCertain } of older) if (!isCertain) guesses.add(text);
     this.yield(
       wait.name,
-      "the transaction has waited here while it blocked an older one elsewhere",
+      "the transaction was waiting here while it blocked an older one in another database, and gave way to avoid a deadlock",
     );
   }
 

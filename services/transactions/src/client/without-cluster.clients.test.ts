@@ -310,7 +310,7 @@ test("recovery finds the old marker rows of all deciding databases", async (t) =
 });
 
 test("errors name the participant, the outcome and a step that works without a restart", async (t) => {
-  assert.throws(() => new Transactions({}), /participants must have a database/);
+  assert.throws(() => new Transactions({}), /participants must include a database/);
   assert.throws(
     () => new Transactions({ participants: { a: undefined } }),
     /a: its address must begin with/,

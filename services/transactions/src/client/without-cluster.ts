@@ -147,7 +147,7 @@ export class WithoutCluster implements Coordination {
     ) {
       throw new QuorateError(
         "refused",
-        `none of these databases has decided ${tx}: ask with the participants or endpoints of its run`,
+        `none of these databases has decided ${tx}: use a client with the same participants or endpoints as its run`,
       );
     }
     const driver = { participants: this.participants, timers: systemTimers };

@@ -42,7 +42,10 @@ export function candidatesOf(
     const { url = "", secret = "" } =
       typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
-      throw new ParticipantError(name, "a name has at most 32 lower-case letters, digits, - and _");
+      throw new ParticipantError(
+        name,
+        "a name must have at most 32 lower-case letters, digits, - and _",
+      );
     }
     if (!/^(|env:\w+|file:.+)$/.test(secret)) {
       throw new ParticipantError(name, "its secret must be env:NAME or file:PATH");

@@ -44,9 +44,9 @@ for (const [name, type] of [
 
   test(`${type}: another database is refused before the first write, registered or not`, async () => {
     await createDatabase(type, "other");
-    assert.match(await writeAt("other"), /leads to another participant.*found no identity/);
+    assert.match(await writeAt("other"), /leads to a different participant.*found no identity/);
     assert.equal(await register(`other-${name}`, type, "other"), "");
-    assert.match(await writeAt("other"), /leads to another participant/);
+    assert.match(await writeAt("other"), /leads to a different participant/);
     assert.match(await register(name, type, "other"), /is registered for another participant/);
     assert.equal(await register(name, type, name), "");
     assert.equal(await writeAt(name), "committed");

@@ -6,7 +6,7 @@ import { Transactions } from "../client/index.ts";
 
 test("clients, registrations and nodes refuse the address of another service", async (t) => {
   const { manager, alice, bob } = await startAccounts(t);
-  const other = /alice: its address leads to another participant/;
+  const other = /alice: its address leads to a different participant/;
   manager.deny("no operator");
   const participants = { alice: { url: bob.url }, bob: { url: bob.url } };
   const transactions = new Transactions({ endpoints: [manager.endpoint], participants });

@@ -22,7 +22,7 @@ export function checkIdentity(
   const reason =
     found !== undefined && hasSameData(found, identity)
       ? `its address leads to a copy of the registered participant: correct the address, or repeat quorate tx add ${name} if the copy replaces it`
-      : "its address leads to another participant than the registered one: correct the address";
+      : "its address leads to a different participant than the registered one: correct the address";
   throw new OtherIdentity(
     name,
     `${reason} (found ${found ?? "no identity"}, registered ${identity})`,

@@ -32,7 +32,7 @@ test(
     await manager.server.abort(tx);
     await until("the server has refused a rollback", async () => {
       const problem = await participant.settle(tx, "aborted").then(() => "", messageOf);
-      return problem.includes("read-only; the branch is ended once");
+      return problem.includes("read-only; recovery will end the branch once");
     });
     await until("recovery has tried it, too", async () => {
       return (await manager.metrics.registry.metrics()).includes('_up{participant="stock"} 0');

@@ -85,7 +85,10 @@ test("branches on a read-only server stay pending until it is writable", onlyMar
   (await prepared(tx)).abandon();
   await admin.query("SET GLOBAL read_only = 1");
   await manager.commit(tx, "stock");
-  await assert.rejects(participant.settle(tx, "committed"), /read-only; the branch is ended once/);
+  await assert.rejects(
+    participant.settle(tx, "committed"),
+    /read-only; recovery will end the branch once/,
+  );
   await pause(500);
   const [found] = (await manager.server.list()).transactions;
   assert.deepEqual([found?.tx, found?.branches[0]?.state], [tx, "prepared"]);

@@ -73,7 +73,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_BAD_DB_ERROR: "the database does not exist: create it",
   ER_NO_SUCH_TABLE:
     "a table of Quorate is missing: check the address, and with a cluster repeat quorate tx add",
-  ER_OPTION_PREVENTS_STATEMENT: "the server is read-only; the branch is ended once it is not",
+  ER_OPTION_PREVENTS_STATEMENT:
+    "the server is read-only; recovery will end the branch once it is writable",
   ER_XAER_DUPID: "the name of the transaction is already in use",
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
 };

@@ -185,7 +185,7 @@ export class PostgresBranch implements DatabaseBranch {
     }
     // If the transaction has failed, PostgreSQL reports no error here, only the command ROLLBACK.
     if (results.some(({ command }) => command === "ROLLBACK"))
-      throw this.explain(new Error("the transaction has failed before"));
+      throw this.explain(new Error("an earlier statement of the transaction has failed"));
   }
 
   async settle(outcome: Outcome): Promise<void> {

@@ -64,8 +64,11 @@ test("a client refuses its own address of another key space of the registered cl
   const [home, far] = await Promise.all([startCluster(t), startCluster(t)]);
   assert.equal(await register(home, addressOf(far)), "");
   const transactions = connect(t, home, { far: { url: addressOf(far).replace("etcd", "config") } });
-  await assert.rejects(transactions.run(write), /far: its address leads to another participant/);
-  await assert.rejects(transactions.run(read), /far: its address leads to another participant/);
+  await assert.rejects(
+    transactions.run(write),
+    /far: its address leads to a different participant/,
+  );
+  await assert.rejects(transactions.run(read), /far: its address leads to a different participant/);
 });
 
 test("a key space that does not answer is removed only by force, and a new registration frees its keys", async (t) => {

@@ -30,7 +30,7 @@ export interface PrismaExtension {
 }
 
 const TWO_COPIES =
-  'a library has taken the pool for options, since it uses another copy of pg: run "npm dedupe"';
+  'a library has mistaken the pool for an options object, because it uses a different copy of pg: run "npm dedupe"';
 
 /**
  * A `pg.Pool` for a participant. Within `transactions.run` its queries run in the branch, and `BEGIN`, `COMMIT` and

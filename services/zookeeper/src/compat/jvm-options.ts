@@ -62,7 +62,9 @@ function valuesOf(
     .filter((script) => {
       if (!isFile(script)) return false;
       if ([0, process.getuid?.(), statSync(file).uid].includes(statSync(script).uid)) return true;
-      throw new ZooConfigError(`${script} is not run, since it has another owner than ${file}`);
+      throw new ZooConfigError(
+        `${script} is not run, since its owner differs from that of ${file}`,
+      );
     });
   if (scripts.length === 0) return names.map((name) => environment[name]);
   const variables = names.map((name) => `"$${name}"`).join(" ");

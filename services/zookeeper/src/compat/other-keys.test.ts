@@ -138,7 +138,7 @@ test("each key for a part that this server lacks is reported with a reason", (t)
   for (const entry of casesOf(REPORTED)) {
     const note = read(`${entry}=1`).notes.at(-1)!;
     assert.ok(note.startsWith(`${keyOf(entry)}: no effect: `), note);
-    assert.doesNotMatch(note, /no such key|is off$(?<!^audit.*)/);
+    assert.doesNotMatch(note, /no such key|is (off|disabled)$(?<!^audit.*)/);
   }
 });
 

@@ -61,8 +61,8 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
     connectToLearnerMasterLimit fastleader.* leader.* learner.* follower.* observer.* quorum.cnxn.threads.size
     forward_learner_requests_to_commit_processor_disabled`,
   "observers connect to the leader": "observerMasterPort",
-  "the line server.N has the role": "peerType",
-  "a server has one address": "multiAddress.*",
+  "the role is taken from the server.N line": "peerType",
+  "a server can have only one address": "multiAddress.*",
   "servers accept only TLS with sslQuorum=true, and no TLS without it; stop all to change that":
     "portUnification",
   "always on": "digest.enabled tcpKeepAlive clientTcpKeepAlive",
@@ -73,9 +73,9 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
     admin.httpVersion ssl*.sslProvider ssl*.handshakeDetectionTimeoutMillis`,
   "only the administrator downloads and restores snapshots, at any rate":
     "admin.rateLimiterIntervalInMS IPAuthenticationProvider.usexforwardedfor",
-  "hosts are checked only between servers, in both directions, against the lines server.N": `ssl.hostnameVerification
+  "hosts are checked only between servers, in both directions, against the server.N lines": `ssl.hostnameVerification
     ssl*.allowReverseDnsLookup ssl.quorum.clientHostnameVerification`,
-  "the feature that it belongs to is off": `ssl.* sslQuorumReloadCertFiles client.certReload fips-mode quorum.auth.*Context
+  "it belongs to a feature that is disabled": `ssl.* sslQuorumReloadCertFiles client.certReload fips-mode quorum.auth.*Context
     enforce.auth.schemes audit.impl.class admin.needClientAuth`,
   "there is no Kerberos": "kerberos.* quorum.auth.kerberos.* java.security.krb5.*",
   "the log goes to standard error":

@@ -202,7 +202,7 @@ function placeIn(
 /** The error for a directory with the identity of another cluster. */
 export function otherEnsemble(dataDir: string): ZooConfigError {
   return new ZooConfigError(
-    `${dataDir} has the data of an ensemble with other founders, groups or weights; ${FIXED_GROUPS}`,
+    `${dataDir} has the data of an ensemble with different initial servers, groups or weights; ${FIXED_GROUPS}`,
   );
 }
 

@@ -42,7 +42,7 @@ export function readPorts(settings: Settings, ofLine: Address | undefined): Port
   const plain = readClientAddress(settings, ofLine);
   const secure = readAddress(settings, "secureClientPort");
   if (plain === undefined && secure === undefined) {
-    throw new ZooConfigError("there is no port for clients: set clientPort or secureClientPort");
+    throw new ZooConfigError("there is no client port: set clientPort or secureClientPort");
   }
   const isUnified = settings.isTrue("client.portUnification");
   const user = secure === undefined ? "client.portUnification=true" : "secureClientPort";

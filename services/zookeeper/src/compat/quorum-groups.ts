@@ -35,7 +35,7 @@ export function readQuorumGroups(
     const times = grouped.filter((other) => other === id).length;
     if (times === 1 && participants.includes(id)) continue;
     throw new ZooConfigError(
-      `server ${id} is listed ${times} times in the lines group.N: with groups or weights, list each participant once, and no other server`,
+      `server ${id} is listed ${times} times in the group.N lines: with groups or weights, list each participant once, and no other server`,
     );
   }
   const weightOf = (id: number): number => weights.get(id) ?? 1;

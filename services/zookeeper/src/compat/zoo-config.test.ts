@@ -95,7 +95,7 @@ test("errors name the file and the key", (t) => {
     /server\.4=nowhere: use server\.NUMBER=HOST:PEER_PORT/,
   );
   assert.throws(attempt(`${ENSEMBLE}server.x=a:1:2`), /server\.x=a:1:2: use server\.NUMBER/);
-  assert.throws(attempt("dataDir=DIR"), /there is no port for clients/);
+  assert.throws(attempt("dataDir=DIR"), /there is no client port/);
   assert.throws(attempt(`${ENSEMBLE}clientPort=1`), /contradicts 10\.0\.0\.2:2182/);
   assert.throws(attempt(`${ENSEMBLE}reconfigEnabled=yes`), /must be true or false/);
   assert.throws(attempt(`${ENSEMBLE}dynamicConfigFile=DIR/myid`), /myid: move 2 to /);

@@ -79,7 +79,7 @@ export class Ensemble {
     const { servers, allowsReconfig } = this.options;
     const { voters } = this.group.log.configuration;
     if (servers?.length === 0 && voters.length > 1) {
-      const reason = `zoo.cfg is that of a single server, but the data is that of an ensemble of ${voters.join(", ")}: restore the lines server.N`;
+      const reason = `zoo.cfg describes a standalone server, but the data belongs to an ensemble of ${voters.join(", ")}: restore the server.N lines`;
       throw new ServerError({ code: "settings", reason });
     }
     if (!this.isMember && servers !== undefined && allowsReconfig) {
@@ -110,7 +110,7 @@ export class Ensemble {
     if (!this.isListing && !store.isConfigured) return void (await group.reconfigure(changes));
     if (this.options.servers !== undefined && !this.options.allowsReconfig) {
       const reason =
-        "without reconfigEnabled the members follow zoo.cfg: edit its lines server.N, and restart the servers in turn";
+        "without reconfigEnabled the members follow zoo.cfg: edit its server.N lines, and restart the servers one at a time";
       throw new HostError({ code: "configuration", reason });
     }
     await group.read("linearizable");

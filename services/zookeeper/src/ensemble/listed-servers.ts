@@ -6,7 +6,7 @@
 import { type ConfiguredServer, hasWildcards } from "./configured-servers.ts";
 
 /** The name under which servers compare their lists. */
-export const LISTING = "the list server.N";
+export const LISTING = "the list of server.N lines";
 
 /** What one server has observed. */
 export interface Observations {

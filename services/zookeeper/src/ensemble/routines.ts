@@ -183,7 +183,7 @@ export class Routines {
       .map(([name]) => serverId(name))
       .filter((id) => participants.some((server) => server.id === id));
     if (strangers.length <= participants.length / 2) return;
-    const reason = `the servers ${strangers.join(", ")} have founded another ensemble: stop them, delete their directories quorate, and start them after this server`;
+    const reason = `the servers ${strangers.join(", ")} have formed a different ensemble: stop them, delete their "quorate" directories, and start them after this server`;
     this.options.onFatal(new ZooConfigError(reason));
   }
 

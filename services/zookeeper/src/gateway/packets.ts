@@ -40,7 +40,8 @@ export function readPacket(
     (bytes[offset + 1]! << 16) |
     (bytes[offset + 2]! << 8) |
     bytes[offset + 3]!;
-  if (length < 0 || length > maxBytes) throw new MalformedInput(`a packet of ${length} bytes`);
+  if (length < 0 || length > maxBytes)
+    throw new MalformedInput(`a packet has the invalid length of ${length} bytes`);
   if (left < LENGTH_BYTES + length) {
     reader.expected = LENGTH_BYTES + length;
     return undefined;

@@ -161,7 +161,7 @@ const ENSEMBLE: readonly Stat[] = [
   counter("snap_count", "Snapshots sent to other servers.", (view) => view.sentSnapshots),
   gauge(
     "leader_uptime",
-    "Milliseconds since this server leads.",
+    "Milliseconds since this server became the leader.",
     ofLeader(({ elections }) => Math.round(elections.leadingMs ?? 0)),
   ),
   gauge(

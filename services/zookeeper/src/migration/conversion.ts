@@ -60,7 +60,7 @@ export async function convert<ServerPlacement extends Founder>(
 ): Promise<ServerPlacement> {
   const tree = await readDataDirectory(config.dataDir, config.dataLogDir).catch(
     (error: unknown) => {
-      throw new ZooConfigError(`cannot convert the data of ZooKeeper: ${reasonOf(error)}`);
+      throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
     },
   );
   // Neither the order of the nodes nor the last transactions of sessions must matter.

@@ -172,7 +172,7 @@ test("damaged and foreign files are rejected", async (t) => {
   const log = logFile(9 * 2 ** 32, 1, writeCreate("/x", "data"));
   log[50]! ^= 1;
   assert.throws(() => applyTransactionLog(log, new ImportedTree(), 1), /damaged after zxid/);
-  await assert.rejects(readSnapshotFile(new Uint8Array(100)), /not a snapshot of ZooKeeper/);
+  await assert.rejects(readSnapshotFile(new Uint8Array(100)), /not a ZooKeeper snapshot/);
 });
 
 test("parents precede their children, also if the log creates a parent again that is in the snapshot", () => {

@@ -51,7 +51,7 @@ export async function readSnapshotFile(
   const input = new ChunkedInput(file);
   const int = (): Promise<number> => input.read((record) => record.int());
   const long = (): Promise<number> => input.read((record) => record.long());
-  if ((await int()) !== MAGIC) throw new MalformedInput("this is not a snapshot of ZooKeeper");
+  if ((await int()) !== MAGIC) throw new MalformedInput("this is not a ZooKeeper snapshot");
   if ((await int()) !== VERSION) throw new MalformedInput("the snapshot has an unknown version");
   await long();
   // Sessions, each with an id and a timeout.

@@ -32,7 +32,7 @@ interface Header {
  */
 export function applyTransactionLog(bytes: Uint8Array, tree: ImportedTree, after: number): void {
   if (new JuteReader(bytes).int() !== MAGIC) {
-    throw new MalformedInput("this is not a transaction log of ZooKeeper");
+    throw new MalformedInput("this is not a ZooKeeper transaction log");
   }
   const input = new JuteReader(bytes, HEADER_BYTES);
   while (input.left > 12) {

@@ -65,7 +65,7 @@ export class Pending {
     }
     throw new DocumentError(
       "pending-full",
-      `${this.bytes} bytes wait for missing updates; synchronise before sending more`,
+      `${this.bytes} bytes are waiting for missing updates; synchronise before sending more`,
     );
   }
 

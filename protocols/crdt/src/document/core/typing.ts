@@ -25,7 +25,7 @@ export function checkIndex(index: number, length: number): void {
   if (Number.isInteger(index) && index >= 0 && index <= length) return;
   throw new DocumentError(
     "out-of-range",
-    `position ${index} is out of range in a length of ${length}`,
+    `position ${index} is out of range for a length of ${length}`,
   );
 }
 
@@ -35,7 +35,7 @@ export function checkRange(index: number, count: number, length: number): void {
   if (!Number.isInteger(count) || count < 0 || index + count > length) {
     throw new DocumentError(
       "out-of-range",
-      `a range of ${count} units from ${index} is out of range in a length of ${length}`,
+      `a range of ${count} units from ${index} is out of range for a length of ${length}`,
     );
   }
 }

@@ -217,5 +217,5 @@ function stateOf(text: string): AwarenessState | null {
   } catch {
     // Falls through to the error below: invalid JSON is not a state either.
   }
-  throw new DocumentError("malformed", "a state is a JSON object or null");
+  throw new DocumentError("malformed", "an awareness state must be a JSON object or null");
 }

@@ -179,7 +179,7 @@ function takeParent(
     store.list[item] = list.id;
     return;
   }
-  if (isRoot !== 0) throw new DocumentError("malformed", "a parent is a root or an item");
+  if (isRoot !== 0) throw new DocumentError("malformed", "a parent must be a root or an item");
   const client = store.logFor(takeUint(reader)).index;
   const clock = takeSmall(reader);
   if (client === store.client[item] && clock >= store.clock[item]!) throw fromFuture();

@@ -44,7 +44,7 @@ export function tokensFor(
 export function readTokenOptions(text: string): TokenOptions {
   const [type, ...pairs] = text.split(",");
   if (type === "simple" && pairs.length === 0) return SIMPLE;
-  if (type !== "jwt") throw new Error("the type of the tokens must be simple or jwt");
+  if (type !== "jwt") throw new Error("the token type must be simple or jwt");
   const given = new Map(
     pairs.map((pair) => {
       const [name = "", value = "", ...rest] = pair.split("=");
@@ -71,7 +71,8 @@ function durationOf(text: string): number {
 
 function keyFor(method: SignMethod, given: ReadonlyMap<string, string>): KeyObject {
   const file = given.get("priv-key") ?? given.get("pub-key");
-  if (file === undefined) throw new Error("jwt needs priv-key=FILE, or pub-key=FILE to check only");
+  if (file === undefined)
+    throw new Error("jwt needs priv-key=FILE, or pub-key=FILE to only verify tokens");
   const content = readFileSync(file);
   if (method.startsWith("HS")) return createSecretKey(content);
   const key = given.has("priv-key") ? createPrivateKey(content) : createPublicKey(content);

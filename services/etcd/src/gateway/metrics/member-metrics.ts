@@ -20,12 +20,8 @@ export function observeMember(
     metrics.gauge(name, help, (report: Report) => report(1, { [label]: value() }), [label]);
   };
   labelled("etcd_server_id", "The id of this member.", () => self().id);
-  labelled(
-    "etcd_server_version",
-    "The release of etcd that this member stands for.",
-    () => ETCD_VERSION,
-  );
-  labelled("etcd_cluster_version", "The same for the cluster.", () =>
+  labelled("etcd_server_version", "The etcd version that this member reports.", () => ETCD_VERSION);
+  labelled("etcd_cluster_version", "The etcd version that the cluster reports.", () =>
     CLUSTER_VERSION.replace(/\.0$/, ""),
   );
   metrics.gauge("etcd_server_is_learner", "Whether this member is a learner.", () =>

@@ -108,7 +108,7 @@ export class GatewayMetrics {
     );
     this.metrics.gauge(
       "etcd_mvcc_db_total_size_in_use_in_bytes",
-      "The same without the free space. The quota limits this.",
+      "Size of all versions of all keys in memory and on disk, without the free space. The quota limits this.",
       () => store.sizes().total,
     );
     this.metrics.gauge(

@@ -10,7 +10,10 @@ type Measured = Node["metrics"];
 
 const DURATIONS = [
   ["etcd_disk_wal_fsync_duration_seconds", "Duration of durable writes of the log."],
-  ["etcd_disk_backend_commit_duration_seconds", "The same: there is no other backend."],
+  [
+    "etcd_disk_backend_commit_duration_seconds",
+    "Duration of backend commits. Equal to that of durable writes of the log, since there is no other backend.",
+  ],
 ] as const;
 /** Those of etcd: from 1 ms, doubled 13 times. */
 const BUCKETS = Array.from({ length: 14 }, (_, exponent) => 2 ** exponent / 1000);
@@ -56,7 +59,11 @@ function observePeers(sampled: SampledMetrics, node: Pick<Measured, "traffic">):
   sampled.counter("etcd_network_peer_sent_bytes_total", sent, eachPeer("sentBytes"), to);
   const lost = "Messages that could not be sent to a peer.";
   sampled.counter("etcd_network_peer_sent_failures_total", lost, eachPeer("droppedMessages"), to);
-  sampled.counter("etcd_network_peer_received_bytes_total", "Bytes from all peers.", () => {
-    return node.traffic?.receivedBytes ?? 0;
-  });
+  sampled.counter(
+    "etcd_network_peer_received_bytes_total",
+    "Bytes received from all peers.",
+    () => {
+      return node.traffic?.receivedBytes ?? 0;
+    },
+  );
 }
