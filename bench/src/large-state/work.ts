@@ -1,6 +1,7 @@
 /** Writes and reads of the benchmark. */
 
 import { randomBytes } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
 
 import { METHODS } from "@quorate/etcd/wire";
 import { GrpcConnection } from "@quorate/grpc/client";
@@ -11,6 +12,8 @@ import { keyOf } from "../etcd/etcd-fill.ts";
 
 /** Of the values in one request. */
 const REQUEST_BYTES = 10_000;
+/** Each poll opens a connection, which counts as work of the server that is measured. So polls are rare. */
+const POLL_MS = 250;
 const CALLS_AT_ONCE = 16;
 const CALL = { timeoutMs: 1_800_000 };
 
@@ -52,7 +55,11 @@ export class Work {
       const { response } = await connection.unary(METHODS.range, request, CALL);
       return (response?.header?.revision ?? -1) >= this.revision;
     };
-    await until(`${endpoint} serves`, () => connected(endpoint, hasRevision), CALL.timeoutMs);
+    const attempt = async (): Promise<boolean> => {
+      await pause(POLL_MS);
+      return connected(endpoint, hasRevision);
+    };
+    await until(`${endpoint} serves`, attempt, CALL.timeoutMs);
   }
 
   private put(count: number, keyFor: (number: number) => number): Promise<void> {

@@ -120,7 +120,7 @@ export interface TransferId {
 /** Follows the last byte of a snapshot. */
 export interface SnapshotEnd {
   readonly meta: SnapshotMeta;
-  /** CRC-32C of all bytes. */
+  /** The `transferChecksum` of all pieces. */
   readonly checksum: number;
 }
 

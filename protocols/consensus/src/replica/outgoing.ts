@@ -3,7 +3,7 @@
  * running state, and the snapshot is opened only when they have caught up with it (replica-S21).
  */
 
-import { crc32c, type NodeId } from "@quorate/kernel";
+import type { NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
@@ -12,6 +12,7 @@ import { ValueReader } from "../values/value-pieces.ts";
 import type { Execution } from "./execution.ts";
 import type { Piece } from "./messages.ts";
 import type { SnapshotSource } from "./state-machine.ts";
+import { transferChecksum } from "./transfer-checksum.ts";
 
 /** Maximum number of bytes sent beyond those that the receiver has stored. */
 const MAX_BYTES = 16 << 20;
@@ -148,7 +149,7 @@ export class Outgoing {
     if (data !== undefined) {
       this.pieces.push({ offset, data, end: undefined });
       this.length += data.length;
-      this.checksum = crc32c(data, 0, data.length, this.checksum);
+      this.checksum = transferChecksum(data, this.checksum);
     } else if (snapshot === undefined) this.isCaughtUp = true;
     else {
       const end = { meta: snapshot.meta, checksum: this.checksum };

@@ -6,7 +6,6 @@
 import {
   bytes,
   type Codec,
-  crc32c,
   int,
   MalformedInput,
   option,
@@ -28,6 +27,7 @@ import {
 import type { Outcome, Seal } from "./messages.ts";
 import { Sessions } from "./sessions.ts";
 import type { SnapshotSink, SnapshotSource } from "./state-machine.ts";
+import { transferChecksum } from "./transfer-checksum.ts";
 
 const sealCodec: Codec<Seal | undefined> = option(struct<Seal>({ index: uint, data: bytes }));
 
@@ -132,7 +132,7 @@ export class StateSource implements SnapshotSource {
 
 /** Builds the state of a replica from the pieces of a snapshot, without changing the current state. */
 export class StateSink<Result> {
-  /** Bytes written so far, and their CRC-32C. */
+  /** The number of bytes written so far, and their `transferChecksum`. */
   length = 0;
   checksum = 0;
   readonly state: ReplicatedState<Result>;
@@ -169,7 +169,7 @@ export class StateSink<Result> {
    */
   write(piece: Uint8Array, isOwn: boolean = false): Uint8Array {
     this.length += piece.length;
-    this.checksum = crc32c(piece, 0, piece.length, this.checksum);
+    this.checksum = transferChecksum(piece, this.checksum);
     if (this.hasHead) this.machine.write(piece);
     else if (this.valueSink && isValuePiece(piece)) return this.valueSink.write(piece, isOwn);
     else {

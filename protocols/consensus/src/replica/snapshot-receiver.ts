@@ -31,7 +31,7 @@ const NOTE_BYTES = 128 << 20;
 
 /** Builds a state from the pieces of a snapshot. */
 export interface StateBuilder {
-  /** Bytes written so far, and their CRC-32C. */
+  /** The number of bytes written so far, and their `transferChecksum`. */
   readonly length: number;
   readonly checksum: number;
   readonly values?: Values | undefined;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { crc32c, MalformedInput, type NodeId, type Position } from "@quorate/kernel";
+import { MalformedInput, type NodeId, type Position } from "@quorate/kernel";
 
 import type { SnapshotMeta } from "../log/entry.ts";
 import { initialConfiguration } from "../membership/changes.ts";
@@ -9,6 +9,7 @@ import type { PartContext, PieceRecord, ReplicaNote, ReplicaPeerMessage } from "
 import { SnapshotDelegation } from "./snapshot-delegation.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
+import { transferChecksum } from "./transfer-checksum.ts";
 
 type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage, { type: T }>;
 
@@ -32,7 +33,7 @@ class Bytes {
   write(piece: Uint8Array): Uint8Array {
     if (piece.includes(255)) throw new MalformedInput("the byte 255");
     this.length += piece.length;
-    this.checksum = crc32c(piece, 0, piece.length, this.checksum);
+    this.checksum = transferChecksum(piece, this.checksum);
     return piece;
   }
 
