@@ -22,6 +22,7 @@ declare -A recipes=(
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [grpcurl]="from_conda grpcurl"
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
+  [hashicorp-raft]="hashicorp_raft_from_source bookworm $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [libraries]="from_npm @collabs/collabs@0.13.4 @thi.ng/vclock@0.1.10 delta-crdts@0.10.3 vectorclock@0.0.0" # For bench/.
@@ -34,12 +35,13 @@ declare -A recipes=(
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
+  [sqlite]="compiled_from_npm better-sqlite3@12"
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [zookeeper]="zookeeper_from_spark 4.1.2"
 )
 
 # These are installed only if they are named, as their tests do.
-on_request=(etcd-tests flink spark)
+on_request=(etcd-tests flink hashicorp-raft spark)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server openssl procps serf
@@ -65,6 +67,13 @@ install_debian_packages() {
 }
 
 from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
+
+# A native addon, compiled against the headers of the running Node so that nothing is downloaded from outside the registry.
+# Tests need no speed from it, and the compiler is several times faster without optimization.
+compiled_from_npm() {
+  npm_config_build_from_source=true npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') \
+    CFLAGS=-O0 CXXFLAGS=-O0 from_npm "$@"
+}
 
 # The dependencies of a project in tests/. The second argument only makes the recipe change with them.
 from_project() {
@@ -115,16 +124,32 @@ from_debian_suite() {
   rm -r apt
 }
 
+# Unpacks the Go compiler and these libraries, with the libraries that they depend on.
+unpack_go_packages() {
+  local go
+  mapfile -t go < <("${apt[@]}" install --simulate --no-install-recommends golang-go "$@" |
+    awk '$1 == "Inst" && $2 ~ /^golang-/ { print $2 }')
+  unpack_debian_packages "${go[@]}"
+}
+
+run_go() { GOPATH=$PWD/usr/share/gocode GOCACHE=$PWD/apt/go GO111MODULE=off CGO_ENABLED=0 usr/lib/go-*/bin/go "$@"; }
+
+# The program `member` of bench/hashicorp-raft. The second argument only makes the recipe change with its source.
+hashicorp_raft_from_source() {
+  use_debian_suite "$1" deb
+  unpack_go_packages golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev
+  run_go build -o member "$root/bench/hashicorp-raft/main.go"
+  rm -r apt usr
+}
+
 # The end-to-end tests of etcd as a program, their certificates, and the etcd and etcdctl of the same release.
 etcd_tests_from_source() {
   use_debian_suite "$1" deb deb-src
-  local go
-  mapfile -t go < <("${apt[@]}" install --simulate --no-install-recommends golang-go golang-etcd-server-dev |
-    awk '$1 == "Inst" && $2 ~ /^golang-/ { print $2 }')
-  unpack_debian_packages "${go[@]}" etcd-server etcd-client
+  unpack_go_packages golang-etcd-server-dev
+  unpack_debian_packages etcd-server etcd-client
   "${apt[@]}" source --download-only etcd
   tar -xf etcd_*.orig.tar.* --strip-components=1 --wildcards '*/tests/e2e' '*/integration/fixtures' '*/etcd.conf.yml.sample'
-  GOPATH=$PWD/usr/share/gocode GOCACHE=$PWD/apt/go GO111MODULE=off CGO_ENABLED=0 usr/lib/go-*/bin/go test -c -vet=off -o e2e ./tests/e2e
+  run_go test -c -vet=off -o e2e ./tests/e2e
   mkdir bin
   mv usr/bin/etcd usr/bin/etcdctl bin
   rm -r apt etc lib usr etcd_*

@@ -14,7 +14,8 @@ export function retainedBy(fill: () => void): number {
   return usedBytes() - before;
 }
 
-function usedBytes(): number {
+/** Bytes of the heap and of byte arrays that are in use, after collecting the garbage. */
+export function usedBytes(): number {
   // The contents of byte arrays are freed one collection later.
   collect();
   collect();

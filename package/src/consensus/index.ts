@@ -1,5 +1,6 @@
 /**
- * Raft, Multi-Paxos and Zab, the replica that runs a state machine on each of them, and single-decree Paxos.
+ * `open`, which replicates your own state machine with Raft, Multi-Paxos or Zab. The protocols themselves are here too, for the
+ * simulator, together with single-decree Paxos.
  * @module quorate/consensus
  */
 
@@ -29,4 +30,15 @@ export {
 export { Raft, raftDefaults, type RaftVocabulary } from "@quorate/consensus/raft";
 export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
 
+export { QuorateError } from "@quorate/calls";
+
+export { type Chunks, type CommandCodec, type Machine, Refusal } from "./machine.ts";
+export { open, type OpenOptions } from "./open.ts";
+export type {
+  CallOptions,
+  MemberInfo,
+  ReadOptions,
+  ReplicaEvents,
+  RunningReplica,
+} from "./running-replica.ts";
 export { execute, type JsonResult, JsonStateMachine } from "./json-state-machine.ts";

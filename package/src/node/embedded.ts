@@ -23,7 +23,10 @@ export interface NodeOptions {
   readonly services?: readonly string[];
   /** Further flags of `quorate serve` in camel case: `{ host: "0.0.0.0", certFile: … }`. */
   readonly flags?: Readonly<Record<string, unknown>>;
-  /** The node has stopped because of this error. Default: an uncaught exception, which ends the process. */
+  /**
+   * Called if the node has stopped by itself, for example because its disk has failed. Your program goes on, so exit here if it
+   * is useless without the node. By default the error is printed. It is never thrown.
+   */
   readonly onFatal?: (error: unknown) => void;
 }
 
@@ -57,7 +60,7 @@ export class Embedded {
         ...flags,
       },
     });
-    this.onFatal = onFatal ?? ((error) => queueMicrotask(() => raise(error)));
+    this.onFatal = onFatal ?? ((error) => console.error("quorate: this node has stopped:", error));
   }
 
   start(additions: Additions): Promise<void> {

@@ -14,7 +14,8 @@ import type { LogVocabulary } from "./log/ordered-log.ts";
 import { initialConfiguration } from "./membership/changes.ts";
 import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
-import type { SnapshotSource, StateMachine } from "./replica/state-machine.ts";
+import type { StateSource } from "./replica/replicated-state.ts";
+import type { StateMachine } from "./replica/state-machine.ts";
 import { isValuePiece, ValueSink } from "./values/value-pieces.ts";
 import type { Values } from "./values/values.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
@@ -25,7 +26,7 @@ export interface Foundation {
   readonly term: Term;
   /** The latest time in the log, in milliseconds since 1970; 0 if it has none. */
   readonly timeMs: number;
-  readonly source: SnapshotSource;
+  readonly source: StateSource;
 }
 
 /** Opens the applied state of a replica. Changes nothing there. */

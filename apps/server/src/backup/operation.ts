@@ -1,8 +1,15 @@
 /** `/backup`: the state of all replicated services of the cluster, from any member, while clients use them. */
 
 import { randomBytes } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
 
-import { type Node, type NodeGroup, type SavedState, yieldToRequests } from "@quorate/host";
+import {
+  HostError,
+  type Node,
+  type NodeGroup,
+  type SavedState,
+  yieldToRequests,
+} from "@quorate/host";
 import { type Operation, operation, refused } from "@quorate/service";
 import * as v from "valibot";
 
@@ -11,6 +18,8 @@ import type { KnownMember } from "../members/known-members.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { version } from "../version.ts";
 import { writeBackup } from "./backup.ts";
+
+const SNAPSHOT_POLL_MS = 10;
 
 export function backupOperation(
   node: Pick<Node, "groups" | "name" | "clusterId">,
@@ -72,5 +81,10 @@ async function openStates(
     const opened = await Promise.allSettled(part.map(open));
     for (const each of opened) if (each.status === "fulfilled") states.push(each.value);
     for (const each of opened) if (each.status === "rejected") throw each.reason;
+  }
+  // The machine of an application writes its snapshot in the background.
+  while (states.some(({ pieces }) => pieces.isReady === false)) {
+    if (groups.some((group) => group.isStopped)) throw new HostError({ code: "stopped" });
+    await pause(SNAPSHOT_POLL_MS);
   }
 }

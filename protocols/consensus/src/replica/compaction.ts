@@ -50,7 +50,11 @@ export class Compaction {
     const start = log.start ?? 0;
     // A virtual log cannot describe a state before its current generation (virtual-log-G7).
     if (isReceiving || execution.stop || (this.opened?.index ?? start) < start) this.abandon();
-    const isPossible = this.opened === undefined && execution.isIdle && !isReceiving;
+    // A machine that is slower than its callers never catches up, and its log must be shortened all the same.
+    const isBehind =
+      execution.machine.isBusy === true && !execution.stop && !execution.isUnfinished;
+    const canOpen = execution.isIdle || (isBehind && execution.applied >= start);
+    const isPossible = this.opened === undefined && canOpen && !isReceiving;
     if (isPossible && checkpoints.isDue(config.checkpointBytes, execution.machine)) {
       this.requests = [...this.requests, ...checkpoints.begin(execution.machine)];
       // A node that joins has no members yet, and receives its first state from others.

@@ -102,9 +102,9 @@ export class Execution<R> {
     return false;
   }
 
-  /** Whether the disk has to take values before further entries are applied. */
+  /** Whether further entries have to wait, until the disk has taken values or the machine has worked off its queue. */
   get isBlocked(): boolean {
-    return this.machine.values?.file?.isFull === true;
+    return this.machine.isBusy === true || this.machine.values?.file?.isFull === true;
   }
 
   /** The last entry of the log, once it is applied. Later entries have no effect. */

@@ -135,7 +135,11 @@ export class Outgoing {
   /** Reads the requested pieces, as far as it can. */
   private read(): void {
     try {
-      while (!this.isRead && !this.isCaughtUp && this.length < this.requested) this.readPiece();
+      while (!this.isRead && !this.isCaughtUp && this.length < this.requested) {
+        // The receiver asks again after its next mark, since it takes the missing pieces for lost (replica-S25).
+        if (this.snapshot?.source.isReady === false) return;
+        this.readPiece();
+      }
     } catch (error) {
       if (!(error instanceof ValueLost)) throw error;
       this.failure = error.message;

@@ -130,7 +130,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         break;
       case "piece":
         if (record.first) {
-          this.pending?.state.values?.drop();
+          this.pending?.state.discard();
           this.pending = { origin: record.origin, state: this.execution.receive() };
         }
         invariant(this.pending !== undefined, "the first piece of a snapshot is marked");
@@ -156,7 +156,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     const { origin, state } = this.pending ?? {};
     this.pending = undefined;
     if (origin !== undefined && state?.isResumable) this.receiver.begin(ctx, origin, state);
-    else state?.values?.drop();
+    else state?.discard();
     this.execution.onStart();
     this.log.onStart(this.logContext(ctx));
     ctx.setTimer("retry", this.config.retryMs, this.config.retryMs);
@@ -318,6 +318,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     batch: Pick<Batch, "client" | "epoch" | "sequence">,
     data: Uint8Array,
   ): void {
+    // A leader cannot refuse entries as a follower does, so it drops batches. Their nodes send them again (replica-S23).
+    if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;
     const executed = this.execution.lastOf(batch.client, batch.epoch);
     if (this.proposed.admits(batch, executed)) this.ask(ctx, PROPOSAL, { type: "propose", data });
   }
@@ -470,7 +472,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   protected endTransfer(ctx: Ctx<L, R>, from: NodeId, { epoch, stream }: PieceMessage): void {
     // The log may not have needed the state.
-    this.pending?.state.values?.drop();
+    this.pending?.state.discard();
     this.pending = undefined;
     ctx.send(from, { type: "transferEnded", epoch, stream, index: this.log.commitIndex });
   }

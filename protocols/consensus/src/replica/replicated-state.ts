@@ -99,9 +99,14 @@ export class StateSource implements SnapshotSource {
     this.kept = { values, generation: this.values!.generation, replaced };
   }
 
-  /** Whether the values that the pieces refer to are durable. If not, they will be soon. */
+  /** Whether {@link next} may be called. The first piece does not have to wait for the state machine. */
+  get isReady(): boolean {
+    return this.head !== undefined || this.machine?.isReady !== false;
+  }
+
+  /** Whether all pieces can be read, and the values that they refer to are durable. If not, that will be so later. */
   sync(): boolean {
-    return this.values?.sync() ?? true;
+    return (this.values?.sync() ?? true) && this.machine?.isReady !== false;
   }
 
   /** The checkpoint with this state is complete, so no restart needs what was released or replaced before it. */
@@ -184,6 +189,12 @@ export class StateSink<Result> {
   finish(): void {
     if (!this.hasHead) throw new MalformedInput("the snapshot has no pieces");
     this.machine.finish?.();
+  }
+
+  /** Releases a state that will never be installed. */
+  discard(): void {
+    this.values?.drop();
+    this.machine.discard?.();
   }
 }
 

@@ -39,6 +39,8 @@ export interface StateBuilder {
   write(piece: Uint8Array): Uint8Array;
   /** @throws MalformedInput if pieces are missing. */
   finish(): void;
+  /** Releases a state that will never be installed. */
+  discard(): void;
 }
 
 interface Incoming<State> {
@@ -80,7 +82,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
 
   /** Begins a transfer, or continues one after a restart with the recovered `state`. */
   begin(ctx: PartContext, id: TransferId, state: State): void {
-    this.incoming?.state.values?.drop();
+    this.incoming?.state.discard();
     this.incoming = {
       id,
       state,
@@ -232,7 +234,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   private drop(ctx: PartContext): void {
-    this.incoming?.state.values?.drop();
+    this.incoming?.state.discard();
     this.end(ctx);
   }
 

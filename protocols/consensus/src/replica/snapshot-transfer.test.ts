@@ -38,6 +38,8 @@ class Bytes {
   }
 
   finish(): void {}
+
+  discard(): void {}
 }
 
 const states = { receive: () => new Bytes() };

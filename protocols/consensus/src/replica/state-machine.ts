@@ -47,6 +47,12 @@ export interface StateMachine<Result> {
   readonly replayBytes?: number;
 
   /**
+   * For a machine that only queues its commands, and executes them outside the replica: whether its queue is full. The
+   * replica then applies no further entry, and slows the cluster down before its own memory grows (replica-S23).
+   */
+  readonly isBusy?: boolean;
+
+  /**
    * The latest cluster version that this release supports. Default 1. A release that changes the result of a command, the
    * rows of a snapshot or the digest does so by a new command, which needs the next version.
    */
@@ -99,6 +105,11 @@ export interface Preview<Result> {
 
 /** Reads a snapshot in pieces of 1 byte to 1 MiB. Plain data. */
 export interface SnapshotSource {
+  /**
+   * False while the snapshot is still being prepared outside the replica, which keeps looking and does not call
+   * {@link next} until then (replica-S25). Once it is true, it stays true. Default: true.
+   */
+  readonly isReady?: boolean;
   /** The next piece, or `undefined` after the last one. */
   next(): Uint8Array | undefined;
   /** Releases the snapshot. Called once, also after the last piece. */
@@ -113,4 +124,6 @@ export interface SnapshotSink {
   write(piece: Uint8Array): void;
   /** Called after the last piece. @throws MalformedInput if the snapshot is incomplete. */
   finish?(): void;
+  /** Called if the snapshot will never be installed, so that the sink can release what it holds outside of memory. */
+  discard?(): void;
 }

@@ -8,7 +8,6 @@ import {
   type LogVocabulary,
   openFoundation,
   type Replica,
-  type SnapshotSource,
 } from "@quorate/consensus";
 import { invariant } from "@quorate/kernel";
 
@@ -39,11 +38,16 @@ export function groupState<L extends LogVocabulary, R>(
 
 /** Releases the snapshot after the last piece, or on `return`, also if no piece was read. */
 class Pieces implements IterableIterator<Uint8Array> {
-  private readonly source: SnapshotSource;
+  private readonly source: Foundation["source"];
   private isClosed = false;
 
-  constructor(source: SnapshotSource) {
+  constructor(source: Foundation["source"]) {
     this.source = source;
+  }
+
+  /** False while an application's state machine is still writing the snapshot (replica-S25). */
+  get isReady(): boolean {
+    return this.source.sync();
   }
 
   [Symbol.iterator](): this {

@@ -49,7 +49,10 @@ export interface GroupFacts {
 
 /** The state of a group for a backup. Its pieces must be read to the end, or ended with `return`. */
 export interface SavedState extends GroupState {
-  readonly pieces: IterableIterator<Uint8Array> | AsyncIterableIterator<Uint8Array>;
+  readonly pieces: (IterableIterator<Uint8Array> | AsyncIterableIterator<Uint8Array>) & {
+    /** If this is false, the state machine is still writing the snapshot, and no piece may be read yet. */
+    readonly isReady?: boolean;
+  };
 }
 
 export interface NodeGroup

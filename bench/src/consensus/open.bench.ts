@@ -1,0 +1,92 @@
+/**
+ * The processor time that a command costs with `open` of quorate/consensus, beside hashicorp/raft with BoltDB. Each system runs
+ * as three processes with synced writes and its default settings. The callers are in the leader's process, and each waits for
+ * its last result. A command is 90 bytes of JSON that set a key in a map. The time is that of all three processes together.
+ *
+ * The first run builds hashicorp/raft from Debian's packages. `--quick` runs a tenth of the commands.
+ */
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { installPeer, peerFile } from "@quorate/testkit/peers/installed";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+import { report } from "../report.ts";
+
+interface Status {
+  readonly isLeader: boolean;
+  readonly applied: number;
+  readonly cpuUs: number;
+}
+
+const NAMES = ["a", "b", "c"];
+const SCALE = process.argv.includes("--quick") ? 0.1 : 1;
+/** The busiest load comes first, because it also warms up the compiler. */
+const LOADS = [
+  { callers: 1024, commands: 100_000 },
+  { callers: 64, commands: 40_000 },
+  { callers: 1, commands: 2000 },
+];
+const LOAD_MS = 300_000;
+
+async function ask(member: Program, line: string): Promise<Status> {
+  const { length } = member.lines;
+  member.write(`${line}\n`);
+  return JSON.parse(await member.until("the member answers", () => member.lines[length], LOAD_MS));
+}
+
+/** Executes commands on the leader, and waits until all members have applied them. */
+async function run(members: readonly Program[], callers: number, commands: number) {
+  const statuses = () => Promise.all(members.map((member) => ask(member, "status")));
+  const before = await until(() => statuses().then((all) => all.some(({ isLeader }) => isLeader) && all));
+  const startMs = performance.now();
+  const { applied } = await ask(members[before.findIndex(({ isLeader }) => isLeader)]!, `load ${callers} ${commands}`);
+  const seconds = (performance.now() - startMs) / 1000;
+  const after = await until(() => statuses().then((all) => all.every((each) => each.applied === applied) && all));
+  const cpuUs = after.reduce((sum, each, i) => sum + each.cpuUs - before[i]!.cpuUs, 0);
+  return { cpuUs: cpuUs / commands, rate: commands / seconds };
+}
+
+async function measure([program, ...first]: readonly string[], last: readonly string[] = []) {
+  const [directory, host] = [fs.mkdtempSync(path.join(os.tmpdir(), "quorate-")), ownAddress()];
+  const addresses = JSON.stringify(Object.fromEntries(NAMES.map((name, i) => [name, `${host}:${7001 + i}`])));
+  const members = NAMES.map((name) => new Program(program!, [...first, name, path.join(directory, name), addresses, ...last]));
+  try {
+    await Promise.all(members.map((member) => member.prints(/ready\n/)));
+    const results = [];
+    for (const { callers, commands } of LOADS) {
+      await run(members, callers, (commands * SCALE) / 2);
+      results.push(await run(members, callers, commands * SCALE));
+    }
+    return results;
+  } finally {
+    await Promise.all(members.map((member) => member.killed()));
+    fs.rmSync(directory, { recursive: true });
+  }
+}
+
+installPeer("hashicorp-raft");
+const ours = [process.execPath, fileURLToPath(new URL("open-member.js", import.meta.url))];
+const theirs = await measure([peerFile("hashicorp-raft", "member")]);
+const systems = {
+  "hashicorp/raft": theirs,
+  open: await measure(ours),
+  "open with TLS": await measure(ours, ["a secret for the benchmark"]),
+};
+report(
+  "open beside hashicorp/raft",
+  LOADS.flatMap(({ callers }, i) =>
+    Object.entries(systems).map(([system, results]) => ({
+      system,
+      callers,
+      "commands/s": Math.round(results[i]!.rate),
+      "CPU µs per command": results[i]!.cpuUs.toFixed(1),
+      "multiple of hashicorp/raft": (results[i]!.cpuUs / theirs[i]!.cpuUs).toFixed(2),
+    })),
+  ),
+);

@@ -1,0 +1,63 @@
+// machine.mjs: a SQLite database as a state machine.
+import { createReadStream, createWriteStream, renameSync } from "node:fs";
+import { pipeline } from "node:stream/promises";
+
+import Database from "better-sqlite3";
+import { Refusal } from "quorate/consensus";
+
+export class SqliteMachine {
+  constructor(file) {
+    this.file = file;
+    this.connect();
+  }
+
+  connect() {
+    this.db = new Database(this.file);
+    this.db.exec(`
+      PRAGMA journal_mode = WAL;
+      PRAGMA synchronous = NORMAL; -- The replica's log is synced, and brings back what a power failure takes.
+      CREATE TABLE IF NOT EXISTS _replica AS SELECT 0 AS position`);
+  }
+
+  // After a restart, the replica continues with the command after this one.
+  position() {
+    return this.db.prepare("SELECT position FROM _replica").pluck().get();
+  }
+
+  // The position is stored in the same transaction as the changes, so no command is applied twice.
+  apply({ sql, args = [] }, position) {
+    const transaction = this.db.transaction(() => {
+      this.db.prepare("UPDATE _replica SET position = ?").run(position);
+      const statement = this.db.prepare(sql);
+      return statement.reader ? statement.all(args) : { changes: statement.run(args).changes };
+    });
+    try {
+      return transaction();
+    } catch (error) {
+      // A wrong statement fails on every member alike. Any other error, such as a full disk, stops this member.
+      const isWrong = /^SQLITE_(ERROR|CONSTRAINT|MISMATCH|RANGE|TOOBIG)/.test(error.code);
+      const hasWrongArguments = error instanceof TypeError || error instanceof RangeError;
+      throw isWrong || hasWrongArguments ? new Refusal(error.message) : error;
+    }
+  }
+
+  all(sql, args = []) {
+    const statement = this.db.prepare(sql);
+    if (!statement.readonly) throw new Error("a query must not change the database");
+    return statement.all(args);
+  }
+
+  // No command is applied while the stream is read, so the database file itself can serve as the snapshot.
+  snapshot() {
+    this.db.pragma("wal_checkpoint(TRUNCATE)");
+    return createReadStream(this.file);
+  }
+
+  // The new file has its own position, and replaces the old one in a single step.
+  async restore(chunks) {
+    await pipeline(chunks, createWriteStream(`${this.file}.new`, { flush: true }));
+    this.db.close();
+    renameSync(`${this.file}.new`, this.file);
+    this.connect();
+  }
+}

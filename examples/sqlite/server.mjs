@@ -1,0 +1,40 @@
+// server.mjs: one member of the database. Run it as `node server.mjs NAME HTTP_PORT`.
+import { mkdirSync } from "node:fs";
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
+
+import { open } from "quorate/consensus";
+
+import { SqliteMachine } from "./machine.mjs";
+
+const [name, port] = process.argv.slice(2);
+const host = process.env.HOST ?? "127.0.0.1";
+mkdirSync(name, { recursive: true });
+
+const replica = await open({
+  name,
+  members: { a: `${host}:7101`, b: `${host}:7102`, c: `${host}:7103` },
+  dataDir: `${name}/log`,
+  machine: new SqliteMachine(`${name}/db.sqlite`),
+  onFatal(error) {
+    console.error(error);
+    process.exit(1);
+  },
+});
+replica.on("leader", (leader) => console.log(`the leader is ${leader ?? "unknown"}`));
+
+const server = createServer(async (request, response) => {
+  try {
+    const { sql, args } = await json(request);
+    const result =
+      request.url === "/execute"
+        ? await replica.execute({ sql, args })
+        : await replica.read((db) => db.all(sql, args));
+    response.end(JSON.stringify(result));
+  } catch (error) {
+    // Only errors of the cluster have an outcome. If it is "unknown", the command may still be applied.
+    response.statusCode = error.outcome === undefined ? 400 : 503;
+    response.end(JSON.stringify({ error: error.message, outcome: error.outcome }));
+  }
+});
+server.listen(Number(port), host, () => console.log(`${name} is listening on port ${port}`));

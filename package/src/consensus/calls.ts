@@ -1,0 +1,99 @@
+/** The calls of `execute` and `read` that wait for their results, with one timer for all their deadlines. */
+
+import { QuorateError } from "@quorate/calls";
+
+import type { Caller } from "./applier.ts";
+
+/** Interval at which deadlines are checked. A timer for each call would cost as much as replicating its command. */
+const SWEEP_MS = 50;
+
+/** What a call that fails may have done: a read never has an effect, and a command may still be applied. */
+type Outcome = QuorateError["outcome"];
+
+export class Call implements Caller {
+  readonly outcome: Outcome;
+  readonly timeoutMs: number;
+  readonly deadlineMs: number;
+  /** The replica's id of the command, until it is committed. */
+  request: number | undefined;
+  private readonly waiting: Set<Call>;
+  private readonly onResult: (result: never) => void;
+  private readonly onError: (error: unknown) => void;
+
+  constructor(
+    waiting: Set<Call>,
+    outcome: Outcome,
+    timeoutMs: number,
+    onResult: (result: never) => void,
+    onError: (error: unknown) => void,
+  ) {
+    this.waiting = waiting;
+    this.outcome = outcome;
+    this.timeoutMs = timeoutMs;
+    this.deadlineMs = performance.now() + timeoutMs;
+    this.onResult = onResult;
+    this.onError = onError;
+  }
+
+  get isWaiting(): boolean {
+    return this.waiting.has(this);
+  }
+
+  resolve(result: unknown): void {
+    this.waiting.delete(this);
+    // The types of `execute` and `read` are derived from the functions that produce their results.
+    this.onResult(result as never);
+  }
+
+  reject(error: unknown): void {
+    this.waiting.delete(this);
+    this.onError(error);
+  }
+}
+
+export class Calls {
+  private readonly waiting = new Set<Call>();
+  private readonly withdraw: (request: number) => void;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+
+  /** @param withdraw - Stops repeating a command whose caller has given up. */
+  constructor(withdraw: (request: number) => void) {
+    this.withdraw = withdraw;
+  }
+
+  /** @throws RangeError for an invalid timeout. */
+  add(
+    outcome: Outcome,
+    timeoutMs: number,
+    resolve: (result: never) => void,
+    reject: (error: unknown) => void,
+  ): Call {
+    const call = new Call(this.waiting, outcome, checkedTimeout(timeoutMs), resolve, reject);
+    this.waiting.add(call);
+    this.timer ??= setTimeout(() => this.sweep(), SWEEP_MS);
+    return call;
+  }
+
+  rejectAll(errorFor: (outcome: Outcome) => Error): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
+    for (const call of this.waiting) call.reject(errorFor(call.outcome));
+  }
+
+  private sweep(): void {
+    const nowMs = performance.now();
+    for (const call of this.waiting) {
+      if (call.deadlineMs > nowMs) continue;
+      if (call.request !== undefined) this.withdraw(call.request);
+      const reason = `no result within ${call.timeoutMs} ms: check that a majority of the members is running and connected, and that the state machine keeps up`;
+      call.reject(new QuorateError("unavailable", reason, call.outcome));
+    }
+    this.timer = this.waiting.size > 0 ? setTimeout(() => this.sweep(), SWEEP_MS) : undefined;
+  }
+}
+
+/** @throws RangeError */
+export function checkedTimeout(timeoutMs: number): number {
+  if (typeof timeoutMs === "number" && timeoutMs > 0) return timeoutMs;
+  throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a positive number of milliseconds`);
+}

@@ -1,0 +1,34 @@
+/** The spool of a member with a data directory. This is the only part of `open` above the host that needs Node. */
+
+import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from "node:fs";
+import path from "node:path";
+
+import { PIECE_BYTES, type Spool, stillOpen } from "./spool.ts";
+
+/**
+ * Keeps the bytes in a file that is deleted at once and stays open, so that a crash leaves nothing behind. The calls are
+ * synchronous because the replica's steps are. They do not wait for the disk, since the file is never synced.
+ */
+export function fileSpool(directory: string): Spool {
+  const name = path.join(directory, "snapshot.tmp");
+  let file: number | undefined = openSync(name, "w+", 0o600);
+  unlinkSync(name);
+  let [written, offset] = [0, 0];
+  return {
+    write(piece) {
+      writeFileSync(stillOpen(file), piece);
+      written += piece.length;
+    },
+    read() {
+      if (offset === written) return undefined;
+      const piece = new Uint8Array(Math.min(PIECE_BYTES, written - offset));
+      const length = readSync(stillOpen(file), piece, 0, piece.length, offset);
+      offset += length;
+      return piece.subarray(0, length);
+    },
+    close() {
+      if (file !== undefined) closeSync(file);
+      file = undefined;
+    },
+  };
+}

@@ -1,0 +1,98 @@
+/** The state machine that an application passes to `open`. */
+
+/** A stream of bytes, such as an array, a generator, a `Readable` of Node or a `ReadableStream`. */
+export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/**
+ * Your state, and the code that changes it. Every member has its own instance, and applies the same commands in the same order
+ * (state machine replication, Schneider 1990). The replica calls one method at a time, and waits for the promise if it returns one.
+ *
+ * @example
+ * const counter = {
+ *   total: 0,
+ *   apply(amount) { return (this.total += amount); },
+ *   snapshot() { return [new TextEncoder().encode(String(this.total))]; },
+ *   async restore(chunks) { for await (const chunk of chunks) this.total = Number(new TextDecoder().decode(chunk)); },
+ * };
+ */
+export interface Machine<Command, Result> {
+  /**
+   * Applies a committed command, and returns the result for its caller. It must be deterministic: put times and random numbers
+   * into the command. `position` counts the commands of the cluster, from 1 and without gaps.
+   *
+   * To reject a command, throw a {@link Refusal} and leave the state unchanged. Any other error stops this member, because it
+   * may not have happened on the others (a full disk, for example). The command is applied again after the restart.
+   */
+  apply(command: Command, position: number): Result | Promise<Result>;
+
+  /**
+   * Returns the whole state as a stream, which may be larger than memory. The replica uses snapshots to shorten its log and to
+   * bring other members up to date. It copies the stream to a temporary file at full speed, and applies no command until the
+   * stream has ended, unless you set {@link hasIsolatedSnapshots}. An error stops this member.
+   */
+  snapshot(): Chunks | Promise<Chunks>;
+
+  /**
+   * Replaces the whole state by that of a snapshot, which contains the commands up to `position`. The chunks are the ones that
+   * `snapshot` produced, with the same boundaries. They are complete, and their checksum has been verified. An error stops this member.
+   */
+  restore(chunks: AsyncIterable<Uint8Array>, position: number): void | Promise<void>;
+
+  /**
+   * For a machine that keeps its state on disk: the position of the last command in that state, or 0. The replica asks once, at
+   * its start, and continues after that command. Store the position in the same transaction as the changes of `apply` and of
+   * `restore`, and you never get a command twice. Without this method, the machine must be empty at the start.
+   */
+  position?(): number | Promise<number>;
+
+  /**
+   * Set this if later commands cannot change a stream once `snapshot` has returned it, as with an immutable state or a read
+   * transaction. Commands are then applied while the stream is copied. The body of a generator function runs too late for this,
+   * so capture the state in an ordinary function first.
+   */
+  readonly hasIsolatedSnapshots?: boolean;
+
+  /** Turns commands into bytes and back. By default they are JSON. Results need no codec, because they never leave their member. */
+  readonly codec?: CommandCodec<Command>;
+}
+
+/** The encoding of commands in the log. The replica keeps the bytes, so neither method may change them later. */
+export interface CommandCodec<Command> {
+  encode(command: Command): Uint8Array;
+  decode(bytes: Uint8Array): Command;
+}
+
+/** A machine with any type of command. */
+export type SomeMachine = Omit<Machine<never, unknown>, "codec"> &
+  Pick<Machine<unknown, unknown>, "codec">;
+export type CommandOf<M extends SomeMachine> = Parameters<M["apply"]>[0];
+export type ResultOf<M extends SomeMachine> = Awaited<ReturnType<M["apply"]>>;
+
+/**
+ * Throw this from `apply` to reject a command that every member will reject alike. `execute` then rejects with the same error,
+ * and the member goes on with the next command.
+ *
+ * @example
+ * const withdraw = (balance, amount) => {
+ *   if (amount > balance) throw new Refusal("the balance is too low");
+ * };
+ */
+export class Refusal extends Error {
+  override readonly name: string = "Refusal";
+}
+
+/** @throws TypeError that names the missing method. */
+export function checkMachine(machine: SomeMachine): void {
+  for (const method of ["apply", "snapshot", "restore"] as const) {
+    if (typeof machine?.[method] !== "function") {
+      throw new TypeError(
+        `machine.${method} must be a function: a machine needs apply, snapshot and restore`,
+      );
+    }
+  }
+  if (machine.position !== undefined && typeof machine.position !== "function") {
+    throw new TypeError(
+      "machine.position must be a function that returns the last applied position",
+    );
+  }
+}

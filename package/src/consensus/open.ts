@@ -1,0 +1,170 @@
+/** Runs one member of a replicated state machine inside the application. */
+
+import {
+  type EngineName,
+  isEngineName,
+  LEADER_TIMES,
+  REPLICA_DEFAULTS,
+  type ReplicaConfig,
+} from "@quorate/consensus";
+import { createHost, type HostOptions } from "@quorate/host/portable";
+
+import { Applier } from "./applier.ts";
+import type { SomeMachine } from "./machine.ts";
+import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
+import { memorySpool, type Spool } from "./spool.ts";
+
+export interface OpenOptions<M extends SomeMachine> extends HostOptions {
+  /** Your state machine. Each member needs an instance of its own. */
+  readonly machine: M;
+  /** The consensus protocol: `"raft"` (the default), `"paxos"` or `"zab"`. It must be the same on all members. */
+  readonly protocol?: EngineName;
+  /** How long a call waits for its result, in milliseconds. Default 10,000. */
+  readonly timeoutMs?: number;
+  /**
+   * How long followers wait for a silent leader before they elect another, in milliseconds. Default 500. Raise it if the
+   * network is slow or your program blocks its event loop for long. The leader sends five heartbeats in this time.
+   */
+  readonly electionMs?: number;
+  /**
+   * A snapshot replaces the log when the log has reached both this size in bytes and the size of the last snapshot. Default
+   * 64 MiB. A lower value makes restarts faster, and snapshots more frequent.
+   */
+  readonly checkpointBytes?: number;
+  /**
+   * Called if this member has stopped by itself: its machine or its disk has failed, or it was removed from the cluster. All
+   * further calls reject as `closed`. By default the error is printed. It is never thrown.
+   */
+  readonly onFatal?: (error: Error) => void;
+}
+
+/** The type makes the compiler check that this list is complete. */
+const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
+  name: true,
+  members: true,
+  dataDir: true,
+  machine: true,
+  protocol: true,
+  founders: true,
+  cluster: true,
+  listen: true,
+  secret: true,
+  tls: true,
+  transport: true,
+  storage: true,
+  timeoutMs: true,
+  electionMs: true,
+  checkpointBytes: true,
+  logger: true,
+  onFatal: true,
+};
+
+/**
+ * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It resolves once
+ * the member has read its own disk. It does not wait for the other members, but `execute` and `read` do.
+ *
+ * @throws TypeError or RangeError that names a wrong option.
+ * @throws Error if the port or the data directory is in use, the data is damaged, or the machine fails to restore its snapshot.
+ * @example
+ * const lines = [];
+ * const machine = {
+ *   lines,
+ *   apply: (line) => lines.push(line),
+ *   snapshot: () => lines.map((line) => new TextEncoder().encode(line)),
+ *   async restore(chunks) {
+ *     lines.length = 0;
+ *     for await (const chunk of chunks) lines.push(new TextDecoder().decode(chunk));
+ *   },
+ * };
+ * const replica = await open({ name: "a", members: { a: "127.0.0.1:0" }, dataDir: "data", machine });
+ * await replica.execute("hello"); // 1
+ * await replica.close();
+ */
+export async function open<M extends SomeMachine>(
+  options: OpenOptions<M>,
+): Promise<RunningReplica<M>> {
+  const {
+    machine,
+    protocol = "raft",
+    timeoutMs,
+    electionMs,
+    checkpointBytes,
+    onFatal,
+    ...hostOptions
+  } = options;
+  checkOptions(options);
+  const applier = new Applier(machine, await spoolsIn(options.dataDir));
+  // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
+  await applier.drained();
+  // The host reports no failure before it starts, and by then `replica` exists.
+  const host = await createHost(hostOptions, (error) => replica.fail(error));
+  const group = host.replicate({
+    id: 1,
+    name: "machine",
+    machine: applier,
+    engine: protocol,
+    log:
+      electionMs === undefined
+        ? LEADER_TIMES
+        : { electionMs, heartbeatMs: Math.floor(electionMs / 5) },
+    replica: {
+      ...APPLIER_SETTINGS,
+      ...(checkpointBytes !== undefined && logLimits(checkpointBytes)),
+    },
+  });
+  let isOpen = false;
+  const replica: RunningReplica<M> = new RunningReplica({
+    name: options.name,
+    group,
+    applier,
+    timeoutMs,
+    stop: () => host.stop(),
+    // Until `open` has resolved, it reports the error itself.
+    onFatal: (error) => (isOpen ? (onFatal ?? print)(error) : undefined),
+  });
+  try {
+    await host.start();
+    await applier.drained();
+    if (replica.failure !== undefined) throw replica.failure;
+  } catch (error) {
+    await replica.close();
+    throw replica.failure ?? error;
+  }
+  isOpen = true;
+  return replica;
+}
+
+function checkOptions(options: OpenOptions<SomeMachine>): void {
+  // A misspelled `founders`, for example, would found a second cluster.
+  const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
+  if (unknown !== undefined)
+    throw new TypeError(`${unknown} is none of the options: ${Object.keys(OPTIONS).join(", ")}`);
+  const { protocol = "raft", electionMs, checkpointBytes, onFatal } = options;
+  if (!isEngineName(protocol))
+    throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
+  checkWholeNumber("electionMs", electionMs, 5);
+  checkWholeNumber("checkpointBytes", checkpointBytes, 1);
+  if (onFatal !== undefined && typeof onFatal !== "function")
+    throw new TypeError("onFatal must be a function");
+}
+
+function checkWholeNumber(name: string, value: number | undefined, least: number): void {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
+  throw new RangeError(`${name} is ${value}, but must be a whole number from ${least}`);
+}
+
+/** A short log on disk should not leave a longer one in memory. */
+function logLimits(checkpointBytes: number): Partial<ReplicaConfig> {
+  return { checkpointBytes, keepBytes: Math.min(REPLICA_DEFAULTS.keepBytes, checkpointBytes) };
+}
+
+async function spoolsIn(dataDir: string | undefined): Promise<() => Spool> {
+  if (dataDir === undefined) return memorySpool;
+  // The import is dynamic, so that this module also loads in a browser.
+  const { fileSpool } = await import("./file-spool.ts");
+  return () => fileSpool(dataDir);
+}
+
+function print(error: Error): void {
+  console.error("quorate: this member has stopped:", error);
+}

@@ -1,0 +1,402 @@
+/** What `open` returns: the application's interface to one member of a replicated state machine. */
+
+import { pause, QuorateError } from "@quorate/calls";
+import type { ReplicaConfig, ReplicaOutput, ReplicaResponse } from "@quorate/consensus";
+import { type Group, HostError, soon } from "@quorate/host/portable";
+
+import { type Applier, resultLost } from "./applier.ts";
+import { type Call, Calls, checkedTimeout } from "./calls.ts";
+import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
+
+/**
+ * The settings of a replica that runs an {@link Applier}. Its queues are shorter than those of a service, because an
+ * application's machine may be slow enough to fill them, and they share the application's memory.
+ */
+export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedBytes: 16 << 20 };
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+/** Pause before a change of the members or the leader is tried again. */
+const RETRY_MS = 100;
+/** The longest delay that `setTimeout` accepts. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+export interface CallOptions {
+  /** How long to wait for the result, in milliseconds. Default: the `timeoutMs` option of `open`. */
+  readonly timeoutMs?: number;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** Reads this member's state without asking the leader. That is faster, but may miss the latest commands. */
+  readonly stale?: boolean;
+}
+
+export interface MemberInfo {
+  readonly name: string;
+  /** False for a new member that is still catching up, and does not count towards the majority yet. */
+  readonly isVoter: boolean;
+}
+
+/** The events of a replica, with the value that their listeners get. */
+export interface ReplicaEvents<M extends SomeMachine> {
+  /** This member has applied a command, from whichever member it came. A command that was refused causes no event. */
+  applied: {
+    readonly command: CommandOf<M>;
+    readonly result: ResultOf<M>;
+    readonly position: number;
+  };
+  /** A snapshot has replaced this member's state. The commands in it cause no `applied` events. */
+  restored: { readonly position: number };
+  /** The leader has changed. The value is undefined while this member knows none. */
+  leader: string | undefined;
+  /** A member was added, was removed, or has become a voter. */
+  members: readonly MemberInfo[];
+}
+
+/** @internal */
+export interface ReplicaParts<M extends SomeMachine> {
+  readonly name: string;
+  /** The group that replicates `applier`. */
+  readonly group: Group<number>;
+  readonly applier: Applier<M>;
+  readonly timeoutMs?: number | undefined;
+  /** Stops the host of the group. */
+  readonly stop: () => Promise<void>;
+  /** Called once if the member has stopped by itself. */
+  readonly onFatal: (error: Error) => void;
+}
+
+/**
+ * One member of a replicated state machine. Every method works on every member, because followers forward to the leader.
+ *
+ * Calls that fail reject with a `QuorateError`. Its `outcome` is `"never"` if the call had no effect, and `"unknown"` if it may
+ * have had one or may still have one.
+ */
+export class RunningReplica<M extends SomeMachine> {
+  readonly name: string;
+  private readonly parts: ReplicaParts<M>;
+  private readonly timeoutMs: number;
+  private readonly calls: Calls;
+  private readonly listeners: {
+    readonly [Name in keyof ReplicaEvents<M>]: Set<(value: ReplicaEvents<M>[Name]) => unknown>;
+  } = {
+    applied: new Set(),
+    restored: new Set(),
+    leader: new Set(),
+    members: new Set(),
+  };
+  /** The values of the last events, because the log also reports changes that make no difference to them. */
+  private lastLeader: string | undefined;
+  private lastMembers = "";
+  private closing: Promise<void> | undefined;
+  /** Why the member has stopped by itself. @internal */
+  failure: Error | undefined;
+
+  /** @internal */
+  constructor(parts: ReplicaParts<M>) {
+    const { name, group, applier, timeoutMs = DEFAULT_TIMEOUT_MS } = parts;
+    this.name = name;
+    this.parts = parts;
+    this.timeoutMs = checkedTimeout(timeoutMs);
+    this.calls = new Calls((request) => group.withdraw(request));
+    group.listen((output) => this.onOutput(output));
+    applier.listener = {
+      onApplied: (command, result, position) => {
+        if (this.listeners.applied.size === 0) return;
+        // The machine has taken this command and returned this result.
+        this.emit("applied", { command, result, position } as ReplicaEvents<M>["applied"]);
+      },
+      onRestored: (position) => this.emit("restored", { position }),
+      onFailure: (error) => this.fail(error),
+    };
+  }
+
+  /** The name of the leader, as far as this member knows; undefined during an election, and after `close`. */
+  get leader(): string | undefined {
+    return this.closing === undefined ? this.parts.group.status().leader : undefined;
+  }
+
+  /** Whether this member believes that it leads. It may have been replaced a moment ago, so this is not a lock. */
+  get isLeader(): boolean {
+    return this.leader === this.name;
+  }
+
+  /** The current members, as far as this one knows. */
+  get members(): readonly MemberInfo[] {
+    return this.parts.group.members.map(({ node, part }) => {
+      return { name: node, isVoter: part === "voter" || part === "leaving" };
+    });
+  }
+
+  /** Position of the last command that this member has applied. */
+  get position(): number {
+    return this.parts.applier.position;
+  }
+
+  /**
+   * Replicates a command, and resolves to what `apply` returns for it on this member. By then a majority has the command on disk.
+   * It is applied once, also if the leader fails meanwhile, and this member's commands are applied in the order of the calls.
+   *
+   * @throws Refusal if `apply` has thrown one.
+   * @throws TypeError if JSON does not preserve the command. It was not sent.
+   * @throws QuorateError `unavailable` after the timeout or if too many commands wait, `refused` for a command of more than
+   *   16 MiB, or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may still be.
+   * @example
+   * const total = await replica.execute({ type: "add", amount: 5 });
+   */
+  execute(command: CommandOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
+    return new Promise((resolve, reject) => {
+      if (this.closing !== undefined) throw this.closedError("never");
+      const { group, applier } = this.parts;
+      const bytes = applier.codec.encode(command);
+      if (!ArrayBuffer.isView(bytes)) throw new TypeError("codec.encode must return a Uint8Array");
+      const call = this.calls.add("unknown", options?.timeoutMs ?? this.timeoutMs, resolve, reject);
+      call.request = group.submit(bytes, (response) => {
+        call.request = undefined;
+        if (response.type !== "executed") this.onRejected(call, response);
+        else if (!applier.claim(response.result, call)) call.reject(resultLost());
+      });
+    });
+  }
+
+  /**
+   * Calls `query` with this member's machine, and resolves to its result. The read is linearizable: the machine contains every
+   * command that was acknowledged before the call, on any member. No command is applied until `query` has finished, so it must
+   * not wait for another call of this replica. It must not change the state, and should return a copy of anything mutable.
+   *
+   * @throws QuorateError `unavailable` after the timeout, or `closed`. Errors of `query` are passed on.
+   * @example
+   * const total = await replica.read((counter) => counter.total);
+   */
+  read<Value>(query: (machine: M) => Value, options?: ReadOptions): Promise<Awaited<Value>> {
+    return new Promise((resolve, reject) => {
+      if (this.closing !== undefined) throw this.closedError("never");
+      if (typeof query !== "function") throw new TypeError("read needs a function of the machine");
+      const { group, applier } = this.parts;
+      const call = this.calls.add("never", options?.timeoutMs ?? this.timeoutMs, resolve, reject);
+      const isStale = options?.stale === true;
+      const run = async (): Promise<void> => {
+        try {
+          if (call.isWaiting) call.resolve(await query(applier.machine));
+        } catch (error) {
+          call.reject(error);
+        }
+      };
+      const onResponse = (response: ReplicaResponse<number>): void => {
+        if (response.type !== "readable") return this.onRejected(call, response);
+        if (!isStale) applier.onCaughtUp();
+        applier.schedule(run);
+      };
+      // A stale read would need no turn of the event loop, so a loop that polls the state would starve the replica.
+      if (isStale) soon(() => group.whenReadable("local", onResponse));
+      else group.whenReadable("linearizable", onResponse);
+    });
+  }
+
+  /**
+   * Calls `listener` for each such event, until you call the returned function. If a listener throws or rejects, the error is
+   * printed and the replica goes on.
+   *
+   * @example
+   * const stop = replica.on("applied", ({ command, position }) => console.log(position, command));
+   */
+  on<Name extends keyof ReplicaEvents<M>>(
+    event: Name,
+    listener: (value: ReplicaEvents<M>[Name]) => unknown,
+  ): () => void {
+    if (!Object.hasOwn(this.listeners, event)) {
+      throw new TypeError(
+        `${event} is none of the events: ${Object.keys(this.listeners).join(", ")}`,
+      );
+    }
+    this.listeners[event].add(listener);
+    return () => void this.listeners[event].delete(listener);
+  }
+
+  /**
+   * Adds a member, which you open with the `founders` option before or after this call. It receives the state, and becomes a
+   * voter once it has caught up. `address` is its `host:port`, or whatever your own transport needs.
+   *
+   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), or `closed`.
+   * @example
+   * await replica.addMember("d", "10.0.0.4:7001");
+   */
+  async addMember(name: string, address?: string, options?: CallOptions): Promise<void> {
+    const change = { type: "add", node: checkedName(name), as: "voter", address } as const;
+    await this.administer(options, (timeoutMs) =>
+      this.parts.group.reconfigure([change], { timeoutMs }),
+    );
+  }
+
+  /**
+   * Removes a member for good; it may be the leader, or this member. The removed member stops, and its name cannot be used again.
+   *
+   * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), or `closed`.
+   * @example
+   * await replica.removeMember("c");
+   */
+  async removeMember(name: string, options?: CallOptions): Promise<void> {
+    const change = { type: "remove", node: checkedName(name) } as const;
+    await this.administer(options, (timeoutMs) =>
+      this.parts.group.reconfigure([change], { timeoutMs }),
+    );
+  }
+
+  /**
+   * Makes another member the leader: `to`, or the best suited one. Resolves to the name of the new leader.
+   *
+   * @throws QuorateError `refused` if `to` is not a voter, `unavailable` (see its `outcome`), or `closed`.
+   * @example
+   * await replica.transferLeadership("b");
+   */
+  async transferLeadership(to?: string, options?: CallOptions): Promise<string> {
+    if (to !== undefined && !this.members.some(({ name, isVoter }) => name === to && isVoter)) {
+      throw new QuorateError("refused", `${to} is not a voting member, so it cannot lead`);
+    }
+    return this.administer(options, (timeoutMs) => this.parts.group.transfer(to, timeoutMs));
+  }
+
+  /**
+   * Hands over the leadership, and stops this member. Waiting calls reject as `closed`. Once the promise has resolved, no method of
+   * the machine is running, so you can close its database. For that reason, do not await it inside `apply` or `read`.
+   *
+   * @example
+   * process.once("SIGTERM", () => void replica.close());
+   */
+  close(): Promise<void> {
+    // The work begins in a microtask, because a failure may call this from within a step of the replica.
+    this.closing ??= Promise.resolve().then(() => this.stop());
+    return this.closing;
+  }
+
+  /** The same as {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Stops the member because of an error of its machine or its host. @internal */
+  fail(cause: unknown): void {
+    if (this.closing !== undefined) return;
+    const failure = cause instanceof Error ? cause : new Error(String(cause));
+    this.failure = failure;
+    const report = (): void => guarded("onFatal", this.parts.onFatal, failure);
+    this.close().then(report, report);
+  }
+
+  private async stop(): Promise<void> {
+    this.calls.rejectAll((outcome) => this.closedError(outcome));
+    this.noteLeader();
+    const { applier, stop } = this.parts;
+    await Promise.all([applier.stop(), stop()]);
+    applier.release();
+  }
+
+  private closedError(outcome: QuorateError["outcome"]): QuorateError {
+    const { failure: cause } = this;
+    if (cause === undefined) return new QuorateError("closed", "the replica is closed", outcome);
+    return new QuorateError("closed", `this member has stopped: ${cause.message}`, outcome, {
+      cause,
+    });
+  }
+
+  private onRejected(call: Call, response: ReplicaResponse<number>): void {
+    const reason = response.type === "rejected" ? response.reason : response.type;
+    const outcome = response.type === "rejected" && response.definite ? "never" : call.outcome;
+    if (reason === "tooLarge")
+      return call.reject(
+        new QuorateError("refused", "the command is larger than 16 MiB: split it"),
+      );
+    if (reason === "overloaded") {
+      const advice =
+        "too many calls are waiting on this member: await earlier ones before you make more";
+      return call.reject(new QuorateError("unavailable", advice));
+    }
+    // A host that fails answers all requests first, and names the cause afterwards.
+    queueMicrotask(() => {
+      const error = new QuorateError(
+        "unavailable",
+        `this member cannot serve the call (${reason})`,
+        outcome,
+      );
+      call.reject(this.closing === undefined ? error : this.closedError(outcome));
+    });
+  }
+
+  /** Repeats a request to the leader while it is rejected without effect for a reason that passes, such as an election. */
+  private async administer<T>(
+    options: CallOptions | undefined,
+    request: (timeoutMs: number) => Promise<T>,
+  ): Promise<T> {
+    const deadlineMs =
+      performance.now() +
+      Math.min(checkedTimeout(options?.timeoutMs ?? this.timeoutMs), MAX_TIMER_MS);
+    for (;;) {
+      if (this.closing !== undefined) throw this.closedError("never");
+      try {
+        return await request(Math.ceil(deadlineMs - performance.now()));
+      } catch (cause) {
+        if (!(cause instanceof HostError)) throw cause;
+        const error = quorateErrorOf(cause);
+        if (this.closing !== undefined) throw this.closedError(error.outcome);
+        const mayPass = error.code === "unavailable" && error.outcome === "never";
+        if (!mayPass || performance.now() + 2 * RETRY_MS > deadlineMs) throw error;
+        await pause(RETRY_MS);
+      }
+    }
+  }
+
+  private onOutput(output: ReplicaOutput): void {
+    // Listeners run after the replica's step, so that they see its complete effect and may call the replica.
+    if (output.type === "role") queueMicrotask(() => this.noteLeader());
+    else if (output.type === "configuration" && output.committed)
+      queueMicrotask(() => this.noteMembers());
+  }
+
+  private noteLeader(): void {
+    const { leader } = this;
+    if (leader === this.lastLeader) return;
+    this.lastLeader = leader;
+    this.emit("leader", leader);
+  }
+
+  private noteMembers(): void {
+    const { members } = this;
+    if (JSON.stringify(members) === this.lastMembers) return;
+    this.lastMembers = JSON.stringify(members);
+    this.emit("members", members);
+  }
+
+  private emit<Name extends keyof ReplicaEvents<M>>(
+    event: Name,
+    value: ReplicaEvents<M>[Name],
+  ): void {
+    for (const listener of this.listeners[event])
+      guarded(`a listener for ${event}`, listener, value);
+  }
+}
+
+/** Calls a function of the application whose errors have no caller to go to. */
+function guarded<Value>(what: string, callback: (value: Value) => unknown, value: Value): void {
+  const print = (error: unknown): void => console.error(`quorate: ${what} has failed:`, error);
+  try {
+    const result = callback(value);
+    if (result instanceof Promise) result.catch(print);
+  } catch (error) {
+    print(error);
+  }
+}
+
+function checkedName(name: string): string {
+  if (typeof name === "string" && name !== "") return name;
+  throw new TypeError("the name of a member must be a non-empty string");
+}
+
+function quorateErrorOf(cause: HostError): QuorateError {
+  const { data, message } = cause;
+  if (data.code === "changeRefused" || data.code === "configuration") {
+    const mayPass = data.code === "changeRefused" && ["pending", "notReady"].includes(data.problem);
+    return new QuorateError(mayPass ? "unavailable" : "refused", message, "never", { cause });
+  }
+  const isDefinite = data.code === "overloaded" || (data.code === "rejected" && data.definite);
+  const reason = `the leader has not confirmed the change (${data.code === "rejected" ? data.reason : data.code})`;
+  return new QuorateError("unavailable", reason, isDefinite ? "never" : "unknown", { cause });
+}

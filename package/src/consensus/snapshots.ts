@@ -1,0 +1,74 @@
+/**
+ * The snapshots of an application's machine, as the replica reads and writes them. The first piece is a {@link Header}, and the
+ * others are the bytes of a spool.
+ */
+
+import type { SnapshotSink, SnapshotSource } from "@quorate/consensus";
+import { decode, demand, encode, invariant, struct, uint } from "@quorate/kernel";
+
+import type { Spool } from "./spool.ts";
+
+export interface Header {
+  /** Number of commands in the log up to the snapshot. */
+  readonly committed: number;
+  /**
+   * Position of the last command in the machine's stream. It exceeds `committed` if a machine with its own disk was ahead of
+   * the log that its member replayed after a restart. Whoever restores the snapshot then skips the commands in between.
+   */
+  readonly position: number;
+}
+
+const headerCodec = struct<Header>({ committed: uint, position: uint });
+
+/** A snapshot that the replica has opened. It becomes ready when the machine's stream is in the spool. */
+export class OutgoingSnapshot implements SnapshotSource {
+  isReady = false;
+  /** Whether the replica has lost interest, so that the stream does not have to be copied any further. */
+  isClosed = false;
+  private header: Header | undefined;
+  private spool: Spool | undefined;
+
+  complete(header: Header, spool: Spool): void {
+    this.header = header;
+    this.spool = spool;
+    this.isReady = true;
+  }
+
+  next(): Uint8Array | undefined {
+    invariant(this.isReady, "replica-S25: a snapshot is read only when it is ready");
+    const { header } = this;
+    this.header = undefined;
+    return header === undefined ? this.spool?.read() : encode(headerCodec, header);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.spool?.close();
+  }
+}
+
+/** A snapshot that arrives from another member, or from this member's log at its start. */
+export class IncomingSnapshot implements SnapshotSink {
+  header: Header | undefined;
+  /** Undefined if the machine does not need the snapshot. */
+  spool: Spool | undefined;
+  private readonly spoolFor: (header: Header) => Spool | undefined;
+
+  constructor(spoolFor: (header: Header) => Spool | undefined) {
+    this.spoolFor = spoolFor;
+  }
+
+  write(piece: Uint8Array): void {
+    if (this.header !== undefined) return this.spool?.write(piece);
+    this.header = decode(headerCodec, piece);
+    this.spool = this.spoolFor(this.header);
+  }
+
+  finish(): void {
+    demand(this.header !== undefined, "a snapshot begins with its position");
+  }
+
+  discard(): void {
+    this.spool?.close();
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * A snapshot on its way between an application's machine and the replica. The machine reads and writes asynchronous streams at
+ * its own pace, whereas the replica takes and delivers pieces within its steps. A spool holds the bytes in between.
+ */
+
+import { demand, invariant } from "@quorate/kernel";
+
+/** Size of the pieces that the replica stores and sends. */
+export const PIECE_BYTES: number = 256 << 10;
+
+/** Bytes that are written once, and then read once. */
+export interface Spool {
+  /** Appends bytes, which the caller does not change afterwards. */
+  write(piece: Uint8Array): void;
+  /** The next bytes, at most 1 MiB of them; undefined at the end. */
+  read(): Uint8Array | undefined;
+  /** Frees the bytes. It may be called twice. */
+  close(): void;
+}
+
+/** A spool for members without a data directory, such as those in a browser. */
+export function memorySpool(): Spool {
+  let pieces: Uint8Array[] | undefined = [];
+  return {
+    write: (piece) => void stillOpen(pieces).push(piece),
+    read: () => stillOpen(pieces).shift(),
+    close: () => void (pieces = undefined),
+  };
+}
+
+/** A spool that was closed must not look as if it had ended, or an incomplete snapshot would be stored as a whole one. */
+export function stillOpen<T>(contents: T | undefined): T {
+  invariant(contents !== undefined, "a spool is not used after it was closed");
+  return contents;
+}
+
+/** Packs chunks of any size into pieces. Each chunk follows its length, so that {@link ChunkReader} finds the same boundaries. */
+export class ChunkWriter {
+  private readonly spool: Spool;
+  private readonly prefix = new Uint8Array(4);
+  private readonly prefixView = new DataView(this.prefix.buffer);
+  private piece = new Uint8Array(PIECE_BYTES);
+  private used = 0;
+
+  constructor(spool: Spool) {
+    this.spool = spool;
+  }
+
+  write(chunk: Uint8Array): void {
+    this.prefixView.setUint32(0, chunk.length);
+    this.append(this.prefix);
+    this.append(chunk);
+  }
+
+  end(): void {
+    if (this.used > 0) this.spool.write(this.piece.subarray(0, this.used));
+  }
+
+  private append(bytes: Uint8Array): void {
+    for (let done = 0; done < bytes.length;) {
+      const part = bytes.subarray(done, done + PIECE_BYTES - this.used);
+      this.piece.set(part, this.used);
+      this.used += part.length;
+      done += part.length;
+      if (this.used < PIECE_BYTES) continue;
+      this.spool.write(this.piece);
+      this.piece = new Uint8Array(PIECE_BYTES);
+      this.used = 0;
+    }
+  }
+}
+
+export class ChunkReader {
+  private readonly spool: Spool;
+  /** The part of the current piece that has not been read. */
+  private rest: Uint8Array | undefined;
+
+  constructor(spool: Spool) {
+    this.spool = spool;
+    this.rest = spool.read();
+  }
+
+  /** The next chunk, in a buffer of its own; undefined after the last one. */
+  next(): Uint8Array | undefined {
+    if (this.rest === undefined) return undefined;
+    return this.take(new DataView(this.take(4).buffer).getUint32(0));
+  }
+
+  private take(length: number): Uint8Array {
+    const bytes = new Uint8Array(length);
+    for (let done = 0; done < length;) {
+      const { rest } = this;
+      demand(rest !== undefined, "a snapshot ends with a whole chunk");
+      const part = rest.subarray(0, length - done);
+      bytes.set(part, done);
+      done += part.length;
+      this.rest = part.length < rest.length ? rest.subarray(part.length) : this.spool.read();
+    }
+    return bytes;
+  }
+}
