@@ -8,7 +8,7 @@ export const chubby: Service<ChubbySettings> = {
   groupId: 3,
   engines: ["paxos", "raft", "zab"],
   ports: [
-    { name: "dns", offset: 9, description: "DNS queries for names in the lock service (UDP)" },
+    { name: "dns", offset: 9, description: "DNS lookups of names in the lock service (UDP)" },
   ],
   settings,
   accessSettings: ["chubbyTokensFile"],

@@ -186,7 +186,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   peerKeyFile: file("private key of --peer-cert-file (PEM)"),
   peerTrustedCaFile: file("CA certificates that sign the nodes' certificates (PEM)"),
   peerCrlFile: file("revocation lists for the nodes' certificates (PEM)"),
-  insecure: toggle("allow listening on addresses that other machines can reach without TLS"),
+  insecure: toggle("listen without TLS even on addresses that other machines can reach"),
   electionMs: {
     argument: "<ms>",
     description: "election timeout: time without a heartbeat after which a new leader is elected",

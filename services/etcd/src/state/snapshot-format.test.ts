@@ -177,10 +177,16 @@ test("the format of snapshots on disk does not change", () => {
     "646b6e6577676f6e65676f6e6512000000091000000000000c904000000000000490400f0000000404a0f6bba2aca3c70ba189cfd905";
   assert.equal(rowsOf(store).toString("hex"), written);
   assert.equal(fromRows([Buffer.from(written, "hex")]).digest(), store.digest());
-  const ofEarlierBuilds =
+});
+
+test("a snapshot with rows of a retired kind is rejected", () => {
+  const retired =
     "09000000010105049abadce00e0700000002010261311e000e00000003000300016b02020261316e65770c0000000300040004676f6e6504010009" +
     "0000000301050004676f6e650f0000000403a0f6bba2aca3c70b90b7b49108";
-  assert.equal(fromRows([Buffer.from(ofEarlierBuilds, "hex")]).digest(), store.digest());
+  assert.throws(
+    () => fromRows([Buffer.from(retired, "hex")]),
+    /kind 3.*run the release that wrote it/,
+  );
 });
 
 test("a restored tree of several levels counts, adds and removes keys", () => {
