@@ -20,7 +20,7 @@ import { type FileOptions, LmdbFile } from "./lmdb-file.ts";
 export interface ValueDirectoryOptions {
   readonly dataDir: string;
   readonly group: number;
-  readonly logger?: Log;
+  readonly logger?: Pick<Log, "warn">;
   /** A write has failed. */
   readonly onFailure: (error: unknown) => void;
   /** Default: `loadLmdb`. */
