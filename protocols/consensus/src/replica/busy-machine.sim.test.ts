@@ -175,10 +175,11 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       assert.deepEqual(trio.restored, [], `seed ${seed}`);
       trio.run(100, []);
       assert.deepEqual(trio.restored, ["c"], `seed ${seed}`);
+      trio.snapshotTicks = 3;
       // After a crash of all members, their state can only come from their checkpoints and logs.
       for (const node of NODES) trio.simulation.crash(node);
       for (const node of NODES) trio.simulation.start(node);
-      trio.run(300, []);
+      trio.run(200, []);
       trio.assertAgreement();
     }
   });
