@@ -15,6 +15,11 @@ test("a disk that goes on from what was seen is no older copy", () => {
   assert.equal(isSetBack({ ...seen, starts: 9, start: "i", position: 99 }, seen), false);
 });
 
+test("a disk that was once found to be rolled back stays so, however far it gets", () => {
+  const later = { ...seen, starts: 9, start: "i", position: 99 };
+  assert.equal(isSetBack(later, { ...seen, isRolledBack: true }), true);
+});
+
 test("a disk that was wiped, copied before its last start, or copied while it was in use is recognised", () => {
   assert.equal(isSetBack({ directory: "e", starts: 1, start: "c", position: 0 }, seen), true);
   assert.equal(isSetBack({ ...seen, starts: 2, start: "x" }, seen), true);

@@ -16,6 +16,15 @@ export interface DiskState {
   readonly position: number;
 }
 
+/** What a node has recorded of another node's disk. */
+export interface SeenDisk extends DiskState {
+  /**
+   * The disk was once found to be an older copy of itself. The finding is final, because a copy that is restarted
+   * often enough passes the recorded counters without regaining what it has lost.
+   */
+  readonly isRolledBack?: boolean;
+}
+
 export const diskStateCodec: Codec<DiskState> = struct<DiskState>({
   directory: text,
   starts: uint,
@@ -29,8 +38,8 @@ export const diskStateCodec: Codec<DiskState> = struct<DiskState>({
  * @param disk - Its state at the latest start.
  * @param seen - The last state that the other node has recorded.
  */
-export function isSetBack(disk: DiskState, seen: DiskState): boolean {
-  if (disk.directory !== seen.directory) return true;
+export function isSetBack(disk: DiskState, seen: SeenDisk): boolean {
+  if (disk.directory !== seen.directory || seen.isRolledBack === true) return true;
   if (disk.starts === seen.starts) return disk.start !== seen.start;
   return disk.starts < seen.starts || disk.position < seen.position;
 }

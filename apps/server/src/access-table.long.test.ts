@@ -34,7 +34,7 @@ const NODE_RULES = {
       .map(([file]) => file)
       .join(" ")}`,
   operator: `/backup /consensus/move /consensus/refresh /members/add /members/promote /members/step-down /members/remove /members/update
-    /members/claim /members/replace /consensus/defrag`,
+    /members/claim /consensus/defrag`,
 };
 
 /** Ports for members, which have certificates and a key of their own; and a second name of the first key space's port. */

@@ -22,6 +22,7 @@ import type { RequestOptions } from "./http/requests.ts";
 import { ClusterMembers } from "./members/cluster-members.ts";
 import { recallAnnounced, saveKnownMembers, withAnnounced } from "./members/known-members.ts";
 import { memberOperations } from "./members/operations.ts";
+import { watchForOtherCluster } from "./members/rejoin.ts";
 import { saveCluster } from "./members/saved-cluster.ts";
 import { denialOf, type OperatorRules, operatorRules } from "./operators.ts";
 import { NODE_PORTS, PEER, portIn } from "./ports.ts";
@@ -183,6 +184,7 @@ export class RunningNode {
       this.announce();
       this.history.start();
       this.startUpkeep();
+      this.watchCluster();
       this.watchGroups();
       if (others.length > 0) await this.hasLeaders();
       for (const definition of others) {
@@ -309,6 +311,12 @@ export class RunningNode {
     this.upkeep = setInterval(run, UPKEEP_MS).unref();
   }
 
+  private watchCluster(): void {
+    const { settings, onFatal } = this.options;
+    if (!settings.rejoin || !this.isReplicated || settings.listeners !== undefined) return;
+    watchForOtherCluster(this.node, settings, this.request, this.stopping.signal).catch(onFatal);
+  }
+
   /** From now on the node starts without `--join` and needs its kept settings, even if this start fails. */
   private save(): void {
     const { dataDir, kept, joinedCluster } = this.options.settings;
@@ -335,6 +343,7 @@ export class RunningNode {
       clusterToken: settings.clusterToken,
       settings: sharedSettings(settings),
       dataDir: settings.dataDir,
+      rejoin: settings.rejoin,
       disk: options.disk,
       slowMs: Math.max(settings.electionMs / 2, MIN_SLOW_MS),
       tls: settings.hostTls ?? settings.peerTls,

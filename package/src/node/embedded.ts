@@ -54,6 +54,8 @@ export class Embedded {
         dataDir,
         services: services.join(","),
         logLevel: "warn",
+        // Instances of an application come and go, often without their disks.
+        rejoin: true,
         ...(cluster !== undefined && { cluster: members.join(",") }),
         // Alone, a node needs no known ports.
         ...(cluster === undefined && !flags?.["cluster"] && !flags?.["join"] && { portBase: 0 }),

@@ -202,7 +202,7 @@ test("a node with an erased directory is refused, and reports the reason", async
     await cluster.member("n1").group.execute(bytes("x"));
     await cluster.stop("n3");
     const replaced = await cluster.start("n3", "n3-new");
-    assert.match(await refusal(replaced), /data directory of n3 was wiped, replaced/);
+    assert.match(await refusal(replaced), /data directory of n3 was wiped or replaced.*--rejoin/);
     await replaced.node.stop();
     await cluster.member("n1").group.execute(bytes("y"));
   });
@@ -238,7 +238,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
           await new Promise((resolve) => setTimeout(resolve, 2_000));
           assert.equal(group.log.leader, undefined);
           await cluster.start("n1");
-          assert.match(await refusal(old), /set back to an older copy.*remove n2 from the cluster/);
+          assert.match(await refusal(old), /set back to an older copy.*--rejoin/);
           await cluster.stop("n2");
           await converged(cluster, 22);
         },

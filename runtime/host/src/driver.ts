@@ -26,6 +26,9 @@ import { Timers } from "./timers.ts";
 /** Messages and other effects that may wait for the disk; further messages are dropped. */
 const MAX_HELD = 100_000;
 
+/** Requests, and likewise messages, that may wait for a deferred start. */
+const MAX_DEFERRED = 10_000;
+
 /** The methods of a write-ahead log that a driver needs. */
 export interface SharedLog {
   /**
@@ -84,7 +87,7 @@ interface Held<V extends Vocabulary> {
 }
 
 export class Driver<V extends Vocabulary> implements Context<V> {
-  readonly self: NodeId;
+  self: NodeId;
   now = 0;
 
   private readonly options: DriverOptions<V>;
@@ -106,6 +109,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private draining = false;
   private readonly waiting: { readonly id: RequestId; readonly request: V["Request"] }[] = [];
   private stopped = false;
+  /** Between {@link defer} and {@link start}, the messages that have arrived. Undefined at other times. */
+  private early: { readonly from: NodeId; readonly message: V["Message"] }[] | undefined;
   private readonly idle = (): void => this.onIdle();
   private readonly flush = (): void => {
     if (this.places.length > 0) this.options.log.flush();
@@ -127,14 +132,31 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.options.process.recover?.(record);
   }
 
-  start(): void {
+  /** Announces that {@link start} will follow later. Until then requests and messages wait instead of failing. */
+  defer(): void {
+    if (!this.stopped) this.early ??= [];
+  }
+
+  /** @param self - The id of the process, if it was not known at the construction. */
+  start(self: NodeId = this.self): void {
     if (this.stopped) return;
+    // Messages that were sent to another id are not for this process.
+    const early = self === this.self ? (this.early ?? []) : [];
+    this.early = undefined;
+    this.self = self;
     this.running = true;
     this.stall.start(
       () => this.places.length > 0,
       () => this.options.onFault?.(),
     );
     this.step((process) => process.onStart(this));
+    for (const { from, message } of early) {
+      try {
+        this.receive(from, message);
+      } catch {
+        // A malformed message is dropped (K20). `receive` throws nothing else.
+      }
+    }
   }
 
   /** Like {@link stop}, but pending requests get no response, as in a crash. */
@@ -145,6 +167,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.stall.stop();
     this.held.clear();
     this.waiting.length = 0;
+    this.early = undefined;
   }
 
   /** Ends all steps, effects and timers. */
@@ -156,12 +179,13 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   /** Sends a request to the process; `onResponse` is called once. Returns the request's id. */
   request(request: V["Request"], onResponse: (response: V["Response"]) => void): RequestId {
     const id = ++this.requests;
-    if (!this.running) {
+    const canWait = this.early !== undefined && this.waiting.length < MAX_DEFERRED;
+    if (!this.running && !canWait) {
       onResponse(this.options.stopped);
       return id;
     }
     this.asked.set(id, onResponse);
-    if (this.busy) this.waiting.push({ id, request });
+    if (this.busy || canWait) this.waiting.push({ id, request });
     else this.ask(id, request);
     return id;
   }
@@ -178,7 +202,11 @@ export class Driver<V extends Vocabulary> implements Context<V> {
 
   /** @throws MalformedInput if bytes in the message cannot be decoded (K20). */
   receive(from: NodeId, message: V["Message"]): void {
-    if (!this.running) return;
+    if (!this.running) {
+      if (this.early !== undefined && this.early.length < MAX_DEFERRED)
+        this.early.push({ from, message });
+      return;
+    }
     this.begin();
     try {
       this.options.process.onMessage(this, from, message);

@@ -10,6 +10,8 @@ export type HostErrorData =
       readonly reason: string;
       readonly isDataLost: boolean;
     }
+  /** The data directory is rolled back, replaced or damaged, and must never take part again. */
+  | { readonly code: "directoryRejected"; readonly dataDir: string; readonly reason: string }
   | { readonly code: "configuration"; readonly reason: string }
   /** The cluster has permanently removed this node. */
   | { readonly code: "removed"; readonly node: string }
@@ -48,6 +50,9 @@ const CHANGE_PROBLEMS: { readonly [P in ChangeProblem]: (node: string) => string
   sameEngine: () => "that engine is already in use",
 };
 
+const REJOIN =
+  "Start the node with --rejoin (the `rejoin` option), which sets old data aside and fetches the state from the other members, or remove it from the cluster and add a new node";
+
 export class HostError extends Error {
   override readonly name = "HostError";
   readonly data: HostErrorData;
@@ -66,7 +71,9 @@ export class HostError extends Error {
 function describe(data: HostErrorData): string {
   switch (data.code) {
     case "refused":
-      return `${data.peer} refused this node: ${data.reason}`;
+      return `${data.peer} refused this node: ${data.reason}${data.isDataLost ? `. ${REJOIN}` : ""}`;
+    case "directoryRejected":
+      return `${data.dataDir} can never take part in the cluster again: ${data.reason}. ${REJOIN}`;
     case "configuration":
       return data.reason;
     case "removed":

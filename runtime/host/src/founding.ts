@@ -26,6 +26,7 @@ import { DataDirectory } from "@quorate/storage";
 import { HostError } from "./errors.ts";
 import { decodeRecord, groupRecordCodec } from "./group/records.ts";
 import { type GroupState, groupState } from "./group/group-state.ts";
+import { namedConfiguration } from "./members/disk-ids.ts";
 import { RecordedDisks } from "./members/known-disks.ts";
 import { clusterIdOf } from "./cluster-id.ts";
 import { ValueDirectory } from "./values/value-directory.ts";
@@ -232,7 +233,8 @@ class StoredGroup {
     }
     const { stop } = this.replica.execution;
     if (stop) throw new HostError({ code: "halted", group: kind.name, reason: stop.reason });
-    const { configuration, lastIndex, knownIndex } = log;
+    const { lastIndex, knownIndex } = log;
+    const configuration = namedConfiguration(log.configuration);
     const lost = lastIndex - knownIndex;
     const state = groupState(id, kind.name, replica, log.generation);
     const pieces = this.read(state.pieces);

@@ -4,24 +4,29 @@ import { type Codec, demand, type NodeId, type Reader, type Vocabulary } from "@
 
 import { Driver, type DriverOptions } from "./driver.ts";
 import { decodeRecord } from "./group/records.ts";
+import type { DiskRouting } from "./members/disk-ids.ts";
 
 export interface HostedOptions<V extends Vocabulary> extends DriverOptions<V> {
   /** For messages. */
   readonly name: string;
   /** Files of the process besides the log. */
   readonly files?: { close(): Promise<void> } | undefined;
+  /** Only for a group, whose process knows the members by the ids of their disks. */
+  readonly routing?: DiskRouting | undefined;
 }
 
 export class HostedProcess<V extends Vocabulary> {
   readonly driver: Driver<V>;
   private readonly name: string;
   private readonly files: HostedOptions<V>["files"];
+  private readonly routing: DiskRouting | undefined;
   private readonly messages: Codec<V["Message"]>;
   private readonly records: Codec<V["Record"]>;
 
   constructor(options: HostedOptions<V>) {
     this.name = options.name;
     this.files = options.files;
+    this.routing = options.routing;
     this.messages = options.messages;
     this.records = options.records;
     this.driver = new Driver(options);
@@ -32,8 +37,15 @@ export class HostedProcess<V extends Vocabulary> {
     this.driver.recover(decodeRecord(this.records, record, this.name));
   }
 
-  start(): void {
-    this.driver.start();
+  /** Lets requests and messages wait for a later {@link start}. */
+  defer(): void {
+    this.driver.defer();
+  }
+
+  /** @param diskId - For a group, the id of this node's disk. Default: the node's name. */
+  start(diskId: NodeId = this.driver.self): void {
+    this.routing?.setSelf(diskId);
+    this.driver.start(diskId);
   }
 
   stop(): void {
@@ -50,21 +62,23 @@ export class HostedProcess<V extends Vocabulary> {
   }
 
   unreachable(peer: NodeId): void {
-    this.driver.unreachable(peer);
+    this.driver.unreachable(this.routing?.idOf(peer) ?? peer);
   }
 
   /** Handles a message from a peer. @throws MalformedInput */
   accept(from: NodeId, reader: Reader): void {
+    const sender = this.routing === undefined ? from : this.routing.senderOf(from, reader);
+    if (sender === undefined) return;
     const message = this.messages.read(reader);
     demand(reader.left === 0, "a message has extra bytes after its end");
-    this.driver.receive(from, message);
+    this.driver.receive(sender, message);
   }
 }
 
 /** What a node does with any of its processes. */
 export type Hosted = Pick<
   HostedProcess<Vocabulary>,
-  "recover" | "start" | "stop" | "close" | "onDurable" | "unreachable" | "accept"
+  "recover" | "defer" | "start" | "stop" | "close" | "onDurable" | "unreachable" | "accept"
 > & {
   /** Resolves when the process has read the records that were passed to it. Absent if it does so at once. */
   readonly recovered?: () => Promise<void>;

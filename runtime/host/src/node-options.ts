@@ -31,6 +31,11 @@ export interface NodeOptions {
   /** What members compare, besides the engines of their groups. */
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
+  /**
+   * Lets a node that has lost its data rejoin under its name. An empty directory then takes the place of the lost one,
+   * and a rejected directory is set aside at the start. By default the node stops with an error in both cases.
+   */
+  readonly rejoin?: boolean | undefined;
   /** Default: the local disk. */
   readonly disk?: Disk | undefined;
   /** Maximum size of a file of the log, in bytes. Default 64 MiB. */

@@ -5,8 +5,15 @@ import { randomBytes } from "node:crypto";
 import type { NodeId, Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
-import { DataDirectory, type Wal } from "@quorate/storage";
+import { DataDirectory, StorageError, type Wal } from "@quorate/storage";
 
+import { Admission, isReplaced } from "./members/admission.ts";
+import {
+  rejectDirectory,
+  rejectionOf,
+  replacementTagOf,
+  setAsideIfRejected,
+} from "./members/disk-standing.ts";
 import { AnnouncedPorts, type Ports } from "./members/announced-ports.ts";
 import { ClusterClock } from "./cluster-clock.ts";
 import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
@@ -44,6 +51,12 @@ export type ProcessOptions<V extends Vocabulary> = Omit<
   "self" | "log" | "transport" | "turn" | "onFatal"
 >;
 
+const DAMAGE: ReadonlySet<StorageError["code"]> = new Set([
+  "corruptCheckpoint",
+  "missingCheckpoint",
+  "corruptRecord",
+  "missingSegment",
+]);
 const FRAME_BYTES = 64 << 20;
 const SLOW_MS = 250;
 /** Time for a removed member to receive the commit of its removal. */
@@ -73,6 +86,7 @@ export class Node {
   private directory: DataDirectory | undefined;
   private wal: Wal | undefined;
   private transport: Transport | undefined;
+  private admission: Admission | undefined;
   private recordedDisks: RecordedDisks | undefined;
   private savingDisks: NodeJS.Timeout | undefined;
   /** Runs from the latest change of the members, so that an earlier one does not shorten {@link REMOVAL_MS}. */
@@ -165,6 +179,11 @@ export class Node {
 
   private get isStopped(): boolean {
     return this.state === "stopped";
+  }
+
+  /** Only the log of a group can record a new disk. */
+  private get mayRejoin(): boolean {
+    return this.options.rejoin === true && this.groups.length > 0;
   }
 
   private get view(): NodeView {
@@ -266,7 +285,7 @@ export class Node {
     this.transport?.register(id, hosted);
     if (!canStart) return;
     this.onMembers(false);
-    hosted.start();
+    this.processes.start(id);
   }
 
   /** Stops the processes with these ids and keeps their data. Others that are hosted with the same ids wait for {@link resume}. */
@@ -311,9 +330,14 @@ export class Node {
     this.state = "starting";
     const { dataDir: path, disk } = options;
     const owner = { clusterId, nodeId: name };
+    const aside = this.mayRejoin ? await setAsideIfRejected(path) : undefined;
+    if (aside !== undefined) this.logger.warn(`the rejected data was moved to ${aside}`);
     const directory = await DataDirectory.open({ path, ...owner, ...(disk && { disk }) });
     this.directory = directory;
     try {
+      const reason = rejectionOf(path);
+      if (reason !== undefined)
+        throw new HostError({ code: "directoryRejected", dataDir: path, reason });
       this.wal = await directory.openWal(
         {
           ...(options.segmentBytes !== undefined && { segmentBytes: options.segmentBytes }),
@@ -335,14 +359,21 @@ export class Node {
       // `stop` waits for this.
       if (this.isStopped) throw new HostError({ code: "stopped" });
       this.state = "running";
-      for (const each of this.processes.hosted.values()) each.start();
+      for (const id of this.processes.hosted.keys()) this.processes.start(id);
       this.transport?.connect();
+      this.admission?.start();
       this.health.start((slow) => this.onHealth(slow));
       return address;
     } catch (error) {
       await this.release();
-      throw error;
+      throw this.isMendedByRejoin(error) ? rejectDirectory(path, error.message) : error;
     }
+  }
+
+  /** Whether a start has failed because of damage on the disk, and other members can supply the state. */
+  private isMendedByRejoin(error: unknown): error is StorageError {
+    const isDamage = error instanceof StorageError && DAMAGE.has(error.code);
+    return isDamage && this.mayRejoin && new RecordedDisks(this.options.dataDir).members.length > 0;
   }
 
   /** Transfers leadership, then stops. Loses no acknowledged command; may be called twice. */
@@ -353,6 +384,7 @@ export class Node {
       await Promise.allSettled(leading.map((group) => group.transfer(undefined, graceMs)));
     }
     this.state = "stopped";
+    this.admission?.stop();
     for (const each of this.processes.hosted.values()) each.stop();
     await this.starting;
     await this.release();
@@ -375,8 +407,9 @@ export class Node {
     const { directoryId, starts } = directory.identity;
     const durablePosition = (): number => this.openLog().durablePosition;
     const start = randomBytes(8).toString("hex");
-    const disk = { directory: directoryId, starts, start, position: durablePosition() };
-    const known = new RecordedDisks(options.dataDir);
+    const tag = replacementTagOf(options.dataDir);
+    const disk = { directory: directoryId + tag, starts, start, position: durablePosition() };
+    const known = new RecordedDisks(options.dataDir, (id) => isReplaced(id, this.groups));
     this.recordedDisks = known;
     this.savingDisks = setInterval(() => void this.saveDisks(), DISK_BOOK_MS).unref();
     const transport = new Transport({
@@ -394,6 +427,7 @@ export class Node {
       frameBytes: FRAME_BYTES,
       onPeer: (peer, state) => {
         logger.debug({ peer, state }, "peer");
+        this.admission?.onDialled(peer);
         if (state === "up") {
           this.refusals.accept(peer);
           this.probes.sendTo(peer);
@@ -407,6 +441,7 @@ export class Node {
       warnings: this.warnings,
     });
     this.transport = transport;
+    this.admission = this.admit(transport);
     for (const [id, each] of this.processes.hosted) transport.register(id, each);
     this.probes.attach(transport);
     this.announced.attach(transport);
@@ -415,18 +450,34 @@ export class Node {
     return transport.listen();
   }
 
+  /** Lets the groups start as soon as this node knows the id of its disk. */
+  private admit(transport: Transport): Admission {
+    return new Admission({
+      founders: this.founders,
+      groups: () => this.groups,
+      transport,
+      logger: this.logger,
+      dataDir: this.options.dataDir,
+      isEmpty: !this.processes.hasGroupRecords,
+      mayRejoin: this.mayRejoin,
+      onAdmitted: (diskId) => this.processes.admit(diskId),
+      onFatal: (error, lingerMs) => this.fail(error, lingerMs),
+    });
+  }
+
   /** Another member has rejected this node. */
   private onRefused(peer: NodeId, { reason, text }: Refused): void {
     const { logger, name } = this;
     if (isJoining(this.groups) && reason === "unknownNode") return logger.debug({ peer }, text);
     if (reason === "leavingNode") return logger.info({ peer }, text);
+    if (this.admission?.onRefused(peer, { reason, text }) === true) return;
     // The link logs a stranger, at a limited rate.
     if (!isStranger(reason)) logger.error({ peer, reason }, text);
     const voters = otherVoters(name, this.groups, this.options.members.keys());
     if (!this.refusals.refuse(peer, reason, voters)) return;
     if (reason === "removedNode") return this.fail(new HostError({ code: "removed", node: name }));
-    const isDataLost = reason === "replacedDirectory";
-    this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
+    if (reason === "replacedDirectory") return this.admission?.reject(text);
+    this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost: false }));
   }
 
   private onMembers(committed: boolean): void {
@@ -454,12 +505,15 @@ export class Node {
     for (const each of this.processes.hosted.values()) each.onDurable(place);
   }
 
-  private fail(error: unknown): void {
+  /** Stops all processes at once, and reports the error after `lingerMs`. */
+  private fail(error: unknown, lingerMs: number = 0): void {
     if (this.state === "stopped") return;
     this.state = "stopped";
     for (const each of this.processes.hosted.values()) each.stop();
     this.logger.fatal({ err: error }, error instanceof Error ? error.message : String(error));
-    this.options.onFatal(error);
+    this.admission?.stop();
+    if (lingerMs === 0) this.options.onFatal(error);
+    else setTimeout(() => this.options.onFatal(error), lingerMs);
   }
 
   private async release(): Promise<void> {

@@ -3,6 +3,7 @@
  * keeps its records, from which another process with its id can resume while the rest of the node runs.
  */
 
+import type { NodeId } from "@quorate/kernel";
 import type { Logger } from "@quorate/net/logging";
 import type { Wal } from "@quorate/storage";
 
@@ -20,6 +21,11 @@ export class ProcessTable {
   /** Resolves when all processes that were removed or suspended have closed their files. */
   private closing: Promise<unknown> = Promise.resolve();
   private readonly unused = new UnusedGroups();
+  /** Whether the log had a record of a group at the start. Without one, this disk has never voted. */
+  hasGroupRecords = false;
+  /** The id of this node's disk in the groups. They do not start before it is known. */
+  private diskId: NodeId | undefined;
+  private readonly deferred = new Set<Hosted>();
 
   isFree(id: number): boolean {
     return !this.hosted.has(id) && !this.taken.has(id);
@@ -30,6 +36,22 @@ export class ProcessTable {
     this.hosted.set(id, hosted);
     if (group !== undefined) this.groups.set(id, group);
     return !this.suspended.has(id);
+  }
+
+  /** Starts a process, or defers the start of a group until {@link admit}. */
+  start(id: number): void {
+    const hosted = this.hosted.get(id)!;
+    if (!this.groups.has(id)) return hosted.start();
+    if (this.diskId !== undefined) return hosted.start(this.diskId);
+    hosted.defer();
+    this.deferred.add(hosted);
+  }
+
+  /** Sets the id of this node's disk, and starts the groups that have waited for it. */
+  admit(diskId: NodeId): void {
+    this.diskId = diskId;
+    for (const hosted of this.deferred) hosted.start(diskId);
+    this.deferred.clear();
   }
 
   /** Removes a process for good. */
@@ -44,6 +66,7 @@ export class ProcessTable {
   /** Passes a record to its process, when the log is opened. */
   recover(id: number, record: Uint8Array): void {
     const hosted = this.hosted.get(id);
+    this.hasGroupRecords ||= hosted === undefined || this.groups.has(id);
     if (hosted !== undefined) return hosted.recover(record);
     // Its earlier records have gone to the process, so the rest must not become a checkpoint.
     if (this.suspended.has(id)) return;
@@ -76,6 +99,7 @@ export class ProcessTable {
   }
 
   private end(hosted: Hosted): void {
+    this.deferred.delete(hosted);
     hosted.stop();
     this.closing = Promise.all([this.closing, hosted.close()]);
   }
@@ -93,7 +117,7 @@ export class ProcessTable {
       // It may have been suspended again.
       if (this.hosted.get(id) !== hosted) continue;
       this.suspended.delete(id);
-      hosted.start();
+      this.start(id);
     }
   }
 }

@@ -5,7 +5,7 @@ export { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./
 export { diskError, type Owner, StorageError, type StorageFault } from "./errors.ts";
 export { MAX_RECORD_BYTES } from "./frame.ts";
 export { loadLmdb } from "./load-lmdb.ts";
-export { type ProcessIdentity, type Processes } from "./lock.ts";
+export { isLockName, type ProcessIdentity, type Processes } from "./lock.ts";
 export { nodeDisk, unsyncedDisk } from "./node-disk.ts";
 export { replaceFile } from "./replace-file.ts";
 export { type DiskOperation, type DiskFault, SimulatedDisk } from "./simulated-disk.ts";

@@ -49,7 +49,7 @@ test("two empty disks make no quorum, until the last server is recovered", async
   await ensemble.keepsAll([1]);
   await Promise.all([2, 3].map((id) => ensemble.kill(id)));
   for (const id of [2, 3]) await ensemble.replaceDisk(id);
-  for (const id of [2, 3]) await ensemble.logs(id, new RegExp(`${id}\\+2 serves`));
+  for (const id of [2, 3]) await ensemble.logs(id, /rejoins with this empty one/);
   for (const id of THREE) await ensemble.hasMode(id, /not currently serving/);
   await ensemble.killAll();
   const directory = path.join(ensemble.dataDir(1), "quorate");
@@ -66,13 +66,10 @@ test("a server moves before the others are restarted, and all move at once", asy
   const moved = (id: number): string => ensemble.member(id === 3 ? 6 : id);
   await ensemble.roll([3, 1, 2], THREE, moved);
   await until(async () => (await ensemble.word(1, "conf")).includes(`server.3=${moved(3)}`));
-  // The log has the address of a member that was added.
-  for (const [id, voters] of [
-    [1, "1+2 2 3"],
-    [2, "1+2 2+2 3"],
-  ] as const) {
+  for (const id of [1, 2]) {
     await ensemble.replaceDisk(id);
-    await ensemble.hasVoters(id, voters);
+    await ensemble.keepsAll([id]);
+    await ensemble.hasVoters(id, "1 2 3");
   }
   await ensemble.killAll();
   for (const id of THREE) {

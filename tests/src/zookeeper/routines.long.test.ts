@@ -38,13 +38,10 @@ test("three servers become five, and five become three with further four-letter 
 
 test("each server in turn returns with an empty disk, and one with an old copy", async (t) => {
   const ensemble = await Operated.start(t, 3);
-  for (const [id, voters] of [
-    [1, "1+2 2 3"],
-    [2, "1+2 2+2 3"],
-    [1, "1+3 2+2 3"],
-  ] as const) {
+  for (const id of [1, 2, 1]) {
     await ensemble.replaceDisk(id);
-    await ensemble.hasVoters(id, voters);
+    await ensemble.keepsAll([id]);
+    await ensemble.hasVoters(id, "1 2 3");
   }
   const [data, copy] = [ensemble.dataDir(3), `${ensemble.dataDir(3)}-copy`];
   await ensemble.kill(3);
@@ -55,6 +52,8 @@ test("each server in turn returns with an empty disk, and one with an old copy",
   rmSync(data, { recursive: true });
   cpSync(copy, data, { recursive: true });
   ensemble.launch(3);
-  await ensemble.hasVoters(3, "1+3 2+2 3+2");
+  await ensemble.logs(3, /older copy/);
+  await ensemble.keepsAll([3]);
+  await ensemble.hasVoters(3, "1 2 3");
   await ensemble.keepsAll(THREE);
 });

@@ -41,6 +41,8 @@ export function settingsReader(
     founders,
     cluster,
     removed: source?.removed,
+    // With groups and weights the voters are fixed, so that no disk can take the place of another one.
+    rejoin: zooConfig.groups === undefined,
     host: listeners.peer[0]?.host ?? given.host,
     compared,
     addressOf,

@@ -190,7 +190,9 @@ export class ZooKeeperProcess {
       cause instanceof HostError && cause.data.code === "refused" ? cause.data : undefined;
     let outcome = "the server looks for its ensemble again";
     if (error instanceof ServerError && error.data.code === "removed") forgetCluster(dataDir);
-    else if (refusal?.isDataLost === true || (isOfOtherEnsemble(error) && this.isOutdated(place))) {
+    else if (error instanceof ServerError && error.data.code === "passing") {
+      outcome = "the server starts again";
+    } else if (isDataLost(cause) || (isOfOtherEnsemble(error) && this.isOutdated(place))) {
       outcome = `the directory is now ${setAside(dataDir)}, and ${outcome}`;
     } else if (isOfOtherEnsemble(error)) throw otherEnsemble(dataDir);
     else if (!(error instanceof Outvoted)) {
@@ -205,6 +207,12 @@ export class ZooKeeperProcess {
   private isOutdated({ isSaved, source }: ServerPlacement): boolean {
     return !isSaved && (source?.hasLog === true || unconvertedFiles(this.config).length > 0);
   }
+}
+
+function isDataLost(error: unknown): boolean {
+  if (!(error instanceof HostError)) return false;
+  const { data } = error;
+  return data.code === "directoryRejected" || (data.code === "refused" && data.isDataLost);
 }
 
 function isOfOtherEnsemble(error: unknown): boolean {

@@ -27,6 +27,8 @@ export interface JoinOptions extends WaitOptions {
   /** `HOST:PEERPORT` or `http://HOST:PORT` of members. */
   readonly contacts: readonly string[];
   readonly request: RequestOptions;
+  /** Whether the node may be a founder that has lost its disk. */
+  readonly mayRejoin?: boolean;
 }
 
 export interface JoinedCluster extends SavedCluster {
@@ -46,14 +48,15 @@ export async function join(options: JoinOptions): Promise<JoinedCluster | undefi
 
 type Step = Attempt<NodeReport>;
 
-async function attempt({ self, contacts, request }: JoinOptions): Promise<Step> {
+async function attempt(options: JoinOptions): Promise<Step> {
+  const { contacts, request } = options;
   let failure = "";
   for (const contact of contacts) {
     const http = httpOf(contact);
     const asked = await fetchStatus(http, request);
     // The report of a member that is starting may lack some of its groups.
     if (asked.type === "report" && asked.report.reason !== STARTING) {
-      return proceed(asked.report, http, self, request);
+      return proceed(asked.report, http, options);
     }
     failure = `${http}: ${asked.type === "report" ? STARTING : asked.reason}`;
   }
@@ -64,16 +67,15 @@ async function attempt({ self, contacts, request }: JoinOptions): Promise<Step> 
 async function proceed(
   report: NodeReport,
   http: string,
-  self: Member,
-  request: RequestOptions,
+  { self, request, mayRejoin = false }: JoinOptions,
 ): Promise<Step> {
   const { name, port } = self;
   const refuse = (reason: string) => new ServerError({ code: "node", node: name, reason });
   const founders = report.founders.map((founder) => founder.name);
   const own = report.members.find((member) => givenName(member.name) === name);
-  if (own !== undefined && founders.includes(own.name)) {
+  if (own !== undefined && founders.includes(own.name) && !mayRejoin) {
     throw refuse(
-      `founded the cluster of ${report.name}: a node that joins needs another name, or etcdctl member remove and member add first`,
+      `founded the cluster of ${report.name}: start it with --rejoin if it has lost its disk; a new node needs another name, or etcdctl member remove and member add first`,
     );
   }
   if (own !== undefined) {

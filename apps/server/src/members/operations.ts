@@ -1,16 +1,9 @@
-/** Operations on the members: `/members/add`, `promote`, `step-down`, `remove`, `update`, `claim`, `replace`. */
+/** Operations on the members: `/members/add`, `promote`, `step-down`, `remove`, `update`, `claim`. */
 
 import type { MembershipChange } from "@quorate/consensus";
 import { givenName, isUnstartedMember } from "@quorate/host";
 import { formatAddress, parseAddress } from "@quorate/net";
-import {
-  done,
-  type Member,
-  type Operation,
-  operation,
-  type OperationOutcome,
-  refused,
-} from "@quorate/service";
+import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import * as v from "valibot";
 
 import { PEER } from "../ports.ts";
@@ -42,11 +35,8 @@ const claim = v.strictObject({
   unstarted: v.pipe(v.string(), v.check(isUnstartedMember, "must be vacant")),
 });
 
-const replacement = v.strictObject({ name, former: name });
-
 /**
- * `claim` is for a node that starts at the address of an unstarted member, `replace` for one that has lost the data of
- * its former member.
+ * `claim` is for a node that starts at the address of an unstarted member.
  *
  * @param isClaimOpen - Whether `claim` needs no credential, as after `member add` in an etcd without certificates. It
  *   only names a member that an operator has added, and cannot change its address.
@@ -107,42 +97,30 @@ export function memberOperations(
         return taken(at, node) ?? change({ type: "describe", node, address: noted });
       },
     ),
-    {
-      ...succession(members, change, "/members/claim", claim, ({ unstarted }) => unstarted),
-      isOpen: isClaimOpen,
-    },
-    succession(members, change, "/members/replace", replacement, ({ former }) => former),
+    { ...claimOperation(members, change), isOpen: isClaimOpen },
   ];
 }
 
-/** An operation by which a node takes the place of a member at its own address. That node may request it, too. */
-function succession<T extends { readonly name: string }>(
+/** The operation by which a node takes the place of an unstarted member at its address. That node may request it, too. */
+function claimOperation(
   members: ClusterMembers,
   change: (...changes: readonly MembershipChange[]) => Promise<OperationOutcome>,
-  path: string,
-  schema: v.GenericSchema<unknown, T>,
-  formerIn: (body: T) => string,
 ): Operation {
-  const formerMember = (body: T): Member | undefined => {
-    return members.list().find((member) => member.name === formerIn(body));
-  };
   return {
-    ...operation(path, schema, async (body) => {
-      const former = formerMember(body);
-      const place = members.find(formerIn(body));
-      if (place === undefined || former === undefined) {
-        return refused(409, "unknownMember", `${formerIn(body)} is not a member (any more)`);
+    ...operation("/members/claim", claim, async ({ name: node, unstarted }) => {
+      const place = members.find(unstarted);
+      if (place === undefined) {
+        return refused(409, "unknownMember", `${unstarted} is not a member (any more)`);
       }
       const as = place.part === "learner" ? "learner" : "voter";
-      // The addresses of founders are in their settings, not in the log.
-      const at = place.address || formatAddress(former);
-      const node = body.name;
-      return change({ type: "remove", node: former.name }, { type: "add", node, as, address: at });
+      const added = { type: "add", node, as, address: place.address } as const;
+      return change({ type: "remove", node: unstarted }, added);
     }),
     ownerIn: (body) => {
-      const parsed = v.safeParse(schema, body);
-      const host = parsed.success ? formerMember(parsed.output)?.host : undefined;
-      return parsed.success && host !== undefined ? [givenName(parsed.output.name), host] : [];
+      const parsed = v.safeParse(claim, body);
+      if (!parsed.success) return [];
+      const host = members.list().find((member) => member.name === parsed.output.unstarted)?.host;
+      return host === undefined ? [] : [givenName(parsed.output.name), host];
     },
   };
 }

@@ -1,24 +1,25 @@
 /** The place of a node in an existing cluster, which it gets before it starts. */
 
-import fs from "node:fs";
-import path from "node:path";
-
-import { HostError } from "@quorate/host";
+import { HostError, setAsideIfRejected } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
+import { DataDirectory } from "@quorate/storage";
 
+import { servicesNamed } from "../catalogue.ts";
 import { PEER } from "../ports.ts";
 import { withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
 import { memberRequestTls } from "../tls.ts";
 import { join, type JoinOptions } from "./join.ts";
 import { type WaitOptions } from "./persist.ts";
-import { rejoin } from "./rejoin.ts";
+import { membersOfOtherCluster } from "./rejoin.ts";
 
 /** Timeout for a member's answer. */
 const ASK_MS = 1500;
+/** Files that describe the cluster instead of the node's data, so that they stay valid when the data is set aside. */
+const CLUSTER_FILES = ["cluster.json", "kept-settings.json", "addresses.json"];
 
 /**
- * The settings with which a node starts. With `join` or `rejoin`, waits until the cluster has accepted it.
+ * The settings with which a node starts. With `join`, waits until the cluster has accepted it.
  * @returns Undefined if the signal aborts before.
  * @throws ServerError if the cluster can never accept the node
  */
@@ -26,21 +27,17 @@ export async function findPlace(
   given: CompleteSettings,
   waiting: WaitOptions,
 ): Promise<CompleteSettings | undefined> {
-  const { join: contacts, portOf } = given;
-  const requests: Omit<JoinOptions, "self"> = {
-    contacts,
-    request: {
-      timeoutMs: ASK_MS,
-      tls: memberRequestTls(given),
-      tokenFile: given.operatorTokenFile,
-    },
-    ...waiting,
+  const request = {
+    timeoutMs: ASK_MS,
+    tls: memberRequestTls(given),
+    tokenFile: given.operatorTokenFile,
   };
-  const hasNoData = given.rejoin && !fs.existsSync(given.dataDir);
-  const settings = hasNoData ? await withFormerPlace(given, requests) : given;
-  if (settings?.membership !== "joining") return settings;
-  const { name, host } = settings;
-  const cluster = await join({ self: { name, host, port: portOf(PEER) }, ...requests });
+  const mayRejoin = canRejoin(given);
+  const settings = mayRejoin ? await readyToRejoin(given, request, waiting) : given;
+  if (settings.membership !== "joining") return settings;
+  const { name, host, portOf, join: contacts } = settings;
+  const self = { name, host, port: portOf(PEER) };
+  const cluster = await join({ self, contacts, request, mayRejoin, ...waiting });
   if (cluster === undefined) return undefined;
   return {
     ...withKept(joined(settings, cluster), cluster.kept, "the cluster"),
@@ -48,30 +45,32 @@ export async function findPlace(
   };
 }
 
-/** The settings of a node that may have lost its data: if so, those of a new member in its place. */
-async function withFormerPlace(
-  settings: CompleteSettings,
-  requests: Omit<JoinOptions, "self">,
-): Promise<CompleteSettings | undefined> {
-  const { name: node, cluster, dataDir } = settings;
-  const self = cluster.find((member) => member.name === node)!;
-  const place = await rejoin({ self, ...requests });
-  if (place?.type !== "member") return place && settings;
-  const { name } = place;
-  const directory = path.join(path.dirname(dataDir), name);
-  return { ...settings, name, dataDir: directory, membership: "joining" };
+/** Whether the node may replace a lost disk, which only the log of a replicated service can record. */
+function canRejoin({ rejoin, services }: CompleteSettings): boolean {
+  return rejoin && servicesNamed(services).some(({ groupId }) => groupId > 0);
 }
 
-/** If the other members reject the data of a stopped node with `rejoin`, sets it aside, so that the next start makes a new member. */
+/** Sets rejected data aside. If the node is empty then, and its cluster is not that of its settings, it has to join. */
+async function readyToRejoin(
+  settings: CompleteSettings,
+  request: JoinOptions["request"],
+  { onWait }: WaitOptions,
+): Promise<CompleteSettings> {
+  const { dataDir, membership } = settings;
+  const aside = await setAsideIfRejected(dataDir, CLUSTER_FILES);
+  if (aside !== undefined) onWait(`a new copy of its data; the rejected one is now in ${aside}`);
+  // A node with the listeners of etcd or ZooKeeper has no HTTP port to ask, and its command has found the cluster.
+  if (membership === "joining" || settings.listeners !== undefined) return settings;
+  if ((await DataDirectory.identityOf(dataDir)) !== undefined) return settings;
+  const contacts = await membersOfOtherCluster(settings, request);
+  return contacts.length === 0 ? settings : { ...settings, join: contacts, membership: "joining" };
+}
+
+/** Turns the rejection of a directory into a temporary error if the next start, with `rejoin`, will mend it. */
 export function withoutLostData(settings: CompleteSettings, error: unknown): unknown {
-  if (!settings.rejoin) return error;
-  const { dataDir } = settings;
   const cause = error instanceof ServerError ? error.cause : error;
-  if (!(cause instanceof HostError) || cause.data.code !== "refused" || !cause.data.isDataLost) {
-    return error;
-  }
-  const aside = `${dataDir}.lost-${Date.now()}`;
-  fs.renameSync(dataDir, aside);
-  const reason = `${cause.message}. Its data was moved to ${aside}, and the next start will join as a new member`;
+  if (!(cause instanceof HostError) || cause.data.code !== "directoryRejected") return error;
+  if (!canRejoin(settings)) return error;
+  const reason = `the data in ${settings.dataDir} is rejected: ${cause.data.reason}. The next start sets it aside and rejoins the cluster`;
   return new ServerError({ code: "passing", reason });
 }

@@ -3,14 +3,13 @@
 import { isIP } from "node:net";
 
 import { givenName, type NodeOptions, type PeerTls, type SharedSetting } from "@quorate/host";
-import { formatAddress, isLoopback } from "@quorate/net";
+import { isLoopback } from "@quorate/net";
 import type { Member, NamedPort } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
 import { refuseIncomplete } from "../backup/directory-swap.ts";
 import { catalogue, servicesNamed } from "../catalogue.ts";
 import { isAnyAddress } from "../members/members.ts";
-import { latestMember } from "../members/rejoin.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
 import type { Certificates, ClientPortTls } from "../tls.ts";
@@ -79,10 +78,10 @@ export function nodeSettings(
   checkNames(sources.flags, "flags");
   const resolved = resolveSettings(nodeTable, sources);
   const { values, given, sourceOf } = resolved;
-  const { name, dataDir } = values.rejoin ? latestMember(values.name, values.dataDir) : values;
+  const { name, dataDir } = values;
   refuseIncomplete(dataDir);
   const saved = readSavedCluster(dataDir);
-  const isFounder = saved === undefined && values.join.length === 0 && name === values.name;
+  const isFounder = saved === undefined && values.join.length === 0;
   if (!isFounder && given("cluster") && !values.rejoin && !continues(saved, name)) {
     const state = saved === undefined ? "will join" : "has joined";
     const reason = `${sourceOf("cluster")} is only for the initial members, and this node ${state} an existing cluster: leave it out`;
@@ -103,9 +102,6 @@ export function nodeSettings(
   );
   const settings: CompleteSettings = {
     ...values,
-    name,
-    dataDir,
-    join: values.rejoin && values.join.length === 0 ? othersIn(cluster, values.name) : values.join,
     cluster,
     founders: cluster,
     membership: isFounder ? "founder" : "joining",
@@ -126,9 +122,9 @@ export function nodeSettings(
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);
   if (complete.listeners === undefined) {
-    // A node that rejoins finds its former member by this address. The data of a restored node may contain none.
+    // The data of a restored node may contain none.
     const founders = continues(saved, name) ? complete.cluster : [];
-    checkAddresses(isFounder || values.rejoin ? cluster : founders, alone);
+    checkAddresses(isFounder ? cluster : founders, alone);
     if (!given("host")) checkReach(complete);
   }
   return withKept(complete, readKept(dataDir), keptFile(dataDir));
@@ -184,11 +180,6 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
     services: given.services ?? saved.services,
     membership: "joined",
   };
-}
-
-/** The addresses of the other members, for a node that has lost its data. */
-function othersIn(cluster: readonly Member[], self: string): readonly string[] {
-  return cluster.filter(({ name }) => name !== self).map(formatAddress);
 }
 
 /** Whether the node has founded a cluster that continues the data of another one: restored, or recovered. */

@@ -133,7 +133,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   },
   rejoin: {
     ...toggle(
-      "rejoin automatically as a new member if this node loses its data; the data is kept in <dir>/<name>",
+      "if the data is lost or rolled back, fetch it from the other members and keep the name",
     ),
     isPerNode: true,
   },

@@ -19,7 +19,6 @@ import {
   members as allMembers,
   type MembershipChange,
   type Once,
-  type OrderedLog,
   type PeerStatus,
   type ReplicaOutput,
   type ReplicaResponse,
@@ -38,6 +37,15 @@ import { HostError } from "../errors.ts";
 import { groupState, type OpenGroupState } from "./group-state.ts";
 import { LatencySamples } from "./latency.ts";
 import { LogClock, type TimeSource } from "./log-clock.ts";
+import {
+  diskIdIn,
+  namedConfiguration,
+  nameOf,
+  replacementIn,
+  withDiskIds,
+  withNames,
+} from "../members/disk-ids.ts";
+import { type GroupLog, NamedLog } from "./named-log.ts";
 import { defragment } from "../values/defragment.ts";
 
 export type ReadLevel = "linearizable" | "lease" | "local";
@@ -86,6 +94,8 @@ export class Group<Result> {
   /** The same on every node. */
   readonly id: number;
   readonly name: string;
+  /** The state of this node's log. */
+  readonly log: GroupLog;
   /** Durations of commands that were submitted here. */
   readonly latencies: LatencySamples = new LatencySamples();
   /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
@@ -112,6 +122,7 @@ export class Group<Result> {
     this.name = name;
     this.driver = driver;
     this.replica = replica;
+    this.log = new NamedLog(virtualLog);
     this.virtualLog = virtualLog;
   }
 
@@ -120,8 +131,9 @@ export class Group<Result> {
     return this.replica.machine;
   }
 
-  get log(): OrderedLog<VirtualLogVocabulary> {
-    return this.replica.log;
+  /** For the node: the configuration with the ids of disks, where {@link log} has the names of their members. */
+  get disks(): Configuration {
+    return this.replica.log.configuration;
   }
 
   /** The engine of this node's log, with its generation number. */
@@ -142,7 +154,8 @@ export class Group<Result> {
 
   /** Why this node must send its clients to others; "" if it may serve them. Its state is wrong, or its disk hangs. */
   get fault(): string {
-    return this.replica.fault || (this.driver.fault ?? "");
+    const { fault } = this.replica;
+    return fault === "" ? (this.driver.fault ?? "") : withNames(fault);
   }
 
   /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
@@ -236,8 +249,11 @@ export class Group<Result> {
 
   /** Transfers leadership to `to`, by default to the best suited member. Resolves to the new leader. */
   async transfer(to?: NodeId, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<NodeId> {
-    const response = await this.ask({ type: "transfer", to }, timeoutMs);
-    if (response.type === "transferred") return response.leader;
+    const response = await this.ask(
+      { type: "transfer", to: to && diskIdIn(this.disks, to) },
+      timeoutMs,
+    );
+    if (response.type === "transferred") return nameOf(response.leader);
     throw failure(response);
   }
 
@@ -257,9 +273,18 @@ export class Group<Result> {
       basedOn,
     }: { readonly timeoutMs?: number; readonly basedOn?: Index } = {},
   ): Promise<readonly Member[]> {
-    const response = await this.ask({ type: "reconfigure", changes, basedOn }, timeoutMs);
-    if (response.type === "reconfigured") return membersOf(response.configuration);
-    throw failure(response);
+    const ofDisks = changes.map((change) => withDiskIds(this.disks, change));
+    const response = await this.ask({ type: "reconfigure", changes: ofDisks, basedOn }, timeoutMs);
+    if (response.type !== "reconfigured") throw failure(response);
+    return membersOf(namedConfiguration(response.configuration));
+  }
+
+  /**
+   * For the node: gives a new disk the place of its member's lost one. Resolves when that is committed.
+   * @throws HostError as {@link reconfigure}.
+   */
+  async replaceDisk(diskId: NodeId): Promise<void> {
+    await this.reconfigure(replacementIn(this.disks, diskId));
   }
 
   /**
@@ -359,7 +384,8 @@ export class Group<Result> {
   }
 
   status(): GroupStatus {
-    const { log, applied, execution, machine, receiver } = this.replica;
+    const { log } = this;
+    const { applied, execution, machine, receiver } = this.replica;
     const { role, term, leader, commitIndex, lastIndex, configuration } = log;
     const { voters, learners } = configuration;
     const { name } = this;
@@ -394,7 +420,8 @@ export class Group<Result> {
   }
 
   /** For the node: passes an output of the replica to the listeners. */
-  emit(output: ReplicaOutput): void {
+  emit(ofDisks: ReplicaOutput): void {
+    const output = namedOutput(ofDisks);
     for (const listener of this.listeners) {
       try {
         listener(output);
@@ -454,6 +481,12 @@ export class ClientSession<Result> {
   }
 }
 
+function namedOutput(output: ReplicaOutput): ReplicaOutput {
+  if (output.type === "role") return withNames(output);
+  if (output.type !== "configuration") return output;
+  return { ...output, configuration: namedConfiguration(output.configuration) };
+}
+
 function membersOf(configuration: Configuration): readonly Member[] {
   const { voters, learners, promotable } = configuration;
   return allMembers(configuration).map((node) => {
@@ -468,7 +501,7 @@ function failure(response: ReplicaResponse<unknown>): HostError {
   if (response.type === "sessionLost") return new HostError({ code: "sessionLost" });
   if (response.type === "changeRefused") {
     const { problem, node } = response;
-    return new HostError({ code: "changeRefused", problem, node });
+    return new HostError({ code: "changeRefused", problem, node: node && nameOf(node) });
   }
   if (response.type === "checkpointRefused") {
     return new HostError({ code: "checkpointRefused", waiting: response.waiting });

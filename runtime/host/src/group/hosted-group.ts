@@ -26,6 +26,7 @@ import { HostError } from "../errors.ts";
 import { Group } from "./group.ts";
 import { HostedProcess } from "../hosted-process.ts";
 import type { TimeSource } from "./log-clock.ts";
+import { DiskRouting, withNames } from "../members/disk-ids.ts";
 import type { NodeMetrics } from "../metrics.ts";
 import { sentence } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
@@ -114,6 +115,7 @@ export function hostGroup<Result>(
     else if (reason === "") logger.info("serves clients again");
     else logger.error(`serves no client: ${reason}`);
   };
+  const routing = new DiskRouting(node.transport, () => log.configuration);
   const hosted = new HostedProcess<GroupVocabulary<Result>>({
     self: node.self,
     group: id,
@@ -124,7 +126,8 @@ export function hostGroup<Result>(
     records: groupRecordCodec,
     placeholderOf: replicaPlaceholder<VirtualLogVocabulary>(virtualLogPlaceholder),
     log: node.log,
-    transport: node.transport,
+    transport: routing,
+    routing,
     turn: node.turn,
     onOutput: (output: ReplicaOutput) => {
       if (output.type === "configuration") node.onMembers(output.committed);
@@ -133,7 +136,7 @@ export function hostGroup<Result>(
     },
     onFault: () => onFault(false),
     onNote: (note) => {
-      const fact = note.type === "log" ? note.note : note;
+      const fact = withNames(note.type === "log" ? note.note : note);
       node.metrics.noted(name, fact.type);
       node.onEvent({ group: name, note: fact });
       const text = sentence(fact) ?? fact.type;

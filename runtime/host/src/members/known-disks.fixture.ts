@@ -1,10 +1,12 @@
 /** The recorded positions of other members' disks, in memory, for tests of connections. */
 
-import type { DiskState } from "@quorate/kernel";
+import type { DiskState, SeenDisk } from "@quorate/kernel";
 
 import type { KnownDisks } from "../transport/handshake.ts";
 
-export class DisksInMemory extends Map<string, DiskState> implements KnownDisks {
+export class DisksInMemory extends Map<string, SeenDisk> implements KnownDisks {
+  isReplaced = (): boolean => false;
+
   advance(node: string, position: number): void {
     this.set(node, { ...this.get(node)!, position });
   }

@@ -7,21 +7,23 @@ import { readFileSync, renameSync } from "node:fs";
 import { open } from "node:fs/promises";
 import path from "node:path";
 
-import { crc32c, type DiskState, type NodeId, OneAtATime, utf8 } from "@quorate/kernel";
+import { crc32c, type SeenDisk, type NodeId, OneAtATime, utf8 } from "@quorate/kernel";
 import { replaceFile } from "@quorate/storage";
 
 import { HostError } from "../errors.ts";
 import type { KnownDisks } from "../transport/handshake.ts";
+import { nameOf } from "./disk-ids.ts";
 
 const FILE = "members.json";
 /** Not a node's name. */
 const CHECKSUM = "#crc32c";
 
-type Disks = Readonly<Record<NodeId, DiskState>>;
+type Disks = Readonly<Record<NodeId, SeenDisk>>;
 
 export class RecordedDisks implements KnownDisks {
+  readonly isReplaced: (disk: NodeId) => boolean;
   private readonly directory: string;
-  private readonly known: Map<NodeId, DiskState>;
+  private readonly known: Map<NodeId, SeenDisk>;
   /** Counts changes. */
   private version = 0;
   /** The version on disk. */
@@ -29,22 +31,23 @@ export class RecordedDisks implements KnownDisks {
   private readonly saves = new OneAtATime();
 
   /** @throws HostError if the file is damaged. */
-  constructor(directory: string) {
+  constructor(directory: string, isReplaced: (disk: NodeId) => boolean = () => false) {
+    this.isReplaced = isReplaced;
     this.directory = directory;
     this.known = new Map(Object.entries(read(path.join(directory, FILE))));
   }
 
   /** All members that this node has been connected to. */
   get members(): readonly NodeId[] {
-    return [...this.known.keys()];
+    return [...new Set([...this.known.keys()].map(nameOf))];
   }
 
-  get(node: NodeId): DiskState | undefined {
+  get(node: NodeId): SeenDisk | undefined {
     return this.known.get(node);
   }
 
   /** Writes synchronously: once for each start of a member. */
-  set(node: NodeId, state: DiskState): void {
+  set(node: NodeId, state: SeenDisk): void {
     this.known.set(node, state);
     this.version++;
     replaceFile(path.join(this.directory, FILE), this.content());
@@ -117,16 +120,22 @@ function parse(text: string): Disks | undefined {
   const { [CHECKSUM]: checksum, ...members } = value as Readonly<Record<string, unknown>>;
   if (checksum !== checksumOf(members)) return undefined;
   const disks = Object.entries(members).map(([node, state]) => [node, diskState(state)] as const);
-  if (!disks.every((entry): entry is [NodeId, DiskState] => entry[1] !== undefined)) {
+  if (!disks.every((entry): entry is [NodeId, SeenDisk] => entry[1] !== undefined)) {
     return undefined;
   }
   return Object.fromEntries(disks);
 }
 
-function diskState(value: unknown): DiskState | undefined {
+function diskState(value: unknown): SeenDisk | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { directory, starts, start, position }: Partial<Record<keyof DiskState, unknown>> = value;
+  const {
+    directory,
+    starts,
+    start,
+    position,
+    isRolledBack,
+  }: Partial<Record<keyof SeenDisk, unknown>> = value;
   if (typeof directory !== "string" || typeof start !== "string") return undefined;
   if (typeof starts !== "number" || typeof position !== "number") return undefined;
-  return { directory, starts, start, position };
+  return { directory, starts, start, position, ...(isRolledBack === true && { isRolledBack }) };
 }

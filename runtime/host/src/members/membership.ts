@@ -41,7 +41,10 @@ export function addressesOf(
     .map(({ log }) => log.configuration)
     .filter(({ voters }) => voters.length > 0);
   // Most groups have the same members.
-  const named = new Set(isJoining(groups) ? configured.keys() : configurations.flatMap(members));
+  const named = new Set(configurations.flatMap(members));
+  // A new disk knows only the founders, which may all have left the cluster by now.
+  const isFirst = groups.every(({ log }) => log.configurationIndex === 0 && log.commitIndex === 0);
+  if (isJoining(groups) || isFirst) for (const member of configured.keys()) named.add(member);
   const addresses = new Map<NodeId, Address>();
   for (const member of named) {
     if (isUnstartedMember(member)) continue;

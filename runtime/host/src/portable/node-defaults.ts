@@ -29,6 +29,8 @@ export function createNode(settings: Settings): Node {
     founders,
     clusterToken,
     dataDir,
+    // Instances of an application come and go, often without their disks.
+    rejoin: true,
     logger,
     onFatal,
   });

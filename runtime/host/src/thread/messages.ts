@@ -24,7 +24,8 @@ export interface Slice {
 /** Methods of the thread. `id` is that of a process. */
 export interface ToThread {
   recover(id: number, record: Uint8Array): void;
-  start(id: number): void;
+  defer(id: number): void;
+  start(id: number, diskId: NodeId | undefined): void;
   stop(id: number): void;
   closeFiles(id: number): Promise<void>;
   /** The first `count` records of this run of the process are durable. */

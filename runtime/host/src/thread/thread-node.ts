@@ -191,7 +191,8 @@ export class ThreadNode implements ServiceNode {
     const sendFacts = (id: number): void => far.tell("facts", id, factsOf(groups.get(id)!));
     return {
       recover: (id, record) => hosted.get(id)!.recover(record),
-      start: (id) => hosted.get(id)!.start(),
+      defer: (id) => hosted.get(id)!.defer(),
+      start: (id, diskId) => hosted.get(id)!.start(diskId),
       stop: (id) => hosted.get(id)!.stop(),
       closeFiles: (id) => hosted.get(id)!.close(),
       durable: (id, count) => hosted.get(id)!.onDurable(count),

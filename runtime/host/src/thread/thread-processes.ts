@@ -166,7 +166,8 @@ export class ThreadProcesses {
       // The bytes of records and messages are overwritten later.
       recover: (record) => far.tell("recover", id, new Uint8Array(record)),
       recovered: () => this.poll(),
-      start: () => far.tell("start", id),
+      defer: () => far.tell("defer", id),
+      start: (diskId) => far.tell("start", id, diskId),
       stop: () => {
         far.tell("stop", id);
         if (links.delete(id) && links.size === 0) this.options.onStopped();

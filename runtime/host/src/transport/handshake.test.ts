@@ -84,7 +84,18 @@ test("a member that returns with another directory has lost its votes and is rej
   assert.equal(judge(hello, host), undefined);
   const refusal = judge(wiped, host);
   assert.equal(refusal?.reason, "replacedDirectory");
-  assert.match(refusal.text, /wiped, replaced or set back/);
+  assert.match(refusal.text, /wiped or replaced/);
+});
+
+test("a directory that was found to be an older copy stays rejected when its counters have grown", () => {
+  const host = acceptor();
+  const on = (starts: number, position: number): Hello => {
+    const disk = { ...hello.identity.disk, starts, start: `at ${position}`, position };
+    return { ...hello, identity: { ...hello.identity, disk } };
+  };
+  assert.equal(judge(on(2, 50), host), undefined);
+  assert.equal(judge(on(2, 40), host)?.reason, "outdatedDirectory");
+  assert.equal(judge(on(8, 70), host)?.reason, "outdatedDirectory");
 });
 
 test("without a certificate a hello records nothing, so that it cannot keep the real member out", () => {

@@ -14,12 +14,14 @@ import {
   diskStateCodec,
   isSetBack,
   type NodeId,
+  type SeenDisk,
   struct,
   text,
   uint,
   union,
 } from "@quorate/kernel";
 
+import { diskIdOf } from "../members/disk-ids.ts";
 import { differencesOf, type SharedSetting, sharedSettingsCodec } from "./shared-settings.ts";
 
 /** Versions of the frames and messages that this build supports. Builds of version 2 have no quota on memory. */
@@ -51,7 +53,10 @@ export type Refusal =
   | "cluster"
   | "wrongNode"
   | "unknownNode"
+  /** The acceptor knows the member with another data directory. */
   | "replacedDirectory"
+  /** The directory is an older copy of itself, or the cluster has replaced it. This is final. */
+  | "outdatedDirectory"
   | "removedNode"
   /** The removal is not committed yet: the node may connect again. */
   | "leavingNode"
@@ -126,6 +131,7 @@ const REFUSALS: readonly Refusal[] = [
   "leavingNode",
   "replacedCluster",
   "settings",
+  "outdatedDirectory",
 ];
 
 const refusalCodec: Codec<Refusal> = {
@@ -143,11 +149,14 @@ export const answerCodec: Codec<Answer> = union<Answer>({
  * entries. Its votes could revert committed entries (Paxos Made Live §5; scenario lost-disk).
  */
 export interface KnownDisks {
-  get(node: NodeId): DiskState | undefined;
+  /** Returns the record of a disk. All methods take disk ids (members/disk-ids.ts). */
+  get(disk: NodeId): SeenDisk | undefined;
   /** Records a state durably. */
-  set(node: NodeId, state: DiskState): void;
+  set(disk: NodeId, state: SeenDisk): void;
   /** The member has reported that its log is durable up to `position`. */
-  advance(node: NodeId, position: number): void;
+  advance(disk: NodeId, position: number): void;
+  /** Whether the cluster has given the place of this disk to another one. */
+  readonly isReplaced: (disk: NodeId) => boolean;
 }
 
 /** The acceptor's state for the decision on a hello. */
@@ -219,19 +228,29 @@ function checkSettings(hello: Hello, { own, settings }: Acceptor): Refused | und
  * to the member's address. Only then the state is recorded.
  */
 export function checkDisk(
-  { node, disk }: Identity,
+  identity: Identity,
   known: KnownDisks,
   isProven: boolean,
 ): Refused | undefined {
-  const seen = known.get(node);
-  if (seen !== undefined && isSetBack(disk, seen)) {
-    return refuse(
-      "replacedDirectory",
-      `the data directory of ${node} was wiped, replaced or set back to an older copy, and its votes with it: remove ${node} from the cluster and add a new node`,
-    );
+  const { node, disk } = identity;
+  const id = diskIdOf(identity);
+  const subject = `the data directory of ${node}`;
+  if (known.isReplaced(id)) {
+    return refuse("outdatedDirectory", `${subject} was replaced by another disk`);
   }
-  if (isProven && seen?.start !== disk.start) known.set(node, disk);
-  return undefined;
+  const seen = known.get(id);
+  if (seen === undefined || !isSetBack(disk, seen)) {
+    if (isProven && seen?.start !== disk.start) known.set(id, disk);
+    return undefined;
+  }
+  if (seen.directory !== disk.directory) {
+    return refuse("replacedDirectory", `${subject} was wiped or replaced, and has lost its votes`);
+  }
+  if (isProven && seen.isRolledBack !== true) known.set(id, { ...seen, isRolledBack: true });
+  return refuse(
+    "outdatedDirectory",
+    `${subject} was set back to an older copy, and has lost votes`,
+  );
 }
 
 function refuse(reason: Refusal, why: string): Refused {

@@ -39,6 +39,7 @@ import {
   OLDEST_VERSION,
   type Refused,
 } from "./handshake.ts";
+import { diskIdOf } from "../members/disk-ids.ts";
 import type { SharedSetting } from "./shared-settings.ts";
 
 export interface LinkOptions {
@@ -287,6 +288,8 @@ export class Link {
   }
 
   private onAnswer(socket: Socket, answer: Answer): void {
+    // The answer to a closed link may concern an identity that this node has given up.
+    if (this.closed) return;
     this.answer = answer;
     // This node has dialled the member's address, which authenticates the identity.
     const replaced =
@@ -315,7 +318,9 @@ export class Link {
   }
 
   private onPosition(position: number): void {
-    this.options.known.advance(this.options.peer, position);
+    const { known, peer: node } = this.options;
+    const { answer } = this;
+    if (answer?.type === "welcome") known.advance(diskIdOf({ ...answer.identity, node }), position);
     this.reportedAt = performance.now();
   }
 

@@ -106,7 +106,7 @@ export class Transport {
   receivedMessages = 0;
   receivedBytes = 0;
 
-  private readonly options: TransportOptions;
+  private options: TransportOptions;
   private readonly receivers = new Map<number, Receiver>();
   private certificates: PeerTls | HostTls | undefined;
   /** At the port. */
@@ -142,6 +142,11 @@ export class Transport {
       warnings,
     });
     for (const peer of options.peers) this.known.set(peer, this.link(peer));
+  }
+
+  /** What this node presents in its handshakes. */
+  get identity(): Identity {
+    return this.options.identity;
   }
 
   /** Connections to the other members. */
@@ -200,6 +205,18 @@ export class Transport {
     if (atPort !== undefined) this.tls?.renew(atPort);
     for (const link of this.known.values()) {
       if (link.check() && isNew) link.reconnectAfter(Math.random() * RENEWAL_MS);
+    }
+  }
+
+  /** Presents another identity from now on. All connections are replaced, since their handshakes had the former one. */
+  changeIdentity(identity: Identity): void {
+    this.options = { ...this.options, identity };
+    for (const connection of this.inbound.keys()) connection.destroy();
+    for (const [peer, former] of this.known) {
+      former.close();
+      const link = this.link(peer);
+      this.known.set(peer, link);
+      if (!this.closed) link.open();
     }
   }
 
@@ -366,6 +383,8 @@ export class Transport {
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
       this.options.warnings.warn(hello.identity.node, refused.text);
+      // Without TLS only a connection that this node dials can prove the finding, and the peer is about to stop.
+      if (refused.reason === "outdatedDirectory") this.known.get(node)?.retryNow();
       connection.close();
       return undefined;
     }

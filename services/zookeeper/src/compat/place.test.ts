@@ -132,17 +132,7 @@ test("a server refuses the data of another number, such as that of a single serv
   );
 });
 
-test("a server without the directory of a member that the others have met takes its next name", async (t) => {
-  const config = configure(t, [
-    await answering(t, { ...outdated, founders: listed(1, 2, 3), met: ["3"] }),
-    1,
-  ]);
-  assert.equal((await placeFor(config)).name, "3+2");
-  mkdirSync(path.join(config.dataDir, "quorate"));
-  assert.equal((await placeFor(config)).name, "3");
-});
-
-test("a server that has lost its disk keeps its next name at a restart, also with another address in its line", async (t) => {
+test("a server that has lost its disk keeps its name, also with another address in its line", async (t) => {
   const members = [...listed(1, 2), { name: "3", peer: "elsewhere:12" }];
   const status = { ...outdated, founders: members, members, met: ["3"] };
   const config = configure(t, [await answering(t, status), 1]);
@@ -151,7 +141,7 @@ test("a server that has lost its disk keeps its next name at a restart, also wit
   const restarted = savedPlace(config, () => place)!;
   assert.deepEqual(
     restarted.members.map(({ name }) => name),
-    ["1", "2", "3+2"],
+    ["1", "2", "3"],
   );
 });
 

@@ -5,7 +5,7 @@
  * The others may be down although their ensemble exists. So the place is final, and saved, only when the server has a
  * leader. A founder without a quorum accepts no writes.
  *
- * A server that has lost its disk has lost its votes, so it joins under its next name: `3+2` in place of `3`.
+ * A server that has lost its disk keeps its name: the node itself gives the new disk the place of the lost one.
  */
 
 import { createHash } from "node:crypto";
@@ -168,13 +168,11 @@ function placeIn(
   const directoryOf = (member: string): string =>
     path.join(config.dataLogDir, names.includes(member) ? "quorate" : `quorate-${member}`);
   const removed = source?.removed ?? [];
-  const present = nextName(id, removed);
-  const isLost =
-    reports.some(({ met }) => met.includes(present)) && !existsSync(directoryOf(present));
-  if (isLost && groups !== undefined && names.includes(present)) {
+  const name = nextName(id, removed);
+  const isLost = reports.some(({ met }) => met.includes(name)) && !existsSync(directoryOf(name));
+  if (isLost && groups !== undefined && names.includes(name)) {
     throw new ZooConfigError(`server ${id} has lost its data, and ${FIXED_GROUPS}`);
   }
-  const name = isLost ? nextName(id, [...removed, present]) : present;
   const own = servers.find((server) => server.id === id);
   const self = own === undefined ? alone : memberOf(own, name);
   // Its former member may have another address than its line.

@@ -30,7 +30,7 @@ import {
 } from "./configured-servers.ts";
 import { isRunning, requestAt } from "./election-port.ts";
 import { byNumber, LISTING, listingOf, nextServers } from "./listed-servers.ts";
-import { memberName, nextName, serverId } from "./member-names.ts";
+import { memberName, serverId } from "./member-names.ts";
 
 export interface RoutinesOptions {
   /** The lines of `zoo.cfg` by number. The node connects to these addresses, and a server that has moved changes its own. */
@@ -128,16 +128,11 @@ export class Routines {
   /** @param from - The host from which the server has connected. */
   private async admit(name: NodeId, line: ConfiguredServer, from: string): Promise<void> {
     const { group, store, host, options } = this;
-    const { configuration, configurationIndex: basedOn } = group.log;
-    const member = memberName(line.id, members(configuration));
+    const member = memberName(line.id, members(group.log.configuration));
     if (member === host.node.name || host.node.peers.get(member ?? name) === true) return;
     this.downSince.delete(member ?? name);
     if (!options.allowsReconfig) await this.locate(line);
     if (group.status().leader === undefined) return;
-    if (member !== undefined && name === nextName(line.id, [...configuration.removed, member])) {
-      await group.reconfigure([{ type: "remove", node: member }], { basedOn });
-      return host.logger.warn(`server ${line.id} has lost its data, and joins again as ${name}`);
-    }
     const present = serversIn(store.configuration);
     if (options.allowsReconfig || !store.isConfigured || present.some(({ id }) => id === line.id))
       return;

@@ -1,0 +1,230 @@
+/**
+ * Admits disks to the groups of a cluster, over the connections between the members. Every node plays three parts:
+ *
+ * - While its own disk is empty, it collects the confirmations that let it start as a first disk (first-start.ts).
+ *   If a member knows it with another disk instead, it becomes a replacement.
+ * - It confirms the disks of the others, once the handshake has recorded them.
+ * - In the groups that it leads, it gives a replacement disk the place of the lost one (disk-ids.ts). The replacement
+ *   need not ask for this: the leader acts on the handshake of the connection that it has dialled itself, so that
+ *   nobody can displace a member without answering at that member's address, with its certificate if there is TLS.
+ */
+
+import { type Codec, list, type NodeId, type Reader, text, union } from "@quorate/kernel";
+import type { Logger } from "@quorate/net/logging";
+
+import { HostError } from "../errors.ts";
+import type { NodeGroup } from "../group/node-group.ts";
+import type { Refused } from "../transport/handshake.ts";
+import type { Receiver, Transport } from "../transport/transport.ts";
+import { diskIdOf, isReplacedIn, replacementIn } from "./disk-ids.ts";
+import { markReplacement, rejectDirectory } from "./disk-standing.ts";
+import { isConfirmed } from "./first-start.ts";
+
+type Message =
+  | { readonly type: "ask" }
+  /** The sender has never met another disk of the receiver. `voters` is empty if the sender's logs are. */
+  | { readonly type: "confirm"; readonly voters: readonly NodeId[] };
+
+const CHANNEL = 1010;
+const codec: Codec<Message> = union<Message>({
+  ask: [1, {}],
+  confirm: [2, { voters: list(text) }],
+});
+
+/** Interval at which questions and replacements are repeated, since messages can be lost and leaders can change. */
+const RETRY_MS = 200;
+/** Number of these intervals after which the node logs what it waits for. */
+const QUIET_TICKS = 15;
+/** Number of these intervals for which a majority waits for members whose handshake has no outcome yet. */
+const GRACE_TICKS = 5;
+
+/** Time for which a rejected node keeps its port open, so that the other members can record the finding, too. */
+const REJECTED_MS = 200;
+
+export interface AdmissionOptions {
+  readonly founders: readonly NodeId[];
+  readonly groups: () => readonly NodeGroup[];
+  readonly transport: Pick<
+    Transport,
+    "register" | "send" | "links" | "identity" | "changeIdentity"
+  >;
+  readonly logger: Logger;
+  readonly dataDir: string;
+  /** Whether no group has ever written to this disk, which has therefore never voted. */
+  readonly isEmpty: boolean;
+  /** Whether an empty disk may take the place of a lost one. */
+  readonly mayRejoin: boolean;
+  /** The id of this node's disk is known, so that the groups can start. Called once at most. */
+  readonly onAdmitted: (diskId: NodeId) => void;
+  /** The node must stop its processes now, and report the error after `lingerMs`. */
+  readonly onFatal: (error: unknown, lingerMs?: number) => void;
+}
+
+export class Admission implements Receiver {
+  private readonly options: AdmissionOptions;
+  private readonly self: NodeId;
+  /** The id of this node's disk, or undefined while it waits for confirmations. */
+  private diskId: NodeId | undefined;
+  private readonly confirmations = new Map<NodeId, readonly NodeId[]>();
+  /** Members that this node has dialled with some outcome, be it a connection or a failure. */
+  private readonly tried = new Set<NodeId>();
+  /** Ids of the groups in which this node has requested a replacement that is not answered yet. */
+  private readonly replacing = new Set<number>();
+  private timer: NodeJS.Timeout | undefined;
+  private ticks = 0;
+  private graceTicks = 0;
+
+  constructor(options: AdmissionOptions) {
+    this.options = options;
+    const { identity } = options.transport;
+    this.self = identity.node;
+    options.transport.register(CHANNEL, this);
+    if (!options.isEmpty || diskIdOf(identity) !== this.self) this.admit(diskIdOf(identity));
+  }
+
+  start(): void {
+    this.timer = setInterval(() => this.tick(), RETRY_MS).unref();
+    this.decide();
+  }
+
+  stop(): void {
+    clearInterval(this.timer);
+    this.timer = undefined;
+  }
+
+  /** An attempt to connect to a member has succeeded or failed. */
+  onDialled(peer: NodeId): void {
+    this.tried.add(peer);
+    this.confirm(peer);
+    this.decide();
+  }
+
+  /** Handles a member's rejection of this node's disk, if that one rejection decides. Returns whether it does. */
+  onRefused(peer: NodeId, { reason, text: why }: Omit<Refused, "type">): boolean {
+    if (reason !== "replacedDirectory" && reason !== "outdatedDirectory") return false;
+    const { groups, mayRejoin, onFatal } = this.options;
+    if (this.diskId === undefined && groups().length > 0) {
+      if (mayRejoin) this.rejoin(peer);
+      else onFatal(new HostError({ code: "refused", peer, reason: why, isDataLost: true }));
+      return true;
+    }
+    // A member that knows another directory may have met a stray one first, so it takes a majority to stop a disk with data.
+    if (reason === "replacedDirectory") return false;
+    this.reject(`according to ${peer}, ${why}`);
+    return true;
+  }
+
+  /** Stops the node, and marks its directory so that no later start takes part with it. */
+  reject(reason: string): void {
+    if (this.timer === undefined) return;
+    const { dataDir, onFatal } = this.options;
+    try {
+      onFatal(rejectDirectory(dataDir, reason), REJECTED_MS);
+    } catch (error) {
+      onFatal(error);
+    }
+  }
+
+  accept(from: NodeId, reader: Reader): void {
+    const message = codec.read(reader);
+    if (message.type === "ask") return this.confirm(from);
+    this.confirmations.set(from, message.voters);
+    this.decide();
+  }
+
+  /** Makes the empty disk the replacement of the one that `peer` has known. The leaders then give it that disk's place. */
+  private rejoin(peer: NodeId): void {
+    if (this.timer === undefined) return;
+    const { self } = this;
+    const { transport, logger, dataDir, onFatal } = this.options;
+    logger.warn(`${peer} knows ${self} with another disk, so ${self} rejoins with this empty one`);
+    try {
+      const tag = markReplacement(dataDir);
+      const { disk, ...identity } = transport.identity;
+      transport.changeIdentity({ ...identity, disk: { ...disk, directory: disk.directory + tag } });
+      this.admit(self + tag);
+    } catch (error) {
+      onFatal(error);
+    }
+  }
+
+  private admit(diskId: NodeId): void {
+    this.diskId = diskId;
+    this.options.onAdmitted(diskId);
+  }
+
+  private confirm(peer: NodeId): void {
+    const { self } = this;
+    const { transport, groups } = this.options;
+    // A link is up only after the peer's disk has passed the check and is recorded.
+    if (transport.links.get(peer)?.isUp !== true) return;
+    const written = groups().filter((group) => group.status().lastIndex > 0);
+    // An empty replacement knows that the cluster is not new, and it knows nothing else.
+    if (written.length === 0 && (this.diskId ?? self) !== self) return;
+    const voters = [...new Set(written.flatMap(({ log }) => log.configuration.voters))];
+    transport.send(peer, CHANNEL, codec, { type: "confirm", voters });
+  }
+
+  private decide(): void {
+    if (this.diskId !== undefined || this.timer === undefined || !this.hasMajority) return;
+    // If two of three members have lost their disks, they must not outrun the rejection by the third.
+    const isPending = [...this.options.transport.links].some(([peer, { address }]) => {
+      return !this.tried.has(peer) && address.port !== 0;
+    });
+    if (isPending && this.graceTicks < GRACE_TICKS) return;
+    this.admit(this.self);
+  }
+
+  private get hasMajority(): boolean {
+    const { self, confirmations } = this;
+    return isConfirmed({ self, founders: this.options.founders, confirmations });
+  }
+
+  private tick(): void {
+    const { diskId } = this;
+    const groups = this.options.groups();
+    if (diskId === undefined) return this.ask(groups.length > 0);
+    if (isReplaced(diskId, groups)) return this.reject("it was replaced by another disk");
+    for (const group of groups) if (group.isLeader) this.replaceDisks(group);
+  }
+
+  private ask(hasGroups: boolean): void {
+    const { transport, logger } = this.options;
+    for (const [peer, link] of transport.links) {
+      if (link.isUp) transport.send(peer, CHANNEL, codec, { type: "ask" });
+    }
+    if (this.hasMajority) this.graceTicks++;
+    this.decide();
+    if (++this.ticks !== QUIET_TICKS || this.diskId !== undefined || !hasGroups) return;
+    const missing = [...transport.links.keys()].filter((peer) => !this.confirmations.has(peer));
+    logger.info(
+      { missing },
+      `the data directory is empty, so this node waits until a majority says whether the cluster is new: no answer from ${missing.join(", ")}`,
+    );
+  }
+
+  private replaceDisks(group: NodeGroup): void {
+    const { transport, logger } = this.options;
+    for (const [peer, { isUp, answer }] of transport.links) {
+      if (!isUp || answer?.type !== "welcome" || this.replacing.has(group.id)) continue;
+      const id = diskIdOf({ node: peer, disk: answer.identity.disk });
+      if (replacementIn(group.disks, id).length === 0) continue;
+      this.replacing.add(group.id);
+      const facts = { group: group.name, peer };
+      group
+        .replaceDisk(id)
+        .then(
+          () => logger.warn(facts, `${peer} has a new disk, and votes again once it has caught up`),
+          (err: unknown) => logger.debug({ ...facts, err }, "cannot record a new disk yet"),
+        )
+        .finally(() => this.replacing.delete(group.id));
+    }
+  }
+}
+
+/** Whether a group has committed the replacement of a disk. An uncommitted one may still be reverted. */
+export function isReplaced(diskId: NodeId, groups: readonly NodeGroup[]): boolean {
+  return groups.some(({ disks, log }) => {
+    return log.configurationIndex <= log.commitIndex && isReplacedIn(disks, diskId);
+  });
+}

@@ -1,0 +1,159 @@
+/**
+ * The ids by which the logs of the groups know the disks of the members.
+ *
+ * Consensus protocols rely on a member never forgetting a vote, so to them a member with a new disk must be a new
+ * member (log-D3, log-D4). To operators, clients and certificates it is still `n1`. So the member of a log is really a
+ * disk: the first disk of `n1` has the id `n1`, and each replacement has an id with a random tag, such as
+ * `n1#3fa9c2d17b01`. Replacing a disk is then an ordinary change of the membership, which removes one id and adds another.
+ *
+ * These ids stay inside the group's process. The functions here translate them to names for everything around it.
+ */
+
+import { type Configuration, members, type MembershipChange, traitsOf } from "@quorate/consensus";
+import {
+  type Codec,
+  type DiskState,
+  type NodeId,
+  type Reader,
+  text as textCodec,
+} from "@quorate/kernel";
+
+import type { SharedTransport } from "../driver.ts";
+
+/** Number of random bytes in a tag, which shows them in hexadecimal after a `#`. */
+export const TAG_BYTES = 6;
+const LAST_TAG = /#[0-9a-f]{12}$/;
+const ANY_TAG = /#[0-9a-f]{12}\b/g;
+
+/** Returns the tag at the end of an id, with its `#`, or "" for a member's first disk. */
+export function tagOf(id: string): string {
+  return id.includes("#") ? (LAST_TAG.exec(id)?.[0] ?? "") : "";
+}
+
+/** Returns the name of the member to which a disk belongs. */
+export function nameOf(id: NodeId): NodeId {
+  return id.includes("#") ? id.replace(LAST_TAG, "") : id;
+}
+
+/** Returns the id of the disk that a node presents in its handshake, where the tag follows the directory's id. */
+export function diskIdOf({ node, disk }: { node: NodeId; disk: DiskState }): NodeId {
+  return node + tagOf(disk.directory);
+}
+
+/** Returns the id of a member's disk in a configuration. A name that is not a member is returned unchanged. */
+export function diskIdIn({ voters, learners }: Configuration, name: NodeId): NodeId {
+  return [...voters, ...learners].find((id) => nameOf(id) === name) ?? name;
+}
+
+/** Whether a configuration has replaced this disk by another one of the same member. */
+export function isReplacedIn(configuration: Configuration, id: NodeId): boolean {
+  if (!configuration.removed.includes(id)) return false;
+  return members(configuration).some((other) => other !== id && nameOf(other) === nameOf(id));
+}
+
+/**
+ * Returns the change that gives the place of a member's present disk to the disk `id`, which starts as a learner and
+ * votes once it has caught up. The list is empty if the disk has that place already, or can never get it.
+ */
+export function replacementIn(
+  configuration: Configuration,
+  id: NodeId,
+): readonly MembershipChange[] {
+  const { voters, learners, promotable, removed } = configuration;
+  const former = diskIdIn(configuration, nameOf(id));
+  const isMember = voters.includes(former) || learners.includes(former);
+  if (!isMember || former === id || tagOf(id) === "" || removed.includes(id)) return [];
+  const { address, priority } = traitsOf(configuration, former);
+  const as = voters.includes(former) || promotable.includes(former) ? "voter" : "learner";
+  return [
+    { type: "remove", node: former },
+    { type: "add", node: id, as, address, priority },
+  ];
+}
+
+/** Translates a change that names members into one that names their present disks. */
+export function withDiskIds(
+  configuration: Configuration,
+  change: MembershipChange,
+): MembershipChange {
+  const idOf = (name: NodeId): NodeId => diskIdIn(configuration, name);
+  if (change.type === "replace") return { ...change, voters: change.voters.map(idOf) };
+  return { ...change, node: idOf(change.node) };
+}
+
+/** Callers compare configurations by identity to notice changes, so each is translated only once. */
+const translated = new WeakMap<Configuration, Configuration>();
+
+/** Returns a configuration with names in place of disk ids. A member whose disk was replaced does not count as removed. */
+export function namedConfiguration(configuration: Configuration): Configuration {
+  let named = translated.get(configuration);
+  if (named !== undefined) return named;
+  const present = new Set(members(configuration).map(nameOf));
+  const removed = [...new Set(configuration.removed.map(nameOf))];
+  named = { ...withNames(configuration), removed: removed.filter((name) => !present.has(name)) };
+  translated.set(configuration, named);
+  return named;
+}
+
+/** Returns a copy of plain data, such as a note or a sentence for the log, in which names replace all disk ids. */
+export function withNames<T>(value: T): T {
+  // Each cast is safe because the copy has the same shape as the original.
+  if (typeof value === "string") return value.replace(ANY_TAG, "") as T;
+  if (Array.isArray(value)) return value.map(withNames) as T;
+  if (typeof value !== "object" || value === null) return value;
+  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, withNames(v)])) as T;
+}
+
+/** The first byte of a message to or from a replacement disk. No message of a replica begins with it. */
+const TAGGED = 0xff;
+
+/**
+ * Carries the messages of one group over connections that only know names. If either end is a replacement disk, the
+ * message begins with the tags of both, so that a disk never answers or counts what was meant for its predecessor.
+ */
+export class DiskRouting implements SharedTransport {
+  private readonly transport: SharedTransport;
+  private readonly configuration: () => Configuration;
+  private ownTag = "";
+
+  constructor(transport: SharedTransport, configuration: () => Configuration) {
+    this.transport = transport;
+    this.configuration = configuration;
+  }
+
+  /** Sets the id of this node's disk, before the group starts. */
+  setSelf(id: NodeId): void {
+    this.ownTag = tagOf(id);
+  }
+
+  send<M>(to: NodeId, group: number, codec: Codec<M>, message: M, isUrgent?: boolean): void {
+    const { ownTag, transport } = this;
+    const theirTag = tagOf(to);
+    if (ownTag === "" && theirTag === "")
+      return transport.send(to, group, codec, message, isUrgent);
+    const tagged: Codec<M> = {
+      read: (reader) => codec.read(reader),
+      write(writer, value) {
+        writer.byte(TAGGED);
+        textCodec.write(writer, ownTag);
+        textCodec.write(writer, theirTag);
+        codec.write(writer, value);
+      },
+    };
+    transport.send(nameOf(to), group, tagged, message, isUrgent);
+  }
+
+  /** Reads the tags of a message and returns the sender's disk id, or undefined if the message is for another disk. */
+  senderOf(from: NodeId, reader: Reader): NodeId | undefined {
+    if (reader.bytes[reader.offset] !== TAGGED) return this.ownTag === "" ? from : undefined;
+    reader.byte();
+    const theirTag = tagOf(textCodec.read(reader));
+    return textCodec.read(reader) === this.ownTag ? from + theirTag : undefined;
+  }
+
+  /** Returns the id of a member's present disk. */
+  idOf(name: NodeId): NodeId {
+    return diskIdIn(this.configuration(), name);
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * What a data directory remembers about its own standing in the cluster (kernel K21).
+ *
+ *     REJECTED      The directory must never take part again. The file contains the reason.
+ *     REPLACEMENT   The directory replaces a lost one. The file contains the tag of its disk id (see disk-ids.ts).
+ *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
+ */
+
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+
+import { DataDirectory, isLockName, replaceFile, syncDirectorySync } from "@quorate/storage";
+
+import { HostError } from "../errors.ts";
+import { TAG_BYTES, tagOf } from "./disk-ids.ts";
+
+const REJECTED = "REJECTED";
+const REPLACEMENT = "REPLACEMENT";
+const SET_ASIDE = "set-aside-";
+
+/** Durably marks a directory as one that must never take part again. Returns the error with which its node stops. */
+export function rejectDirectory(dataDir: string, reason: string): HostError {
+  replaceFile(path.join(dataDir, REJECTED), `${reason}\n`);
+  return new HostError({ code: "directoryRejected", dataDir, reason });
+}
+
+/** Returns why a directory was rejected, or undefined if it was not. */
+export function rejectionOf(dataDir: string): string | undefined {
+  return readIfPresent(path.join(dataDir, REJECTED));
+}
+
+/** Durably makes an empty directory the replacement of a lost one. Returns the tag of its new disk id. */
+export function markReplacement(dataDir: string): string {
+  const tag = `#${randomBytes(TAG_BYTES).toString("hex")}`;
+  replaceFile(path.join(dataDir, REPLACEMENT), `${tag}\n`);
+  return tag;
+}
+
+/**
+ * Returns the tag of a directory's disk id, or "" if it is not a replacement.
+ * @throws HostError `directoryRejected` if the file is damaged, because the disk no longer knows which member it is.
+ */
+export function replacementTagOf(dataDir: string): string {
+  const file = path.join(dataDir, REPLACEMENT);
+  const tag = readIfPresent(file);
+  if (tag === undefined) return "";
+  if (tag === "" || tagOf(tag) !== tag) throw rejectDirectory(dataDir, `${file} is damaged`);
+  return tag;
+}
+
+/**
+ * Moves the data of a rejected directory into a subdirectory, and leaves an empty replacement, which can rejoin its
+ * cluster but never founds one. The directory itself stays in place, because it may be a mount point. After a crash
+ * the next call continues the work.
+ *
+ * @param kept - Names of the caller's own files that stay valid without the data. They are copied instead of moved.
+ * @returns The subdirectory, or undefined if the directory is not rejected or another process still uses it.
+ */
+export async function setAsideIfRejected(
+  dataDir: string,
+  kept: readonly string[] = [],
+): Promise<string | undefined> {
+  if (rejectionOf(dataDir) === undefined) return undefined;
+  if ((await DataDirectory.userOf(dataDir)) !== undefined) return undefined;
+  const mark = path.join(dataDir, REJECTED);
+  // The name comes from the time of the rejection, so that a second attempt finds the same subdirectory.
+  const time = fs.statSync(mark).mtime.toISOString().replaceAll(":", "-");
+  const aside = path.join(dataDir, SET_ASIDE + time);
+  fs.mkdirSync(aside, { recursive: true });
+  for (const name of fs.readdirSync(dataDir)) {
+    if (name.startsWith(SET_ASIDE) || name === "lost+found" || isLockName(name)) continue;
+    const [from, to] = [path.join(dataDir, name), path.join(aside, name)];
+    if (["FORMAT", REJECTED, ...kept].includes(name)) fs.copyFileSync(from, to);
+    else if (!fs.existsSync(to)) fs.renameSync(from, to);
+  }
+  syncDirectorySync(aside);
+  markReplacement(dataDir);
+  fs.rmSync(mark);
+  syncDirectorySync(dataDir);
+  return aside;
+}
+
+function readIfPresent(file: string): string | undefined {
+  return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
+}

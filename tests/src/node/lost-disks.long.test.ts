@@ -1,0 +1,147 @@
+/** Members whose disks are lost or rolled back: they keep their names, and no acknowledged write is lost. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+
+import { connect } from "quorate";
+
+import {
+  type Cluster,
+  NAMES,
+  type NodeName,
+  testOnEngines,
+  withCluster,
+} from "@quorate/testkit/cluster";
+import { until } from "@quorate/testkit/wait";
+
+import { fill, works } from "../etcd/checks.ts";
+
+/** The exit status of a node that may succeed after a restart. */
+const PASSING = 75;
+
+function copy(from: string, to: string): void {
+  fs.rmSync(to, { recursive: true, force: true });
+  fs.cpSync(from, to, { recursive: true, filter: (file) => !fs.statSync(file).isSocket() });
+}
+
+/** Waits until the others have recorded the present start of a member. */
+async function known(cluster: Cluster, name: NodeName): Promise<void> {
+  for (const other of cluster.others(name)) {
+    await until(`${other} is connected`, async () => (await cluster.status(other)).peers[name]);
+  }
+}
+
+async function loseDisk(cluster: Cluster, name: NodeName): Promise<void> {
+  await known(cluster, name);
+  await cluster.kill(name);
+  fs.rmSync(cluster.dataDir(name), { recursive: true });
+}
+
+/** Waits until a member has caught up and every member counts it as a voter. */
+async function hasRejoined(cluster: Cluster, name: NodeName): Promise<void> {
+  await cluster.serving(name);
+  await cluster.caughtUp(...NAMES);
+  for (const each of NAMES) {
+    await until(`${each} lists three voters`, async () => {
+      const { groups } = await cluster.status(each);
+      return groups.every(({ voters }) => voters.join() === "n1,n2,n3");
+    });
+  }
+}
+
+testOnEngines("a rolled-back directory never votes again, and --rejoin sets it aside", (engine) => {
+  let isRejoining = false;
+  const flagsOf = (): readonly string[] => (isRejoining ? ["--rejoin"] : []);
+  return withCluster({ engine, flagsOf, services: "etcd" }, async (cluster) => {
+    const [dataDir, old] = [cluster.dataDir("n2"), path.join(cluster.directory, "old")];
+    await cluster.kill("n2");
+    copy(dataDir, old);
+    await cluster.start("n2");
+    await known(cluster, "n2");
+    await cluster.kill("n3");
+    await using q = connect(cluster.etcd("n1"));
+    await until("the key is written", () => q.put("acknowledged", "yes").then(() => true));
+    await Promise.all([cluster.kill("n1"), cluster.kill("n2")]);
+    copy(old, dataDir);
+
+    // n3 lacks the key, so n2 and n3 must never become a majority.
+    await cluster.launch("n3").serves("http");
+    for (let start = 0; start < 3; start++) {
+      const n2 = cluster.launch("n2");
+      assert.equal(await n2.ended(), 1);
+      assert.match(n2.errorLines.join(), /never take part.*older copy.*--rejoin/);
+    }
+
+    // n3 remembers the finding by itself, even after its restart and if the directory has forgotten it.
+    const recorded = path.join(cluster.dataDir("n3"), "members.json");
+    const identity = path.join(dataDir, "identity.json");
+    await until("n3 has dialled n2", async () => {
+      fs.rmSync(path.join(dataDir, "REJECTED"));
+      await cluster.launch("n2").ended();
+      return fs.readFileSync(recorded, "utf8").includes("isRolledBack");
+    });
+    await cluster.kill("n3");
+    await cluster.launch("n3").serves("http");
+    fs.rmSync(path.join(dataDir, "REJECTED"));
+    const starts = fs.readFileSync(identity, "utf8").replace(/"starts": \d+/, '"starts": 99');
+    fs.writeFileSync(identity, starts);
+    assert.equal(await cluster.launch("n2").ended(), 1);
+
+    isRejoining = true;
+    cluster.launch("n2");
+    cluster.launch("n1");
+    await hasRejoined(cluster, "n2");
+    await using reader = connect(cluster.etcd("n2"));
+    assert.equal(await reader.get("acknowledged"), "yes");
+    const aside = fs.readdirSync(dataDir).filter((name) => name.startsWith("set-aside-"));
+    assert.equal(aside.length, 1);
+    assert.ok(fs.existsSync(path.join(dataDir, aside[0]!, "wal")));
+  });
+});
+
+test("with TLS, a member rejoins with the certificate of its host, and its old disk is rejected", () =>
+  withCluster({ tls: true, flags: ["--rejoin"], services: "etcd,documents" }, async (cluster) => {
+    const old = path.join(cluster.directory, "old");
+    await known(cluster, "n3");
+    await cluster.kill("n3");
+    fs.renameSync(cluster.dataDir("n3"), old);
+    cluster.launch("n3");
+    await hasRejoined(cluster, "n3");
+
+    // The new disk is needed for the majority.
+    await cluster.kill("n1");
+    await cluster.serving("n2", "n3");
+    await cluster.start("n1");
+    for (const name of NAMES) {
+      const shown = JSON.stringify(await cluster.status(name)) + cluster.log(name);
+      assert.doesNotMatch(shown, /n3[-+#]\w/);
+    }
+
+    await cluster.kill("n3");
+    copy(old, cluster.dataDir("n3"));
+    const n3 = cluster.launch("n3");
+    assert.equal(await n3.ended(), PASSING);
+    assert.match(n3.errorLines.join(), /replaced by another disk.*next start sets it aside/);
+    cluster.launch("n3");
+    await hasRejoined(cluster, "n3");
+  }));
+
+test("a member that loses its disk and reaches nobody at first does not take itself for a founder", () =>
+  withCluster({ flags: ["--rejoin"], services: "etcd" }, async (cluster) => {
+    await fill(cluster, "n1", 20);
+    for (const name of ["n1", "n3"] as const) {
+      await loseDisk(cluster, name);
+      cluster.launch(name);
+      await hasRejoined(cluster, name);
+    }
+    await loseDisk(cluster, "n2");
+    await Promise.all([cluster.kill("n1"), cluster.kill("n3")]);
+    cluster.launch("n2");
+    await until("n2 waits", () => /waits until a majority.*n1, n3/.test(cluster.log("n2")));
+    await cluster.kill("n2");
+    await cluster.start(...NAMES);
+    await hasRejoined(cluster, "n2");
+    await works(cluster, "n2");
+  }));
