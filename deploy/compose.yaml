@@ -16,7 +16,7 @@ x-environment: &environment
   QUORATE_CLUSTER: n1=n1:7001,n2=n2:7001,n3=n3:7001
   QUORATE_SERVICES: etcd
   QUORATE_QUOTA_MEMORY_BYTES: "536870912"
-  # A member takes part again after the loss of its volume.
+  # A member whose volume is lost or rolled back fetches the state from the others, and keeps its name.
   QUORATE_REJOIN: "true"
   QUORATE_INSECURE: "true"
 

@@ -91,7 +91,8 @@ export function errnoOf(error: unknown): string | undefined {
   return typeof error.code === "string" ? error.code : undefined;
 }
 
-const FROM_PEERS = "remove this node from the cluster and add another; nothing was modified";
+const FROM_PEERS =
+  "start with --rejoin to fetch the data from the other members, or remove this node from the cluster and add another; nothing was modified";
 
 function describe(fault: StorageFault): string {
   switch (fault.code) {

@@ -172,7 +172,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
         assert.ok(error instanceof StorageError);
         assert.match(
           error.message,
-          /that is still needed: remove this node from the cluster and add another/,
+          /that is still needed: start with --rejoin.*remove this node from the cluster and add another/,
         );
         return true;
       });

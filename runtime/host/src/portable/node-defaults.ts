@@ -48,7 +48,7 @@ export function tcpTransport(settings: Settings): Transport {
       const disk = { directory: "", starts: 0, start: "", position: 0 };
       links = new TcpLinks({
         identity: { node: name, cluster: portableId(settings), disk },
-        known: { get: () => undefined, set() {}, advance() {} },
+        known: { get: () => undefined, set() {}, advance() {}, isReplaced: () => false },
         durablePosition: () => 0,
         departure: () => undefined,
         settings: () => [],
