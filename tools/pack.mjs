@@ -26,7 +26,8 @@ const STAGE = mkdtempSync(path.join(tmpdir(), "quorate-pack-"));
 /** Packages that are not bundled: they are optional peers, at the versions of the workspaces. */
 const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
 /** The entry points that also run in browsers. */
-const PORTABLE = /^(blockchain|clocks|commit|consensus|crdt|documents|gossip|lab)$/;
+const PORTABLE =
+  /^(blockchain|clocks|commit|conformance|consensus|crdt|documents|gossip|lab|process)$/;
 
 const manifest = readManifest("package");
 const entries = Object.entries(manifest.exports).flatMap(([subpath, files]) => {
@@ -46,6 +47,8 @@ const inputs = [
 writeTypeFiles(`${STAGE}/types`, entries, Object.keys(peers));
 writeFileSync(`${STAGE}/THIRD-PARTY-LICENSES`, licences(inputs));
 copyFileSync("LICENSE", `${STAGE}/LICENSE`);
+// Whoever writes a process, a transport or a storage needs the contract.
+copyFileSync("kernel/PROTOCOL.md", `${STAGE}/PROTOCOL.md`);
 copyFileSync("client/README.md", `${STAGE}/README.md`);
 writeFileSync(`${STAGE}/package.json`, `${JSON.stringify(packedManifest(), undefined, 2)}\n`);
 mkdirSync(OUTPUT, { recursive: true });

@@ -117,6 +117,7 @@ const LAYERS = {
     "lab",
     "runtime/storage",
     "runtime/net",
+    "runtime/calls",
     "runtime/host",
     "runtime/mesh",
     "services/chubby",

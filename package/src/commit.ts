@@ -5,6 +5,7 @@
 
 export {
   type AtomicCommit,
+  commitCodecs,
   type CommitOutput,
   type CommitRequest,
   type CommitResponse,

@@ -28,6 +28,17 @@ export {
   type SynodVocabulary,
 } from "@quorate/consensus/paxos";
 export { Raft, raftDefaults, type RaftVocabulary } from "@quorate/consensus/raft";
+export {
+  broadcastChannelTransport,
+  type Endpoint,
+  indexedDbStorage,
+  memoryStorage,
+  messagePortTransport,
+  type Storage,
+  type Transport,
+  webSocketRelay,
+  webSocketTransport,
+} from "@quorate/host/portable";
 export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
 
 export { QuorateError } from "@quorate/calls";

@@ -14,7 +14,7 @@ export {
   TwoPhaseCommit,
   type TwoPhaseConfig,
 } from "./two-phase-commit.ts";
-export { messageCodec, recordCodec } from "./wire.ts";
+export { commitCodecs, messageCodec, recordCodec } from "./wire.ts";
 export { PAXOS_COMMIT_DEFAULTS, PaxosCommit, type PaxosCommitConfig } from "./paxos-commit.ts";
 export {
   THREE_PHASE_DEFAULTS,

@@ -52,3 +52,10 @@ export const recordCodec: Codec<Record> = union<Record>({
   accepted: [11, { tx: text, participants: list(text), floor: uint, ...ACCEPTED }],
   phaseTwo: [12, { tx: text, participants: list(text) }],
 });
+
+/** The codecs of all three commit protocols, for `run` of `quorate/process`. */
+export const commitCodecs: { readonly messages: Codec<Message>; readonly records: Codec<Record> } =
+  {
+    messages: messageCodec,
+    records: recordCodec,
+  };

@@ -190,6 +190,11 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     return id;
   }
 
+  /** Drops the callback of a request whose caller has given up, since a process need never reply (K16). */
+  forget(id: RequestId): void {
+    this.asked.delete(id);
+  }
+
   private ask(id: RequestId, request: V["Request"]): void {
     this.begin();
     try {

@@ -166,6 +166,11 @@ export class PortableNode {
     return this.stopping;
   }
 
+  /** Whether this node and the peer have admitted each other, so that their processes exchange messages. */
+  isConnectedTo(peer: NodeId): boolean {
+    return this.sessions.isConnectedTo(peer);
+  }
+
   private add(id: number, hosted: Hosted): void {
     if (this.state !== "new" || id === BOOK || this.hosted.has(id)) {
       const reason = `process ${id} cannot be added: each needs its own id above 0, and is added before the start`;

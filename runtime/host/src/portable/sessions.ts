@@ -141,6 +141,11 @@ export class Sessions implements SharedTransport {
     return founders.filter((each) => each !== name && !this.sessions.get(each)?.isAdmittedThere);
   }
 
+  isConnectedTo(peer: NodeId): boolean {
+    const session = this.sessions.get(peer);
+    return session !== undefined && this.isOpen(session);
+  }
+
   /** Sets the other members, and greets all of them, which also tells them of the change. */
   setPeers(peers: readonly NodeId[]): void {
     for (const peer of this.sessions.keys()) if (!peers.includes(peer)) this.sessions.delete(peer);
