@@ -10,7 +10,15 @@
 import { crc32c } from "./crc32c.ts";
 import { InvariantViolation } from "./invariant.ts";
 
-/** Encodes and decodes values of type `T`. */
+/**
+ * Encodes and decodes values of type `T`.
+ *
+ * @example
+ * const date = {
+ *   write: (writer, value) => uint.write(writer, value.getTime()),
+ *   read: (reader) => new Date(uint.read(reader)),
+ * };
+ */
 export interface Codec<T> {
   write(writer: Writer, value: T): void;
   /** @throws MalformedInput for bytes that are not an encoded `T`. */

@@ -65,6 +65,15 @@ export interface Checkpoint<Record> extends Iterable<Record> {
  * `send`, `reply` and `output` obey the write-ahead rule: they take effect once everything that
  * this process has persisted before them is durable, so that no other process learns of a state
  * that a crash could revert (K4). Their `Eagerly` forms take effect at once (K5).
+ *
+ * @example
+ * ctx.persist({ votedFor: "b" });
+ * ctx.send("b", { type: "vote" }); // ctx.reply and ctx.output wait for the record, too
+ * ctx.sendEagerly("c", { type: "ping" }); // ctx.replyEagerly and ctx.outputEagerly do not wait either
+ * ctx.checkpoint([{ votedFor: "b" }]);
+ * ctx.cancelTimer("election");
+ * ctx.setTimer("retry", 100 + ctx.choose(50));
+ * ctx.note({ type: "voted" });
  */
 export interface Context<V extends Vocabulary> {
   readonly self: NodeId;
@@ -118,6 +127,15 @@ export interface Context<V extends Vocabulary> {
  * Fields hold plain data only: primitives, arrays, `Map`s, `Set`s,
  * `Uint8Array`s, plain objects, and instances of classes that do the same
  * (K2). Frozen values are shared between copies; everything else is copied.
+ *
+ * @example
+ * class Highest {
+ *   value = 0;
+ *   recover(record) { this.value = record; }
+ *   onStart() {}
+ *   onMessage(ctx, from, value) { if (value > this.value) ctx.persist((this.value = value)); }
+ *   urgent(message) { return message; }
+ * }
  */
 export interface Process<V extends Vocabulary> {
   /** Rebuilds state from one record. Called in order before {@link onStart}. */

@@ -7,7 +7,7 @@ import {
   REPLICA_DEFAULTS,
   type ReplicaConfig,
 } from "@quorate/consensus";
-import { createHost, type HostOptions } from "@quorate/host/portable";
+import { createHost, HOST_OPTIONS, type HostOptions } from "@quorate/host/portable";
 
 import { Applier } from "./applier.ts";
 import type { SomeMachine } from "./machine.ts";
@@ -40,22 +40,12 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
 
 /** The type makes the compiler check that this list is complete. */
 const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
-  name: true,
-  members: true,
-  dataDir: true,
+  ...HOST_OPTIONS,
   machine: true,
   protocol: true,
-  founders: true,
-  cluster: true,
-  listen: true,
-  secret: true,
-  tls: true,
-  transport: true,
-  storage: true,
   timeoutMs: true,
   electionMs: true,
   checkpointBytes: true,
-  logger: true,
   onFatal: true,
 };
 

@@ -18,10 +18,12 @@ import { type Codecs, type Process, run, type Vocabulary } from "./index.ts";
 
 const [protocol = "", name = "", host = "", dataDir = ""] = process.argv.slice(2);
 const names = ["a", "b", "c"];
-const swim = lan(
-  { name, wire: plainWire },
-  { probeMs: 300, probeTimeoutMs: 150, gossipMs: 50, pushPullMs: 1000 },
-);
+const swim = {
+  ...lan({ name, wire: plainWire }),
+  probeIntervalMs: 400,
+  probeTimeoutMs: 200,
+  pushPullMs: 1000,
+};
 // The tests take their time to vote.
 const commit = { voteMs: 600_000 };
 const PROTOCOLS: Record<

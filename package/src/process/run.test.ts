@@ -95,19 +95,16 @@ test("an async handler is named, also if it only returns a promise", async (t) =
   const process = Object.assign(new Counter(), {
     onRequest: () => Promise.reject(new Error("later")),
   });
-  const member = await start(t, { process, onError: (error) => errors.push(error) });
+  const member = await start(t, { process, onFatal: (error) => errors.push(error) });
   await assert.rejects(member.request(1), { code: "closed" });
   assert.match(String(await until(() => errors[0])), /Counter\.onRequest is async/);
   assert.equal(member.isRunning, false);
 });
 
-test("an error of onOutput reaches onError, and the process goes on", async (t) => {
-  const errors: unknown[] = [];
-  const member = await start(t, {
-    onOutput: () => Promise.reject(new Error("mine")),
-    onError: (error) => errors.push(error),
-  });
-  assert.equal(String(await until(() => errors[0])), "Error: mine");
+test("an error of onOutput is printed, and the process goes on", async (t) => {
+  const { mock } = t.mock.method(console, "error", () => {});
+  const member = await start(t, { onOutput: () => Promise.reject(new Error("mine")) });
+  assert.match(String(await until(() => mock.calls[0]?.arguments)), /Error: mine/);
   assert.equal(await member.request(1), 1);
 });
 
@@ -116,9 +113,10 @@ test("missing codecs, a missing disk, and values that JSON would change are expl
   await assert.rejects(start(t, { codecs: { messages: json() } }), /needs `codecs.records`/);
   await assert.rejects(start(t, { storage: undefined }), /either `dataDir` or `storage`/);
   await assert.rejects(start(t, { process: Counter as never }), /not its class/);
+  await assert.rejects(start(t, { datadir: "data" } as never), /datadir is none of the options/);
   for (const value of [new Map(), new Uint8Array(1), new Date(), Number.NaN]) {
     const errors: unknown[] = [];
-    const member = await start(t, { onError: (error) => errors.push(error) });
+    const member = await start(t, { onFatal: (error) => errors.push(error) });
     await assert.rejects(member.request({ value }));
     assert.match(String(await until(() => errors[0])), /json\(\) cannot encode .* in "value"/);
   }

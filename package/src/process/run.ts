@@ -1,7 +1,13 @@
 /** Runs one process on the node's driver, behind an interface of promises. */
 
-import { QuorateError } from "@quorate/calls/errors";
-import { createPortableNode, type Driver, type HostOptions, soon } from "@quorate/host/portable";
+import { QuorateError } from "@quorate/calls";
+import {
+  createPortableNode,
+  type Driver,
+  HOST_OPTIONS,
+  type HostOptions,
+  soon,
+} from "@quorate/host/portable";
 import type { Codec, Process, Vocabulary } from "@quorate/kernel";
 
 import { synchronous } from "./synchronous.ts";
@@ -24,7 +30,7 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   readonly codecs: Codecs<NoInfer<V>>;
   /**
    * Receives each `ctx.output` of the process, in order and outside of any step. It is never called before `run` has
-   * resolved. It may be `async`, but the next output does not wait for it.
+   * resolved. It may be `async`, but the next output does not wait for it. If it fails, the error is printed.
    */
   readonly onOutput?:
     | NoInfer<(output: V["Output"], member: RunningProcess<V, P>) => unknown>
@@ -32,10 +38,10 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   /** Receives each `ctx.note` of the process, in the same way. Notes are meant for logs and metrics. */
   readonly onNote?: NoInfer<(note: V["Note"]) => unknown> | undefined;
   /**
-   * Receives the errors of `onOutput` and `onNote`, after which the member keeps running. It also receives an error that
-   * has stopped the member, and `isRunning` is then false. Default: `console.error`.
+   * Called if this member has stopped by itself: a handler has thrown, its disk has failed, or another member has refused
+   * it. All further requests reject as `closed`. By default the error is printed. It is never thrown.
    */
-  readonly onError?: ((error: unknown) => void) | undefined;
+  readonly onFatal?: ((error: Error) => void) | undefined;
 }
 
 /** One member of a cluster that runs a process. */
@@ -66,6 +72,16 @@ export interface RunningProcess<V extends Vocabulary, P = Process<V>> {
    */
   close(): Promise<void>;
 }
+
+/** The type makes the compiler check that this list is complete. */
+const OPTIONS: Record<keyof RunOptions<Vocabulary>, true> = {
+  ...HOST_OPTIONS,
+  process: true,
+  codecs: true,
+  onOutput: true,
+  onNote: true,
+  onFatal: true,
+};
 
 const PROCESS_ID = 1;
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -99,20 +115,24 @@ const NO_RECORDS: Codec<never> = { write: lacksRecords, read: lacksRecords };
 export async function run<V extends Vocabulary, P = Process<V>>(
   options: RunOptions<V, P>,
 ): Promise<RunningProcess<V, P>> {
-  const { name, codecs, onOutput, onNote, onError = (error) => console.error(error) } = options;
+  const { name, codecs, onOutput, onNote, onFatal = printFatal } = options;
+  const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
+  if (unknown !== undefined)
+    throw new TypeError(`${unknown} is none of the options: ${Object.keys(OPTIONS).join(", ")}`);
   const process = synchronous<V>(options.process);
   checkCodecs(codecs, process);
   let isRunning = true;
-  const callbacks = new Callbacks(onError);
+  const callbacks = new Callbacks();
   const close = (): Promise<void> => {
     isRunning = false;
     return node.stop();
   };
-  const onFatal = (error: unknown): void => {
-    void close().then(() => callbacks.add(() => onError(error)));
+  const fail = (cause: unknown): void => {
+    const error = cause instanceof Error ? cause : new Error(String(cause));
+    void close().then(() => callbacks.add(() => onFatal(error)));
   };
   const isPersistent = codecs.records !== undefined && codecs.mayForget !== true;
-  const node = await createPortableNode(options, onFatal, isPersistent);
+  const node = await createPortableNode(options, fail, isPersistent);
   const driver = node.host<V>({
     group: PROCESS_ID,
     name,
@@ -121,7 +141,7 @@ export async function run<V extends Vocabulary, P = Process<V>>(
     records: codecs.records ?? NO_RECORDS,
     onOutput: (output) => onOutput && callbacks.add(() => onOutput(output, member)),
     onNote: (note) => onNote && callbacks.add(() => onNote(note)),
-    onError,
+    onError: printFailure,
     stopped: STOPPED,
   });
   const member: RunningProcess<V, P> = {
@@ -175,20 +195,12 @@ function ask<V extends Vocabulary>(
 
 /** Calls the application in order, and never within a step, so that its errors cannot end the process. */
 class Callbacks {
-  private readonly onError: (error: unknown) => void;
   /** Calls that wait until `run` has resolved, because the application's callbacks may refer to its result. */
   private early: (() => unknown)[] | undefined = [];
 
-  constructor(onError: (error: unknown) => void) {
-    this.onError = onError;
-  }
-
   add(call: () => unknown): void {
     if (this.early !== undefined) return void this.early.push(call);
-    Promise.resolve()
-      .then(call)
-      .catch(this.onError)
-      .catch((error: unknown) => console.error(error));
+    Promise.resolve().then(call).catch(printFailure);
   }
 
   start(): void {
@@ -220,4 +232,12 @@ function lacksRecords(): never {
   throw new TypeError(
     "this process persists records, so it needs `codecs.records`, and `dataDir` or `storage`",
   );
+}
+
+function printFatal(error: Error): void {
+  console.error("quorate: this member has stopped:", error);
+}
+
+function printFailure(error: unknown): void {
+  console.error("quorate: a callback of the application has failed:", error);
 }

@@ -118,3 +118,18 @@ export interface HostOptions {
   /** Receives log lines, for example about elections and refused connections. Default: nothing is logged. */
   readonly logger?: Log | undefined;
 }
+
+/** The names of these options, with which `open` and `run` detect a misspelled one. */
+export const HOST_OPTIONS: Readonly<Record<keyof HostOptions, true>> = {
+  name: true,
+  members: true,
+  founders: true,
+  cluster: true,
+  transport: true,
+  listen: true,
+  secret: true,
+  tls: true,
+  storage: true,
+  dataDir: true,
+  logger: true,
+};

@@ -1,0 +1,68 @@
+/** The programs in the guides to processes, transports and storage, as real processes on the workspace's package. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, test, type TestContext } from "node:test";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
+import { Program } from "@quorate/testkit/programs";
+
+import { COMMAND_MS, exampleOf, ROOT } from "./installed-package.ts";
+
+const PROCESSES = "docs/guides/processes.md";
+
+/** Saves a program in an empty folder, and returns a function that starts it. */
+function save(t: TestContext, code: string): (name: string) => Program {
+  const cwd = temporaryDirectory(t);
+  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(cwd, "node_modules"));
+  fs.writeFileSync(path.join(cwd, "member.mjs"), code.replaceAll("127.0.0.1", ownAddress()));
+  return (name) => {
+    const program = new Program(process.execPath, ["member.mjs", name], {}, { cwd });
+    atEnd(t, () => program.killed());
+    return program;
+  };
+}
+
+describe("the guide's example works", { concurrency: 2 }, () => {
+  test("gossip", async (t) => {
+    const start = save(t, exampleOf("Gossip", PROCESSES));
+    const a = start("a");
+    await a.prints(/a join/);
+    const b = start("b");
+    await a.prints(/b join/);
+    await b.killed();
+    await a.prints(/b failed/, COMMAND_MS);
+  });
+
+  test("two-phase commit", async (t) => {
+    // On a busy machine, the members may start further apart than a coordinator waits for votes by default.
+    const code = exampleOf("Two-phase commit", PROCESSES).replace(
+      "TwoPhaseCommit()",
+      "TwoPhaseCommit({ voteMs: 60000 })",
+    );
+    const members = ["a", "b", "c"].map(save(t, code));
+    members[1]!.write("\n");
+    for (const member of members) await member.prints(/ committed\n/);
+  });
+
+  test("a process of one's own", async (t) => {
+    const start = save(t, exampleOf("Your own process", PROCESSES));
+    const members = ["a", "b", "c"].map(start);
+    members[0]!.write("7\n");
+    for (const member of members) await member.prints(/highest: 7/);
+    for (const member of members) await member.killed();
+    await start("c").prints(/^highest: 7/);
+  });
+
+  test("a transport and a storage of one's own pass the suites", async (t) => {
+    const headings = ["Write your own transport", "Write your own storage", "Test your own"];
+    const code = headings.map((heading) =>
+      exampleOf(heading, "docs/guides/transports-and-storage.md"),
+    );
+    const { status, stdout, stderr } = await save(t, code.join("\n"))("").complete("", COMMAND_MS);
+    assert.equal(status, 0, stdout + stderr);
+    assert.match(stdout, /pass \d\d/);
+  });
+});

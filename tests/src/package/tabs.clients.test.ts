@@ -1,0 +1,254 @@
+/** The packed package in Chromium: the example of three tabs, built from its guide, and the conformance suites. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import type { AddressInfo } from "node:net";
+import { createRequire } from "node:module";
+import path from "node:path";
+import { after, before, test, type TestContext } from "node:test";
+
+import { type Call, judgeCalls, type Model } from "@quorate/lab/judge";
+import { ownAddress } from "@quorate/testkit/addresses";
+import { CHROMIUM } from "@quorate/testkit/peers/installed";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import { build } from "esbuild";
+import { type Browser, type BrowserContext, chromium, type Page } from "playwright-core";
+import { WebSocketServer } from "ws";
+
+import { exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
+
+const GUIDE = "docs/guides/browser-tabs.md";
+const NAMES = ["a", "b", "c"];
+const host = ownAddress();
+const installed = new InstalledPackage();
+let browser: Browser;
+let server: Program;
+
+before(async () => {
+  await installed.install();
+  for (const [file, heading] of [
+    ["index.html", "The page"],
+    ["page.mjs", "The member"],
+  ] as const) {
+    const code = exampleOf(heading, GUIDE);
+    assert.equal(
+      code,
+      fs.readFileSync(path.join(ROOT, "examples/tabs", file), "utf8"),
+      `the guide shows ${file}`,
+    );
+    installed.write(file, code);
+  }
+  const [, , ...flags] = exampleOf("Run it", GUIDE).trim().replace("127.0.0.1", host).split(" ");
+  server = new Program(
+    path.join(ROOT, "node_modules/.bin/esbuild"),
+    flags,
+    {},
+    { cwd: installed.directory },
+  );
+  await server.until("esbuild serves", async () => (await fetch(`http://${host}:8000/page.js`)).ok);
+  browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
+});
+after(async () => {
+  await browser?.close();
+  // esbuild ends with its input.
+  await server?.complete();
+  installed.remove();
+});
+
+/** The tabs of a new browser profile share its IndexedDB and its broadcast channels. */
+async function newProfile(t: TestContext): Promise<BrowserContext> {
+  const profile = await browser.newContext({ viewport: { width: 400, height: 380 } });
+  t.after(() => profile.close());
+  return profile;
+}
+
+async function visit(profile: BrowserContext, name: string): Promise<Page> {
+  const page = await profile.newPage();
+  await page.goto(`http://${host}:8000/?name=${name}`);
+  return page;
+}
+
+async function openTab(profile: BrowserContext, name: string): Promise<Page> {
+  const page = await visit(profile, name);
+  await until(`tab ${name} opens`, async () => {
+    assert.equal(await page.textContent("#error"), "");
+    return page.evaluate<boolean>("'replica' in window");
+  });
+  return page;
+}
+
+function showsAll(pages: Iterable<Page>, lines: readonly string[]): Promise<boolean> {
+  return until("all tabs show the lines", async () => {
+    for (const page of pages) assert.deepEqual(await page.locator("li").allTextContents(), lines);
+    return true;
+  });
+}
+
+test("lines typed into any tab appear in all, and a second or emptied tab is told why it cannot take part", async (t) => {
+  const profile = await newProfile(t);
+  const pages = await Promise.all(NAMES.map((name) => openTab(profile, name)));
+  const lines: string[] = [];
+  for (const [i, line] of ["Lunch at noon?", "Pizza, please", "Sushi for me"].entries()) {
+    await pages[i]!.getByText("is the leader").waitFor();
+    await pages[i]!.fill("input", line);
+    await pages[i]!.click("button");
+    lines.push(`${NAMES[i]}: ${line}`);
+    await showsAll(pages, lines);
+  }
+  const pictures = process.env["QUORATE_SCREENSHOTS"];
+  if (pictures)
+    for (const [i, page] of pages.entries())
+      await page.screenshot({ path: `${pictures}/tab-${i}.png` });
+
+  await (
+    await visit(profile, "a")
+  )
+    .getByText("another tab or worker is using the database tabs-a")
+    .waitFor();
+  await pages[2]!.close();
+  await pages[0]!.evaluate(
+    `new Promise((done) => (indexedDB.deleteDatabase("tabs-c").onsuccess = () => done()))`,
+  );
+  await (
+    await visit(profile, "c")
+  )
+    .getByText("the storage of c is empty or an older copy")
+    .waitFor();
+  assert.equal(await pages[0]!.evaluate("replica.execute('more', { timeoutMs: 30000 })"), 4);
+});
+
+/** An append with the length that it has returned, if any, or a read with all the lines that it has seen. */
+type Op = { readonly append: string; readonly length?: number } | { readonly read: string };
+
+const LOG: Model<readonly string[], Op> = {
+  name: "log",
+  initial: [],
+  apply(lines, op) {
+    if ("read" in op) return lines.join() === op.read ? lines : undefined;
+    return (op.length ?? lines.length + 1) === lines.length + 1 ? [...lines, op.append] : undefined;
+  },
+  hash: (lines) => lines.length,
+  equal: (some, others) => some.join() === others.join(),
+  traits: (op) => ({ effect: JSON.stringify(op), readOnly: "read" in op }),
+};
+
+test("the history is linearizable while tabs are closed and reopened", async (t) => {
+  const profile = await newProfile(t);
+  const tabs = new Map<string, Page>();
+  const reopen = async (name: string) => void tabs.set(name, await openTab(profile, name));
+  await Promise.all(NAMES.map(reopen));
+  const history: Call<Op>[] = [];
+  let [clock, appended, isOver] = [0, 0, false];
+  const call = async (page: Page, isRead: boolean): Promise<void> => {
+    const begun = clock++;
+    const id = String(begun);
+    try {
+      // Long lines cause checkpoints, and snapshots for the tabs that were closed.
+      const op = isRead
+        ? {
+            read: await page.evaluate<string>(
+              "replica.read((log) => log.lines.map((line) => line.trim()).join())",
+            ),
+          }
+        : {
+            append: id,
+            length: await page.evaluate<number>(`replica.execute("${id}".padEnd(2000))`),
+          };
+      history.push({ op, call: begun, ret: clock++ });
+      if (!isRead) appended++;
+    } catch {
+      if (!isRead) history.push({ op: { append: id }, call: begun });
+    }
+  };
+  const clients = NAMES.map(async (name) => {
+    for (let turn = 0; ; turn++) {
+      const page = await until(`${name} is open`, () => isOver || tabs.get(name), 120_000);
+      if (page === true) return;
+      await call(page, turn % 3 === 2);
+    }
+  });
+  t.after(() => void (isOver = true));
+  const progress = (): Promise<boolean> => {
+    const goal = appended + 25;
+    return until("the open tabs append", () => appended >= goal, 60_000);
+  };
+  const close = async (name: string): Promise<void> => {
+    const page = tabs.get(name)!;
+    tabs.delete(name);
+    await page.close();
+  };
+
+  for (let round = 0; round < 3; round++) {
+    await progress();
+    const leader = await until(() => tabs.get("a")!.evaluate<string | undefined>("replica.leader"));
+    const victim = round === 1 ? NAMES.find((name) => name !== leader)! : leader;
+    await close(victim);
+    await progress();
+    await reopen(victim);
+  }
+  await Promise.all(NAMES.map(close));
+  await Promise.all(NAMES.map(reopen));
+  await progress();
+  isOver = true;
+  await Promise.all(clients);
+  for (const page of tabs.values()) await call(page, true);
+
+  assert.equal(judgeCalls(LOG, history).verdict, "linearizable");
+  const stale = { op: { read: "" }, call: clock++, ret: clock++ };
+  assert.equal(
+    judgeCalls(LOG, [...history, stale]).verdict,
+    "illegal",
+    "the checker would notice lost lines",
+  );
+  const lines = await tabs.get("a")!.evaluate<string[]>("replica.read((log) => log.lines)");
+  await showsAll([...tabs.values()], lines);
+});
+
+test("IndexedDB and the transports pass the conformance suites in a browser, which has no defaults", async (t) => {
+  const { webSocketRelay } = createRequire(path.join(installed.directory, "package.json"))(
+    "quorate/process",
+  );
+  const relays = new Map<string, (socket: unknown) => void>();
+  const sockets = new WebSocketServer({ host, port: 0 }).on(
+    "connection",
+    (socket, { url = "" }) => {
+      if (!relays.has(url)) relays.set(url, webSocketRelay());
+      relays.get(url)!(socket);
+    },
+  );
+  t.after(() => sockets.close());
+  await once(sockets, "listening");
+  const contents = `
+    import { storageConformance, transportConformance } from "quorate/conformance";
+    import * as all from "quorate/process";
+    const channels = {};
+    const portsOf = (name, cluster) => Object.fromEntries(["a", "b", "c"].filter((peer) => peer !== name).map((peer) =>
+      [peer, (channels[cluster + [name, peer].sort()] ??= new MessageChannel())[name < peer ? "port1" : "port2"]]));
+    // The kernel's rules are the same on every transport, and the tests in Node cover them.
+    const own = (create) => transportConformance(create).filter(({ title }) => !/^K\\d/.test(title));
+    window.cases = [
+      ...storageConformance(all.indexedDbStorage),
+      ...own((name, cluster) => all.broadcastChannelTransport(cluster)),
+      ...own((name, cluster) => all.messagePortTransport(portsOf(name, cluster))),
+      ...own((name, cluster) => all.webSocketTransport("ws://${host}:${(sockets.address() as AddressInfo).port}/" + cluster)),
+    ];
+    window.runOnTcp = () => all.run({ name: "a", members: ["a"], process: { onStart() {}, onMessage() {} }, codecs: { messages: all.json() } });`;
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: installed.directory },
+    bundle: true,
+    write: false,
+  });
+  const page = await (await newProfile(t)).newPage();
+  await page.goto(`http://${host}:8000/package.json`);
+  await page.addScriptTag({ content: outputFiles[0]!.text });
+  const titles = await page.evaluate<string[]>("cases.map(({ title }) => title)");
+  assert.ok(titles.length > 40);
+  for (const [i, title] of titles.entries())
+    await t.test(title, () => page.evaluate(`cases[${i}].run()`));
+  await assert.rejects(
+    page.evaluate("runOnTcp()"),
+    /a browser has neither TCP nor files: pass both/,
+  );
+});
