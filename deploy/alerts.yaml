@@ -53,3 +53,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} on {{ $labels.instance }} has used 80 % of a quota; quorate doctor shows which"
+      - alert: QuorateDiskNearlyFull
+        expr: quorate_disk_free_bytes < quorate_disk_needed_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has too little free disk space, and stops when the disk is full; quorate doctor says how much it needs"
+      - alert: QuorateMemoryNearlyUsed
+        expr: quorate_memory_used_bytes > 0.85 * quorate_memory_limit_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 85 % of its memory limit, at which the system kills it"

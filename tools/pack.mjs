@@ -7,7 +7,15 @@
  * for browsers: see the files in `pack/`, and decision 0050.
  */
 import { spawnSync } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -49,6 +57,10 @@ writeFileSync(`${STAGE}/THIRD-PARTY-LICENSES`, licences(inputs));
 copyFileSync("LICENSE", `${STAGE}/LICENSE`);
 // Whoever writes a process, a transport or a storage needs the contract.
 copyFileSync("kernel/PROTOCOL.md", `${STAGE}/PROTOCOL.md`);
+// The guide to deployment installs these files. Those for containers build an image from a checkout, so they stay there.
+for (const file of ["node.json", "quorate.service", "alerts.yaml", "kubernetes.yaml"]) {
+  cpSync(`deploy/${file}`, `${STAGE}/deploy/${file}`);
+}
 copyFileSync("client/README.md", `${STAGE}/README.md`);
 writeFileSync(`${STAGE}/package.json`, `${JSON.stringify(packedManifest(), undefined, 2)}\n`);
 mkdirSync(OUTPUT, { recursive: true });

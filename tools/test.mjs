@@ -52,6 +52,7 @@ const SUITES = {
         "node/differences.",
         "node/large-deletions.",
         "node/moves.",
+        "node/outages.",
         "node/slow-links.",
         "partial-partitions.",
         "transactions/remote-keyspace.",

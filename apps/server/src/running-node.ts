@@ -29,6 +29,7 @@ import { NODE_PORTS, PEER, portIn } from "./ports.ts";
 import { openDoors } from "./settings/exposure.ts";
 import { saveKept } from "./settings/kept-settings.ts";
 import type { CompleteSettings } from "./settings/node-settings.ts";
+import { addressWarnings } from "./settings/own-address.ts";
 import { sharedSettings } from "./settings/shared-settings.ts";
 import { History } from "./status/history.ts";
 import { memberChanges } from "./status/member-changes.ts";
@@ -290,13 +291,14 @@ export class RunningNode {
     }
   }
 
-  /** Keeps the addresses of the members on disk, and warns of certificates. */
+  /** Keeps the addresses of the members on disk, and warns of certificates, shortages and wrong addresses. */
   private startUpkeep(): void {
     const { settings } = this.options;
     if (this.stopping.signal.aborted) return;
     let saved: unknown;
     const run = (): void => {
       this.reporter.certificates.warn();
+      void this.reporter.resources.check();
       const known = withAnnounced(this.members.known(), this.node);
       if (isDeepStrictEqual(known, saved)) return;
       saved = known;
@@ -307,6 +309,7 @@ export class RunningNode {
       }
     };
     this.reporter.certificates.set(settings);
+    void addressWarnings(settings).then((all) => all.forEach((text) => this.logger.warn(text)));
     run();
     this.upkeep = setInterval(run, UPKEEP_MS).unref();
   }

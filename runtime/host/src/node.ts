@@ -31,6 +31,7 @@ import { NodeMetrics } from "./metrics.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { PeerAddresses } from "./members/peer-addresses.ts";
 import { Probes } from "./health/probes.ts";
+import { QuorumWatch } from "./health/quorum-watch.ts";
 import { ProcessTable } from "./process-table.ts";
 import { QuietGroups } from "./group/quiet-groups.ts";
 import { Refusals } from "./members/refusals.ts";
@@ -92,6 +93,7 @@ export class Node {
   /** Runs from the latest change of the members, so that an earlier one does not shorten {@link REMOVAL_MS}. */
   private removal: NodeJS.Timeout | undefined;
   private readonly health: HealthWatch;
+  private readonly quorumWatch = new QuorumWatch(this);
   private state: "new" | "starting" | "running" | "stopped" = "new";
   /** The end of {@link start}, whether it succeeds or not. */
   private starting: Promise<unknown> | undefined;
@@ -150,6 +152,11 @@ export class Node {
   get peers(): ReadonlyMap<NodeId, boolean> {
     const links = this.transport?.links ?? new Map<NodeId, { isUp: boolean }>();
     return new Map([...links].map(([peer, link]) => [peer, link.isUp]));
+  }
+
+  /** The last error of each link to another member that is down. */
+  get linkProblems(): ReadonlyMap<NodeId, string> {
+    return this.transport?.problems ?? new Map();
   }
 
   /** The settings that members compare. */
@@ -362,6 +369,7 @@ export class Node {
       for (const id of this.processes.hosted.keys()) this.processes.start(id);
       this.transport?.connect();
       this.admission?.start();
+      this.quorumWatch.start();
       this.health.start((slow) => this.onHealth(slow));
       return address;
     } catch (error) {
@@ -518,6 +526,7 @@ export class Node {
 
   private async release(): Promise<void> {
     this.health.stop();
+    this.quorumWatch.stop();
     this.probes.stop();
     clearInterval(this.savingDisks);
     const closed = await Promise.allSettled([this.transport?.close(), this.wal?.close()]);

@@ -34,11 +34,13 @@ export { type Incoming, Port, type PortLimits, type PortOptions, type PortTls } 
 export { type CheckClient, type RenewableOptions, RenewableTls } from "./renewable-tls.ts";
 export { type Attempt, isName, resolver, SLOW_LOOKUP } from "./resolver.ts";
 export type { RevocationLists } from "./revocation-lists.ts";
-export { budgetBytes, heapPart, memoryBytes } from "./memory.ts";
+export { budgetBytes, heapPart, memoryBytes, stateMemoryBytes } from "./memory.ts";
 export { SharedBudget } from "./shared-budget.ts";
 export {
   CLOSED_WITHOUT_ANSWER,
+  hasLeftHandshake,
   isTlsHello,
+  LEFT_HANDSHAKE,
   NOT_ALLOWED,
   NOT_TLS_HERE,
   REVOKED,

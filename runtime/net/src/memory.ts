@@ -19,6 +19,18 @@ export function budgetBytes(fullBytes: number, memory: number = memoryBytes()): 
   return Math.floor(fullBytes * Math.min(1, Math.max(LEAST_PART, memory / AMPLE_BYTES)));
 }
 
+/** Memory that a node needs beside its state. */
+const BASE_BYTES = 512 * 2 ** 20;
+
+/**
+ * The largest state that fits into the process's memory, in whole MiB. A node needs three times its state and 512 MiB more
+ * (docs/operating/sizing.md). Small containers get an eighth of their limit instead, because their buffers shrink, too.
+ */
+export function stateMemoryBytes(memory: number = memoryBytes()): number {
+  const bytes = Math.max((memory - BASE_BYTES) / 3, memory / 8);
+  return Math.floor(bytes / 2 ** 20) * 2 ** 20;
+}
+
 /** A part of the bytes that the heap of this thread may have. NODE_OPTIONS=--max-old-space-size=MB changes them. */
 export function heapPart(part: number): number {
   return Math.floor(getHeapStatistics().heap_size_limit * part);

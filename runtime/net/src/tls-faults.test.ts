@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { Socket } from "node:net";
 import { test } from "node:test";
+import { createServer } from "node:tls";
 
-import { isTlsHello, tlsFault } from "./tls-faults.ts";
+import { isTlsHello, LEFT_HANDSHAKE, tlsFault, watchHandshakes } from "./tls-faults.ts";
 
 function coded(code: string, more: object = {}): Error {
   return Object.assign(new Error("of OpenSSL"), { code }, more);
@@ -46,4 +48,17 @@ test("a ClientHello is recognised, and the preface of HTTP/2 is not one", () => 
   assert.ok(isTlsHello(Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00])));
   assert.ok(!isTlsHello(Buffer.from("PRI * HTTP/2.0")));
   assert.ok(!isTlsHello(Buffer.alloc(0)));
+});
+
+test("a peer that leaves a handshake is suspected of rejecting the certificate only when it does so again", (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const server = createServer();
+  const faults: string[] = [];
+  watchHandshakes(server, (_from, fault) => faults.push(fault));
+  // A process with two connections is killed, much later another one, and then a client retries.
+  for (now of [0, 1, 600_000, 601_000])
+    server.emit("tlsClientError", coded("ECONNRESET"), new Socket());
+  assert.deepEqual(faults.slice(0, 3), [LEFT_HANDSHAKE, LEFT_HANDSHAKE, LEFT_HANDSHAKE]);
+  assert.match(faults[3]!, /again: it may not accept this end's certificate/);
 });

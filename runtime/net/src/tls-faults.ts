@@ -10,8 +10,11 @@ import { type Server, TLSSocket } from "node:tls";
 /** The other end closed the connection before it answered. */
 export const CLOSED_WITHOUT_ANSWER = {
   plain: "it closed the connection without an answer, as a port that requires TLS does",
-  tls: "it closed the connection after the TLS handshake: it may not accept this end's certificate, and its log contains the reason",
+  tls: "it closed the connection after the TLS handshake: it has stopped, or it rejects this end's certificate and has logged why",
 } as const;
+
+/** The other end closed the connection before the handshake was complete, as any process does that is killed then. */
+export const LEFT_HANDSHAKE = "it closed the connection during the TLS handshake";
 
 /** The other end started a TLS handshake at a port without TLS. */
 export const NOT_TLS_HERE = "it uses TLS, which is not configured here";
@@ -76,17 +79,43 @@ export function tlsFault(error: unknown, socket?: unknown): string | undefined {
   return checked ?? FAILED.find(([pattern]) => pattern.test(code))?.[1];
 }
 
-/** Calls `onFault` for each failed TLS handshake of `server`, with the client's `host:port`. */
+/** Handshakes that end within this time of each other may all belong to one process that was killed. */
+const SAME_END_MS = 200;
+/** A host that leaves another handshake within this time is retrying, so it has a reason. */
+const RETRY_MS = 60_000;
+/** Number of hosts that are remembered for this. */
+const LEAVERS = 1000;
+
+/**
+ * Calls `onFault` for each failed TLS handshake of `server`, with the client's `host:port`.
+ *
+ * A client of Node that rejects the server's certificate closes the connection without an alert, exactly like one that is
+ * killed. So the certificate is suspected only when the same host does it again.
+ */
 export function watchHandshakes(
   server: Server,
   onFault: (from: string, fault: string) => void,
 ): void {
+  const leftAt = new Map<string | undefined, number>();
+  const explainLeaving = (host: string | undefined): string => {
+    const sinceMs = performance.now() - (leftAt.get(host) ?? -Infinity);
+    if (sinceMs < SAME_END_MS) return LEFT_HANDSHAKE;
+    if (leftAt.size >= LEAVERS) leftAt.clear();
+    leftAt.set(host, performance.now());
+    if (sinceMs > RETRY_MS) return LEFT_HANDSHAKE;
+    return `${LEFT_HANDSHAKE} again: it may not accept this end's certificate`;
+  };
   server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-    const left =
-      "it closed the connection during the TLS handshake: it may not accept this end's certificate";
-    const reset = codeOf(error) === "ECONNRESET" ? left : error.message;
-    onFault(endpoint(carrier(socket)), tlsFault(error, socket) ?? reset);
+    const tcp = carrier(socket);
+    const hasLeft = codeOf(error) === "ECONNRESET";
+    const fault = tlsFault(error, socket);
+    onFault(endpoint(tcp), fault ?? (hasLeft ? explainLeaving(tcp.remoteAddress) : error.message));
   });
+}
+
+/** Whether a client's error says that the server closed the connection before the TLS handshake was complete. */
+export function hasLeftHandshake(error: unknown): boolean {
+  return error instanceof Error && error.message.includes("before secure TLS connection");
 }
 
 /** `host:port` of the other end. After the end of a connection it is known only if it was read before. */

@@ -1,60 +1,90 @@
 /**
- * A Unix socket in a data directory, on which the holder of the lock listens. A process in another container cannot see
- * the holder, but can connect to the socket through a shared volume. The kernel refuses connections once the holder has
- * ended, and accepts them while it is paused.
+ * A socket on which the holder of a data directory's lock listens. It shows whether the holder lives where a pid cannot: a
+ * process in another container does not see the holder's pid, and without `/proc` nobody can tell whether a pid has been
+ * given to another program. The kernel refuses connections once the holder has ended, and accepts them while it is paused.
  *
- * Only on Linux, and only on file systems with sockets. Elsewhere there is no socket, and the lock works without it.
+ * It is a Unix socket in the data directory, or a named pipe on Windows. On a file system without sockets there is none,
+ * and the lock relies on the pid.
  */
 
+import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
+import { tmpdir } from "node:os";
+import path from "node:path";
 
 import { errnoOf } from "./errors.ts";
 
+/** `abandoned` proves that the process which made the socket has ended. With `unknown` there may never have been one. */
+export type SocketState = "listening" | "abandoned" | "unknown";
+
+/** The longest path of a Unix socket that all systems accept. */
+const PATH_BYTES = 103;
+
+/** A path that leads to a socket until `close` is called. */
+interface SocketPath {
+  readonly path: string;
+  readonly close: () => void;
+}
+
 /** Listens on the socket `name` in a directory. Resolves to a function that closes and removes it. */
 export async function listenIn(directory: string, name: string): Promise<() => void> {
-  const place = openPlace(directory, name);
-  if (place === undefined) return () => {};
-  const server = net.createServer((socket) => socket.destroy()).unref();
+  const socket = pathTo(directory, name);
+  if (socket === undefined) return () => {};
+  const server = net.createServer((connection) => connection.destroy()).unref();
   server.on("error", () => {});
   // Without `exclusive`, a worker of node:cluster would let its primary process listen.
-  await once(server.listen({ path: place.path, exclusive: true }), "listening").catch(() => {});
+  await once(server.listen({ path: socket.path, exclusive: true }), "listening").catch(() => {});
   let isOpen = true;
   return () => {
     if (!isOpen) return;
     isOpen = false;
     server.close();
-    place.close();
+    socket.close();
   };
 }
 
-/** Whether a process listens on the socket `name` in a directory. */
-export async function isListenedTo(directory: string, name: string): Promise<boolean> {
-  const place = openPlace(directory, name);
-  if (place === undefined) return false;
-  const socket = net.connect(place.path);
+/** Finds out whether a process listens on the socket `name` in a directory. */
+export async function probe(directory: string, name: string): Promise<SocketState> {
+  const socket = pathTo(directory, name);
+  if (socket === undefined) return "unknown";
+  const connection = net.connect(socket.path);
   try {
-    await once(socket, "connect");
-    return true;
+    await once(connection, "connect");
+    return "listening";
   } catch (error) {
+    const code = errnoOf(error);
     // The queue of a paused process is full.
-    return errnoOf(error) === "EAGAIN";
+    if (code === "EAGAIN") return "listening";
+    // The file of a Unix socket outlives its process, whereas a pipe disappears with it.
+    const ended = process.platform === "win32" ? "ENOENT" : "ECONNREFUSED";
+    return code === ended ? "abandoned" : "unknown";
   } finally {
-    socket.destroy();
-    place.close();
+    connection.destroy();
+    socket.close();
   }
 }
 
-/** The path of a socket has at most 107 bytes, so it leads through a descriptor of the directory. */
-function openPlace(
-  directory: string,
-  name: string,
-): { readonly path: string; readonly close: () => void } | undefined {
-  if (process.platform !== "linux") return undefined;
+/** If the path is too long for a socket, it leads through a descriptor of the directory or through a temporary link. */
+function pathTo(directory: string, name: string): SocketPath | undefined {
   try {
-    const descriptor = fs.openSync(directory, "r");
-    return { path: `/proc/self/fd/${descriptor}/${name}`, close: () => fs.closeSync(descriptor) };
+    const real = fs.realpathSync.native(directory);
+    if (process.platform === "win32") {
+      const id = createHash("sha256").update(real.toLowerCase()).digest("hex");
+      return { path: `\\\\.\\pipe\\quorate-${id}-${name}`, close: () => {} };
+    }
+    const direct = path.join(real, name);
+    if (Buffer.byteLength(direct) <= PATH_BYTES) return { path: direct, close: () => {} };
+    if (process.platform === "linux" && fs.existsSync("/proc/self/fd")) {
+      const descriptor = fs.openSync(real, "r");
+      return { path: `/proc/self/fd/${descriptor}/${name}`, close: () => fs.closeSync(descriptor) };
+    }
+    const link = path.join(tmpdir(), `quorate-${randomUUID().slice(0, 8)}`);
+    // Node would cut a longer path without an error.
+    if (Buffer.byteLength(path.join(link, name)) > PATH_BYTES) return undefined;
+    fs.symlinkSync(real, link);
+    return { path: path.join(link, name), close: () => fs.rmSync(link, { force: true }) };
   } catch {
     return undefined;
   }

@@ -7,8 +7,8 @@
  * If a process has ended, or another process has its pid now, the start time in the name shows it,
  * and any process may remove the flag. An empty file cannot be half-written.
  *
- * A process in another container has no pid here, so each process also listens on a socket beside its flag. The lock
- * works on one machine: not on a network file system.
+ * A process in another container has no pid here, and systems without `/proc` provide no start time. So each process
+ * also listens on a socket beside its flag, which decides in those cases. The lock works on one machine: not on a network file system.
  */
 
 import fs from "node:fs";
@@ -16,7 +16,7 @@ import { join } from "node:path";
 
 import { type Files } from "./disk.ts";
 import { errnoOf, StorageError } from "./errors.ts";
-import { isListenedTo, listenIn } from "./lock-socket.ts";
+import { listenIn, probe } from "./lock-socket.ts";
 
 /** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
@@ -62,7 +62,11 @@ async function isRunning(
   directory: string,
   processes: Processes,
 ): Promise<boolean> {
-  return processes.alive(owner) || (await isListenedTo(directory, nameOf(owner) + SOCKET));
+  const hasStartTime = owner.started !== "0";
+  if (hasStartTime && processes.alive(owner)) return true;
+  const socket = await probe(directory, nameOf(owner) + SOCKET);
+  // A bare pid may belong to another program by now, so it counts only if there is no socket to ask.
+  return socket === "unknown" ? !hasStartTime && processes.alive(owner) : socket === "listening";
 }
 
 /** A lock that is held until it is released. */
@@ -76,6 +80,12 @@ export class DirectoryLock {
     const self = processes.self();
     const name = nameOf(self);
     const path = join(directory, name);
+    // Without start times, an earlier process or one in another container can have the same name.
+    const namesake = await probe(directory, name + SOCKET);
+    if (namesake === "listening") {
+      throw new StorageError({ code: "locked", path: directory, pid: self.pid });
+    }
+    if (namesake === "abandoned") await removeStale(files, path + SOCKET);
     // Before the flag, which other containers would take for stale without it.
     const closeSocket = await listenIn(directory, name + SOCKET);
     try {

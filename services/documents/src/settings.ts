@@ -57,6 +57,7 @@ export const settings: SettingTable<DocumentsSettings> = {
       "origins of web pages on other hosts that may use documents: https://app.example.com,… or *",
     ...origins,
     fallback: [],
+    isCompared: true,
   },
   documentsBytes: {
     argument: "<bytes>",
@@ -91,6 +92,7 @@ function claim(name: string): Setting<string> {
   return {
     argument: "<text>",
     description,
+    isCompared: true,
     fallback: "",
     ...text("a text", (given) => given !== ""),
   };

@@ -4,7 +4,7 @@ import { TLSSocket } from "node:tls";
 
 import { REPLICA_DEFAULTS } from "@quorate/consensus";
 import { memberAddress } from "@quorate/host";
-import { type Address, formatUrl, isTrusted, parseAddress } from "@quorate/net";
+import { type Address, formatUrl, isTrusted, parseAddress, stateMemoryBytes } from "@quorate/net";
 import { heapBudget, type Member, type PreparedService, type ServiceHost } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import { type Registry } from "prom-client";
@@ -29,12 +29,25 @@ export interface EtcdService extends PreparedService {
 /** More than a command adds to its request. */
 const COMMAND_OVERHEAD = 1 << 20;
 
+/** The default quota on memory is at most this large, as etcd's default quota. */
+const DEFAULT_MEMORY_BYTES = 2 ** 31;
+
+/**
+ * Replaces a quota of 0 by one that fits into this member's memory. Members with different limits still enforce the same
+ * quota, because this is only the member's proposal: the group agrees on one value in its log.
+ */
+function withMemoryQuota(settings: MemberSettings): MemberSettings {
+  if (settings.quotaMemoryBytes > 0) return settings;
+  return { ...settings, quotaMemoryBytes: Math.min(DEFAULT_MEMORY_BYTES, stateMemoryBytes()) };
+}
+
 /** @param registry - For metrics; the node's takes those of one store only. */
 export function prepare(
   host: ServiceHost,
-  settings: MemberSettings,
+  given: MemberSettings,
   registry: Registry = host.node.metrics.registry,
 ): EtcdService {
+  const settings = withMemoryQuota(given);
   const { quotaBytes, quotaMemoryBytes, etcdClientsAreOperators } = settings;
   const { node, clusterToken, changeMembers, founders } = host;
   const store = new EtcdStore();

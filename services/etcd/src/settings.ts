@@ -73,9 +73,9 @@ export const settings: SettingTable<EtcdSettings> = {
   quotaMemoryBytes: {
     argument: "<bytes>",
     description:
-      "size of the etcd state in memory (keys, small values and leases), above which writes are rejected",
-    ...wholeNumber("a whole number of bytes", 1, 2 ** 40),
-    fallback: 2 ** 31,
+      "size of the etcd state in memory (keys, small values and leases), above which writes are rejected; 0 for what fits into the memory limit, up to 2 GiB",
+    ...wholeNumber("a whole number of bytes", 0, 2 ** 40),
+    fallback: 0,
     isCompared: true,
   },
   etcdAdvertiseUrls: {
@@ -94,9 +94,12 @@ export const settings: SettingTable<EtcdSettings> = {
     fallback: [],
     isPerNode: true,
   },
-  etcdClientsAreOperators: toggle(
-    "let etcd clients change the members, as in etcd; limited only by etcd's users and --trusted-ca-file",
-  ),
+  etcdClientsAreOperators: {
+    ...toggle(
+      "let etcd clients change the members, as in etcd; limited only by etcd's users and --trusted-ca-file",
+    ),
+    isCompared: true,
+  },
   watchProgressMs: {
     argument: "<ms>",
     description: "interval of progress notifications to idle etcd watchers that request them",

@@ -50,6 +50,7 @@ export const settings: SettingTable<EthereumSettings> = {
       "origins of web pages that may use the Ethereum port: https://app.example.com,… or *",
     ...origins,
     fallback: "*",
+    isCompared: true,
   },
   validators: {
     argument: "<list>",

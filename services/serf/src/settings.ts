@@ -5,5 +5,8 @@ export interface SerfSettings {
 }
 
 export const settings: SettingTable<SerfSettings> = {
-  gossipKeyFile: file("keys that encrypt gossip: a JSON list in base64, as Serf's keyring file"),
+  gossipKeyFile: {
+    ...file("keys that encrypt gossip: a JSON list in base64, as Serf's keyring file"),
+    isCompared: "presence",
+  },
 };

@@ -96,16 +96,29 @@ export const settings: SettingTable<ZooKeeperSettings> = {
   zookeeperWords: {
     ...list("allowed four-letter words", "words such as ruok,cons, or *", /^([a-z]{4}|\*)$/),
     fallback: ["conf", "envi", "isro", "mntr", "ruok", "srvr", "stat"],
+    isCompared: true,
   },
-  zookeeperReconfig: toggle("let ZooKeeper's reconfig change the members of the cluster"),
-  zookeeperSuperFile: file("identity of ZooKeeper's administrator, as super:DIGEST"),
-  zookeeperSuperUsers: list(
-    "additional ZooKeeper administrators",
-    "sasl:USER or x509:SUBJECT, separated by semicolons",
-    /^(sasl|x509):/,
-    ";",
-  ),
-  zookeeperJaasFile: file("JAAS file with ZooKeeper's SASL users in its Server section"),
+  zookeeperReconfig: {
+    ...toggle("let ZooKeeper's reconfig change the members of the cluster"),
+    isCompared: true,
+  },
+  zookeeperSuperFile: {
+    ...file("identity of ZooKeeper's administrator, as super:DIGEST"),
+    isCompared: "presence",
+  },
+  zookeeperSuperUsers: {
+    ...list(
+      "additional ZooKeeper administrators",
+      "sasl:USER or x509:SUBJECT, separated by semicolons",
+      /^(sasl|x509):/,
+      ";",
+    ),
+    isCompared: true,
+  },
+  zookeeperJaasFile: {
+    ...file("JAAS file with ZooKeeper's SASL users in its Server section"),
+    isCompared: "presence",
+  },
   zookeeperRequiredSchemes: {
     ...list(
       "reject ZooKeeper clients without an identity of one of these schemes",
@@ -123,11 +136,14 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     isCompared: true,
     ...oneOf([...DIGESTS, "off"]),
   },
-  zookeeperEnsembleNames: list(
-    "reject ZooKeeper clients that expect an ensemble with another name",
-    "names, separated by commas",
-    /./,
-  ),
+  zookeeperEnsembleNames: {
+    ...list(
+      "reject ZooKeeper clients that expect an ensemble with another name",
+      "names, separated by commas",
+      /./,
+    ),
+    isCompared: true,
+  },
 };
 
 function time(description: string, fallback: number, least: number = 0): Setting<number> {

@@ -108,7 +108,7 @@ test("both ends log why a connection was rejected", () =>
       ],
       [
         [...ca, ...shown({ names: ["operator"] }, stranger)],
-        /it may not accept this end's certificate/,
+        /it rejects this end's certificate/,
         "its certificate is not signed by a CA that is trusted here",
       ],
       [

@@ -200,6 +200,16 @@ test("root leaves the files of a node to the node's user", { skip: !isRoot }, as
   }
 });
 
+test("a restore by root ends by saying whose the data is", { skip: !isRoot }, async (t) => {
+  const directory = temporaryDirectory(t);
+  const { nodes } = await startUp(t, directory);
+  const file = path.join(directory, "backup");
+  await until(async () => (await ask("backup", file, "--endpoints", nodes[0]!.http)).status === 0);
+  const dataDir = path.join(directory, "restored");
+  const { stdout } = await ask("restore", file, "--data-dir", dataDir, "--force");
+  assert.ok(stdout.endsWith(`chown -R quorate: ${dataDir}\n`), stdout);
+});
+
 test("the last member of a cluster founds a new one, and others join it", async (t) => {
   const directory = temporaryDirectory(t);
   const { up, nodes } = await startUp(t, directory);

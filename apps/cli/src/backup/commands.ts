@@ -147,6 +147,7 @@ export async function restore(
     `Lost: every write after ${restored.cluster.created}.`,
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
     ...howToStart(own, dataDir, restored.cluster.release === "etcd"),
+    ...aboutOwner(dataDir),
   ];
   terminal.write(`${lines.join("\n")}\n`);
   return EXIT.fine;
@@ -268,6 +269,14 @@ function keepOwner(dataDir: string, model: string = dataDir): void {
   for (const name of fs.readdirSync(dataDir, { recursive: true, encoding: "utf8" })) {
     fs.lchownSync(path.join(dataDir, name), uid, gid);
   }
+}
+
+/** A directory that root has just created has no owner to keep, and a node under another user could not open it. */
+function aboutOwner(dataDir: string): readonly string[] {
+  if (process.getuid?.() !== 0 || fs.statSync(dataDir).uid !== 0) return [];
+  return [
+    `The data belongs to root. If the node runs as another user, such as quorate in quorate.service, first run: chown -R quorate: ${dataDir}`,
+  ];
 }
 
 function aboutInterruption(bumpRevision: number): readonly string[] {

@@ -78,7 +78,16 @@ const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
     { roundTripsMs: { n1: 2, n2: 300 } },
     /^round trips: .*n3 to n2 takes 300 ms.* --election-ms 3000 /,
   ],
-  [{ peers: { n1: false } }, /^round trips: n3 cannot connect to n1.* firewall/],
+  [
+    { linkErrors: { n1: "no answer" } },
+    /^links: n3 cannot connect to n1: no answer => .* firewall/,
+  ],
+  [{ linkErrors: { n1: "another node answers at ::1" } }, /^links: .* => correct n1's address/],
+  [{ resources: { diskFreeBytes: GIB, shortages: {} } }, /^resources: .* give it 7680 MiB more/],
+  [
+    { resources: { shortages: { memory: "only 1 MiB" } } },
+    /^resources: n3 has only 1 MiB => raise/,
+  ],
   [
     { certificates: [certificate] },
     /^certificates: .*CN=n3.* expires in 2 h.* replace the files on n3/,

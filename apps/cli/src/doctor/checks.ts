@@ -7,17 +7,8 @@ import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
 import { rejectedBlocks, upgradesOf } from "../status/status.ts";
 import type { Survey } from "../status/survey.ts";
 import { byteSize, counted, duration } from "../terminal/units.ts";
-
-interface Finding {
-  readonly problem: string;
-  readonly remedy: string;
-}
-
-interface Result {
-  /** What was measured; shown if there is no finding. */
-  readonly summary: string;
-  readonly findings: readonly Finding[];
-}
+import { links, resources } from "./outages.ts";
+import type { Finding, Result } from "./result.ts";
 
 export interface Diagnosis extends Result {
   readonly name: string;
@@ -37,10 +28,12 @@ export function diagnose(seen: Survey): readonly Diagnosis[] {
   const reports = seen.nodes.flatMap(({ report }) => report ?? []);
   const results = {
     members: members(seen, reports),
+    links: links(seen),
     versions: versions(seen, reports),
     settings: settings(reports),
     clocks: clocks(seen),
     disks: disks(reports),
+    resources: resources(reports),
     "round trips": roundTrips(reports),
     certificates: certificates(reports),
     quotas: quotas(reports),
@@ -61,8 +54,11 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
       continue;
     }
     const remedy = `read the log of ${name}`;
-    if (!report.healthy)
-      findings.push({ problem: `${name} does not serve: ${report.reason}`, remedy });
+    if (!report.healthy) {
+      const isCutOff = Object.keys(report.linkErrors ?? {}).length > 0;
+      const problem = `${name} does not serve: ${report.reason}`;
+      findings.push({ problem, remedy: isCutOff ? "mend its links first: see below" : remedy });
+    }
     for (const [service, cause] of Object.entries(report.failures)) {
       findings.push({ problem: `${service} has failed on ${name}: ${cause}`, remedy });
     }
@@ -134,11 +130,7 @@ function disks(reports: Reports): Result {
 
 function roundTrips(reports: Reports): Result {
   const findings: Finding[] = [];
-  for (const { name, peers, roundTripsMs = {}, electionMs = Infinity } of reports) {
-    for (const { name: peer } of reports.filter((other) => peers[other.name] === false)) {
-      const remedy = `check the firewall for the peer port of ${peer}, and the logs of both for a rejection`;
-      findings.push({ problem: `${name} cannot connect to ${peer}, although both run`, remedy });
-    }
+  for (const { name, roundTripsMs = {}, electionMs = Infinity } of reports) {
     const [peer, ms] = Object.entries(roundTripsMs).toSorted(([, a], [, b]) => b - a)[0] ?? ["", 0];
     if (ms * PER_TIMEOUT <= electionMs) continue;
     findings.push({

@@ -11,6 +11,7 @@ import { type Cell, type Column, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { counted, duration, timeOfDay } from "../terminal/units.ts";
 import { wrongClocks } from "./clocks.ts";
+import { brokenLinks, describeLink } from "./links.ts";
 import { sizeLines } from "./sizes.ts";
 import { type GroupSurvey, type Survey, survey } from "./survey.ts";
 
@@ -100,6 +101,14 @@ function snapshotsOf({ nodes }: Survey): readonly string[] {
   );
 }
 
+/** One line for each node that is about to run out of disk space or memory. */
+function shortagesOf({ nodes }: Survey): readonly string[] {
+  return nodes.flatMap(({ name, report }) => {
+    const shortages = Object.values(report?.resources?.shortages ?? {});
+    return shortages.map((shortage) => `${name} has ${shortage}`);
+  });
+}
+
 /** One line for each service that has failed on a node. */
 function failuresOf({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, report }) => {
@@ -177,6 +186,8 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
       (line) => paint("yellow", line),
     ),
   );
+  const warnings = [...brokenLinks(seen).map(describeLink), ...shortagesOf(seen)];
+  verdicts.push(...warnings.map((line) => paint("yellow", line)));
   verdicts.push(...failuresOf(seen).map((line) => paint("red", line)));
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
 }

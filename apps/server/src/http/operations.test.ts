@@ -201,7 +201,7 @@ test("both ends report why a TLS handshake failed", async (t) => {
       secure,
       {},
       /not signed by a CA that is trusted here/,
-      "it may not accept this end's certificate",
+      "it closed the connection during the TLS handshake",
     ],
     [plain, { ca }, /it does not use TLS/, "it uses TLS, which is not configured here"],
   ] as const;

@@ -294,7 +294,7 @@ test("all services can be selected at once, and each has its own settings", () =
     etcdClientsAreOperators: false,
     watchProgressMs: 600_000,
     quotaBytes: 2_000_000,
-    quotaMemoryBytes: 2 ** 31,
+    quotaMemoryBytes: 0,
     authToken: "simple",
     maxTxnOps: 128,
     maxRequestBytes: 1_572_864,

@@ -12,23 +12,28 @@ import { kebab } from "./table.ts";
 /** Longer values are replaced by a hash, since all must fit into a handshake. */
 const VALUE_LENGTH = 64;
 
-export function sharedSettings({
-  services,
-  ofService,
-  founders,
-  compared = [],
-}: Pick<
+/** The settings of the node itself that restrict its clients. */
+type AccessSettings = Pick<
   CompleteSettings,
-  "services" | "ofService" | "founders" | "compared"
->): readonly SharedSetting[] {
-  const shared = compared.map((setting) => ({ ...setting, value: shortened(setting.value) }));
+  "clientTls" | "trustedCaFile" | "clientCrlFile" | "operators"
+>;
+
+export function sharedSettings(
+  settings: Pick<CompleteSettings, "services" | "ofService" | "founders" | "compared"> &
+    Partial<AccessSettings>,
+): readonly SharedSetting[] {
+  const { services, ofService, founders, compared = [] } = settings;
+  const shared = [...compared, ...accessOf(settings)].map((setting) => {
+    return { ...setting, value: shortened(setting.value) };
+  });
   for (const service of servicesNamed(services)) {
     const values = ofService.get(service.name)!;
     const fixed = service.fixedSettings?.(values, founders.length) ?? {};
     for (const [name, value] of Object.entries(fixed)) {
       shared.push({ name, value: shortened(value), isFixed: true });
     }
-    for (const [key, { isCompared }] of Object.entries<Setting<unknown>>({ ...service.settings })) {
+    for (const [key, setting] of Object.entries<Setting<unknown>>({ ...service.settings })) {
+      const isCompared = service.accessSettings?.includes(key) ? "presence" : setting.isCompared;
       if (!isCompared) continue;
       const given = String(Reflect.get(values, key));
       const value = isCompared === "presence" && given !== "" ? "set" : shortened(given);
@@ -36,6 +41,19 @@ export function sharedSettings({
     }
   }
   return shared;
+}
+
+/** A member that lacks one of these lets clients in that the others reject. Paths may differ, so only their presence counts. */
+function accessOf(settings: Partial<AccessSettings>): readonly SharedSetting[] {
+  const { clientTls, trustedCaFile, clientCrlFile, operators = [] } = settings;
+  const presence = (value: unknown): string => (value ? "set" : "");
+  return Object.entries({
+    "--cert-file": presence(clientTls),
+    "--client-cert-auth": presence(clientTls?.requireClientCertificate),
+    "--trusted-ca-file": presence(trustedCaFile),
+    "--client-crl-file": presence(clientCrlFile),
+    "--operators": operators.toSorted().join(),
+  }).map(([name, value]) => ({ name, value, isFixed: false }));
 }
 
 function shortened(value: string): string {

@@ -76,6 +76,8 @@ const reportSchema = v.object({
   members: v.array(memberSchema),
   /** Whether there is a connection to each other member. */
   peers: v.record(v.string(), v.boolean()),
+  /** The last error of each of those connections that is down. */
+  linkErrors: v.optional(v.record(v.string(), text), {}),
   /** The members that the node has ever been connected to. */
   met: v.optional(v.array(text), []),
   /** The settings that members compare: flag → value. */
@@ -91,6 +93,12 @@ const reportSchema = v.object({
   syncs: v.optional(v.object({ medianMs: count, p99Ms: count })),
   certificates: v.optional(
     v.array(v.object({ use: text, subject: text, leftMs: count, isNearEnd: v.boolean() })),
+  ),
+  resources: v.optional(
+    v.object({
+      diskFreeBytes: v.optional(count),
+      shortages: v.object({ disk: v.optional(text), memory: v.optional(text) }),
+    }),
   ),
   groups: v.array(groupSchema),
   /** The members' states by gossip: name → state. */
@@ -141,6 +149,14 @@ export interface CertificateReport {
   readonly isNearEnd: boolean;
 }
 
+/** The disk space and memory of a node. */
+export interface ResourceReport {
+  /** Free space on the disk of the data directory, if the file system tells. */
+  readonly diskFreeBytes?: number | undefined;
+  /** What is about to run out. Each text completes the sentence "The node has …". */
+  readonly shortages: { readonly disk?: string | undefined; readonly memory?: string | undefined };
+}
+
 export interface NodeReport {
   readonly name: string;
   readonly version: string;
@@ -156,6 +172,7 @@ export interface NodeReport {
   readonly uptimeMs: number;
   readonly members: readonly MemberReport[];
   readonly peers: Readonly<Record<string, boolean>>;
+  readonly linkErrors?: Readonly<Record<string, string>>;
   readonly met: readonly string[];
   readonly settings: Readonly<Record<string, string>>;
   readonly differences: readonly string[];
@@ -164,6 +181,7 @@ export interface NodeReport {
   readonly electionMs?: number | undefined;
   readonly syncs?: { readonly medianMs: number; readonly p99Ms: number } | undefined;
   readonly certificates?: readonly CertificateReport[] | undefined;
+  readonly resources?: ResourceReport | undefined;
   readonly groups: readonly GroupReport[];
   readonly gossip: Readonly<Record<string, string>>;
   readonly stats: Readonly<Record<string, Readonly<Record<string, number>>>>;

@@ -11,6 +11,7 @@ import type { Supervisor } from "../supervision/supervisor.ts";
 import { version } from "../version.ts";
 import { CertificateEnds } from "./certificate-ends.ts";
 import { type GroupReport, type MemberReport, type NodeReport, STARTING } from "./report-schema.ts";
+import { Resources } from "./resources.ts";
 import { observeSizes } from "./size-metrics.ts";
 import { RecentSyncs } from "./syncs.ts";
 
@@ -30,11 +31,12 @@ const COUNTERS = {
 export class Reporter {
   phase: Phase = "starting";
   readonly certificates: CertificateEnds;
+  readonly resources: Resources;
   private readonly syncs = new RecentSyncs();
   private readonly node: Node;
   private readonly settings: Pick<
     CompleteSettings,
-    "clusterToken" | "electionMs" | "founders" | "kept" | "removed"
+    "clusterToken" | "dataDir" | "electionMs" | "founders" | "kept" | "removed"
   >;
   private readonly members: Pick<ClusterMembers, "list" | "addressOf">;
   private readonly definitions: readonly Service[];
@@ -46,7 +48,7 @@ export class Reporter {
     node: Node,
     settings: Pick<
       CompleteSettings,
-      "clusterToken" | "electionMs" | "founders" | "kept" | "removed"
+      "clusterToken" | "dataDir" | "electionMs" | "founders" | "kept" | "removed"
     >,
     members: Pick<ClusterMembers, "list" | "addressOf">,
     definitions: readonly Service[],
@@ -59,6 +61,7 @@ export class Reporter {
     this.services = supervisor.services;
     this.supervisor = supervisor;
     this.certificates = new CertificateEnds(node);
+    this.resources = new Resources(node, settings.dataDir, () => this.sizes().values());
     node.metrics.syncListeners.add(this.syncs.add);
     observeSizes(node, () => this.sizes());
   }
@@ -128,6 +131,10 @@ export class Reporter {
       uptimeMs: Math.round(performance.now() - this.startedMs),
       members: members.list().map((member) => this.memberReport(member)),
       peers: Object.fromEntries(node.peers),
+      // Readers reject a report with a longer text, and an error can quote a peer or list many addresses.
+      linkErrors: Object.fromEntries(
+        Array.from(node.linkProblems, ([peer, error]) => [peer, error.slice(0, 1000)]),
+      ),
       met: node.met,
       settings: Object.fromEntries(node.settings.map(({ name, value }) => [name, value])),
       differences: this.differences,
@@ -136,6 +143,7 @@ export class Reporter {
       electionMs: settings.electionMs,
       syncs: this.syncs.summary,
       certificates: this.certificates.report(),
+      resources: this.resources.report(),
       groups: this.groups(),
       gossip: this.gossip(),
       stats: this.stats(),

@@ -1,6 +1,13 @@
 /** Explains the errors of connections to nodes. */
 
-import { CLOSED_WITHOUT_ANSWER, connectFault, SLOW_LOOKUP, tlsFault } from "@quorate/net";
+import {
+  CLOSED_WITHOUT_ANSWER,
+  connectFault,
+  hasLeftHandshake,
+  LEFT_HANDSHAKE,
+  SLOW_LOOKUP,
+  tlsFault,
+} from "@quorate/net";
 
 import { NodeFailure } from "../failover.ts";
 
@@ -39,7 +46,8 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   if (code === "ECONNREFUSED") return because("connection refused", true);
   if (code === "ENOENT") return because("no such socket", true);
   if (code === "ENOTFOUND") return because("unknown host", true);
-  // Also the code of a connection that was reset during the handshake.
+  // A server looks at the client's certificate only afterwards, so that cannot be the reason.
+  if (hasLeftHandshake(error)) return because(LEFT_HANDSHAKE, false);
   if (code === "ECONNRESET")
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
   return because(error instanceof Error ? connectFault(error) : String(error), UNSENT.has(code));

@@ -79,9 +79,10 @@ export interface Surroundings {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Notes that a peer can cause with each message: logged once a minute. */
+/** Notes that a peer can cause with each message, or that repeat while there is no quorum: logged once a minute. */
 const PER_MESSAGE: ReadonlySet<string> = new Set([
   "batchRejected",
+  "campaigning",
   "engineDiffers",
   "quorumsDiffer",
 ]);

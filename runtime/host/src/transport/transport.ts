@@ -154,15 +154,15 @@ export class Transport {
     return this.known;
   }
 
+  /** The last error of each link that is down. */
+  get problems(): ReadonlyMap<NodeId, string> {
+    const links = [...this.known];
+    return new Map(links.flatMap(([peer, { problem }]) => (problem ? [[peer, problem]] : [])));
+  }
+
   /** One sentence for each setting in which a running peer differs, and for each peer with an incompatible release. */
   get differences(): readonly string[] {
-    const { identity, settings } = this.options;
-    return [...this.known].flatMap(([peer, { answer }]) => {
-      if (answer?.type === "welcome") {
-        return differencesOf([identity.node, settings()], [peer, answer.settings]);
-      }
-      return answer?.reason === "settings" || answer?.reason === "version" ? [answer.text] : [];
-    });
+    return [...this.known].flatMap(([peer, link]) => this.differencesTo(peer, link));
   }
 
   /** Adds a peer: dials it, again if its address has changed and it is not connected, and accepts its connections. */
@@ -284,6 +284,14 @@ export class Transport {
     for (const connection of this.inbound.keys()) connection.offer(frame);
   }
 
+  private differencesTo(peer: NodeId, { answer }: Link): readonly string[] {
+    const { identity, settings } = this.options;
+    if (answer?.type === "welcome") {
+      return differencesOf([identity.node, settings()], [peer, answer.settings]);
+    }
+    return answer?.reason === "settings" || answer?.reason === "version" ? [answer.text] : [];
+  }
+
   private link(peer: NodeId): Link {
     const { identity: own, settings, known, turn } = this.options;
     const { addressOf, onPeer, onRefused, warnings } = this.options;
@@ -305,7 +313,10 @@ export class Transport {
         return tls.connect({ ...certificates, ...target, ...byName }, connected);
       },
       faultOf: (socket) => (this.tls?.refuses(socket) === true ? REVOKED : undefined),
-      onUp: () => onPeer(peer, "up"),
+      onUp: () => {
+        for (const difference of this.differencesTo(peer, link)) warnings.warn(peer, difference);
+        onPeer(peer, "up");
+      },
       onMessage: (body) => this.receive(peer, body),
       onDown: (refused) => onPeer(peer, refused ? "unreachable" : "down"),
       onFault: (fault) => {

@@ -1,0 +1,56 @@
+/**
+ * Finds mistakes in a node's own address that let it start, although no other member can reach it. They are only warnings,
+ * because a proxy or a mapped port can make the same settings right.
+ */
+
+import { isIP } from "node:net";
+import { networkInterfaces } from "node:os";
+
+import { type Address, isLoopback, isName, resolver } from "@quorate/net";
+
+import { isAnyAddress } from "../members/members.ts";
+import type { CompleteSettings } from "./node-settings.ts";
+
+/** Returns one sentence for each mistake. It never rejects: a name that does not resolve is reported where it is used. */
+export async function addressWarnings({
+  name,
+  host,
+  cluster,
+  listeners,
+}: Pick<CompleteSettings, "name" | "host" | "cluster" | "listeners">): Promise<readonly string[]> {
+  const peerListeners: readonly Pick<Address, "host">[] = listeners?.peer ?? [{ host }];
+  const warnings = await Promise.all(peerListeners.map((each) => loopbackName(each.host)));
+  const listed = cluster.find((member) => member.name === name)?.host ?? host;
+  if (listeners === undefined && !(await leadsHere(listed, host))) {
+    warnings.push(
+      `--cluster lists ${name} at ${listed}, but this node listens on ${host}: unless that address is forwarded here, correct --cluster on all members`,
+    );
+  }
+  return warnings.filter((warning) => warning !== undefined);
+}
+
+/** Debian and Ubuntu give the machine's own name the address 127.0.1.1 in `/etc/hosts`. */
+async function loopbackName(host: string): Promise<string | undefined> {
+  if (isLoopback(host) || !isName(host)) return undefined;
+  // A server listens on the first address of a name.
+  const [ip] = await addressesOf(host);
+  if (ip === undefined || !isLoopback(ip)) return undefined;
+  return `${host} resolves to ${ip} on this machine, so the node listens on loopback and other machines cannot reach it: listen on an IP address, or correct /etc/hosts`;
+}
+
+/** Whether connections to `listed` can arrive at a node that listens on `host`. True if that cannot be decided. */
+async function leadsHere(listed: string, host: string): Promise<boolean> {
+  if (listed === host) return true;
+  if (isAnyAddress(host)) {
+    // In a container, the node's own name often resolves only after its start, or to a service's address.
+    if (isIP(listed) === 0 || isLoopback(listed)) return true;
+    const interfaces = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+    return interfaces.some(({ address }) => address === listed);
+  }
+  const [targets, own] = await Promise.all([addressesOf(listed), addressesOf(host)]);
+  return targets.length === 0 || own.length === 0 || targets.some((ip) => own.includes(ip));
+}
+
+function addressesOf(host: string): Promise<readonly string[]> {
+  return resolver.addressesOf(host).catch(() => []);
+}

@@ -1,0 +1,112 @@
+/**
+ * Watches the free space on the node's disk and its use of memory. Running out of either stops the node without notice, so
+ * the log, the status and the metrics report a shortage while the operator can still act.
+ */
+
+import fs from "node:fs";
+
+import type { Node } from "@quorate/host";
+import { memoryBytes } from "@quorate/net";
+import { SampledMetrics } from "@quorate/net/metrics";
+import type { StateSize } from "@quorate/service";
+
+import type { ResourceReport } from "./report-schema.ts";
+
+const MIB = 2 ** 20;
+/** Free space that the write-ahead log needs, whatever the size of the state (docs/operating/sizing.md). */
+const BASE_BYTES = 512 * MIB;
+/** A node needs four times its state on disk, so this many times the state must be free beside it. */
+const SPARE_COPIES = 3;
+/** Part of the memory limit from which a node counts as short of memory. */
+const MEMORY_SHARE = 0.85;
+/** Interval at which a lasting shortage is logged again. */
+const REPEAT_MS = 600_000;
+
+export class Resources {
+  private readonly node: Pick<Node, "logger">;
+  private readonly dataDir: string;
+  private readonly sizes: () => Iterable<StateSize>;
+  /** Undefined before the first measurement, and on file systems that do not tell. */
+  private freeBytes: number | undefined;
+  private isMeasuring = false;
+  /** When each present shortage was last logged, by `performance.now`. */
+  private readonly warnedAt = new Map<string, number>();
+
+  /** @param sizes - Returns the size of each group's state. */
+  constructor(node: Pick<Node, "logger" | "metrics">, dataDir: string, sizes: Resources["sizes"]) {
+    this.node = node;
+    this.dataDir = dataDir;
+    this.sizes = sizes;
+    const sampled = new SampledMetrics(node.metrics.registry);
+    const gauge = (name: string, help: string, read: () => number | undefined): void => {
+      sampled.gauge(`quorate_${name}_bytes`, help, (report) => {
+        const bytes = read();
+        if (bytes !== undefined) report(bytes);
+      });
+    };
+    gauge("disk_free", "Free space on the disk of the data directory.", () => this.freeBytes);
+    gauge("disk_needed", "Free space that the present state needs.", () => this.neededBytes);
+    gauge("memory_used", "Memory of the process that the system cannot reclaim.", usedMemoryBytes);
+    gauge("memory_limit", "Memory of the container, or else of the machine.", memoryBytes);
+  }
+
+  report(): ResourceReport {
+    const { freeBytes, neededBytes } = this;
+    const [usedBytes, limitBytes] = [usedMemoryBytes(), memoryBytes()];
+    const report: { disk?: string; memory?: string } = {};
+    if (freeBytes !== undefined && freeBytes < neededBytes) {
+      report.disk = `only ${mib(freeBytes)} free on its disk, but needs ${mib(neededBytes)} for its log, checkpoints and a second copy of its state`;
+    }
+    if (usedBytes > limitBytes * MEMORY_SHARE) {
+      report.memory = `only ${mib(Math.max(0, limitBytes - usedBytes))} left of its ${mib(limitBytes)} of memory`;
+    }
+    return { diskFreeBytes: freeBytes, shortages: report };
+  }
+
+  /** Measures the disk and logs shortages. It never rejects, and does nothing while an earlier call waits for the disk. */
+  async check(): Promise<void> {
+    if (this.isMeasuring) return;
+    this.isMeasuring = true;
+    const found = await fs.promises.statfs(this.dataDir).catch(() => undefined);
+    this.isMeasuring = false;
+    // Some virtual file systems report no blocks at all.
+    this.freeBytes = found && found.blocks > 0 ? found.bavail * found.bsize : undefined;
+    const { disk, memory } = this.report().shortages;
+    this.warn("disk", disk, "enlarge the disk, because the node stops when it is full");
+    this.warn("memory", memory, "raise the limit or delete data, before the system kills the node");
+  }
+
+  /** The file of values can be much larger than the state, and `defrag` or a snapshot writes a second one. */
+  private get neededBytes(): number {
+    let needed = BASE_BYTES;
+    for (const { bytes, fileBytes = 0 } of this.sizes()) {
+      needed += Math.max(SPARE_COPIES * bytes, fileBytes);
+    }
+    return needed;
+  }
+
+  private warn(resource: string, shortage: string | undefined, remedy: string): void {
+    const now = performance.now();
+    if (shortage === undefined || now - (this.warnedAt.get(resource) ?? -REPEAT_MS) < REPEAT_MS)
+      return;
+    this.warnedAt.set(resource, now);
+    this.node.logger.warn({ resource }, `this node has ${shortage}: ${remedy}`);
+  }
+}
+
+/** The resident size would mislead, because it includes the cached file of values, which the system takes back when needed. */
+function usedMemoryBytes(): number {
+  try {
+    const [, kilobytes] =
+      /^RssAnon:\s+(\d+)/m.exec(fs.readFileSync("/proc/self/status", "utf8")) ?? [];
+    if (kilobytes !== undefined) return Number(kilobytes) * 1024;
+  } catch {
+    // Other systems have no such file, and get the estimate below.
+  }
+  const { heapTotal, external } = process.memoryUsage();
+  return heapTotal + external;
+}
+
+function mib(bytes: number): string {
+  return `${Math.round(bytes / MIB)} MiB`;
+}
