@@ -50,17 +50,24 @@ export async function every(
     throw new RangeError("periodMs must be a whole number of milliseconds, at least 1");
   }
   const key = `${name}.schedule/last-run`;
+  /** The last run that this client knows of. It outlasts a restore of the cluster, which may bring back an older record. */
+  let last: LastRun | undefined;
   const schedule = async (leader: Lock): Promise<never> => {
     const { signal } = leader;
-    let last = parse(key, await persist(leader, () => leader.txn((tx) => tx.get(key))));
+    const stored = parse(key, await persist(leader, () => leader.txn((tx) => tx.get(key))));
+    if (last === undefined || (stored !== undefined && stored.due >= last.due)) last = stored;
     for (let repeats = repeatInterrupted && last?.hasEnded === false; ; repeats = false) {
       if (last === undefined || !repeats) {
-        last = await nextRun(last, periodMs, signal);
-        await save(leader, key, last);
+        const next = await nextRun(last, periodMs, signal);
+        await save(leader, key, next);
+        last = next;
       }
       const { due, missed } = last;
       const outcome = await settled(() => work({ ...leader, due, missed }));
-      if (!signal.aborted) await save(leader, key, { ...last, hasEnded: true });
+      if (!signal.aborted) {
+        last = { ...last, hasEnded: true };
+        await save(leader, key, last);
+      }
       if (outcome.type === "failed") throw outcome.error;
     }
   };

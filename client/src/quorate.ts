@@ -160,8 +160,9 @@ export class Quorate {
    * Watches one key, or all keys with a prefix. Resolves to the stream of changes when the watch has begun. The changes arrive
    * in order and exactly once, also while servers restart. The loop over them ends when `signal` aborts or the client is
    * closed.
-   * @throws QuorateError `compacted`, also in the loop, if changes may have been missed: read the keys again. `unavailable` if
-   *   no node answers at the start. `refused` on ZooKeeper and Chubby, which store no history: use {@link live} there.
+   * @throws QuorateError `compacted`, also in the loop, if changes may have been missed, because their history was removed or
+   *   the cluster was restored: read the keys again. `unavailable` if no node answers at the start. `refused` on ZooKeeper and
+   *   Chubby, which store no history: use {@link live} there.
    * @example
    * for await (const { key, value } of await q.watch({ prefix: "jobs/" })) console.log(key, value);
    */

@@ -67,6 +67,8 @@ const REQUIRE_LEADER = { hasleader: "true" };
 const NOT_EXECUTED = /no leader|too many requests|not capable|key is locked/;
 /** Rejections after which a new connection can help: its node was busy, or its token is no longer valid. */
 const PASSING = /too many requests|invalid auth token|revision of auth store is old/;
+/** The rejection of a call without a token. A connection has none if authentication was off when it was opened. */
+const NEEDS_LOGIN = /user name is empty/;
 
 export class Endpoints {
   private readonly options: EndpointsOptions;
@@ -147,6 +149,7 @@ export class Endpoints {
 
   /** Whether another attempt can succeed. */
   isPassing({ code, message, isUnknown }: CallStatus): boolean {
+    if (this.options.user !== undefined && NEEDS_LOGIN.test(message)) return true;
     return isUnknown || code === Status.unavailable || PASSING.test(message);
   }
 

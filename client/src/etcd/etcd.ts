@@ -70,11 +70,11 @@ export class Etcd implements Service {
       try {
         state ??= await this.read({ prefix }, 0, true);
         yield state;
-        const options = { after: state.revision, signal, isBackground: true };
+        const options = { after: state.revision, signal, isBackground: true, isSingleStream: true };
         yield* follow(this.endpoints, { prefix }, options);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
-        // After a watch changes may have been missed, since their history was removed.
+        // When the watch fails, the keys are read again at once: the cluster may have been compacted, restored or emptied.
         if (state === undefined) await pause(RETRY_MS, { signal, isBackground: true });
         state = undefined;
       }

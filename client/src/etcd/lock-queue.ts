@@ -164,11 +164,12 @@ class LockQueue {
   /** False if the signal has aborted, or if the deletion may have been missed. */
   async deletionOf(key: string, options: FollowOptions): Promise<boolean> {
     try {
-      for await (const { changes } of follow(this.endpoints, key, options)) {
+      const batches = follow(this.endpoints, key, { ...options, isSingleStream: true });
+      for await (const { changes } of batches) {
         if (changes.some(({ value }) => value === undefined)) return true;
       }
     } catch (error) {
-      // The history was removed: the caller looks at the keys again.
+      // The stream has broken, and the cluster may have been restored since. The caller looks at the keys again.
       if (!hasCode(error, "compacted")) throw error;
     }
     return false;

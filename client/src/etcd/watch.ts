@@ -1,6 +1,6 @@
 /**
  * Changes of keys, in order and each once, also while connections break and servers restart. If changes may have been
- * missed, because their history was removed meanwhile, the watch ends with an error.
+ * missed, because their history was removed meanwhile or the cluster was restored, the watch ends with an error.
  *
  * Two properties of etcd matter here. The header of a response can be ahead of its events, so only events and progress
  * notifications move the position. And a watch that begins at the compacted revision silently omits the deletions of that
@@ -20,6 +20,7 @@ import { type Keys, textOf } from "../keys.ts";
 import type { Batch, Change, FollowOptions } from "../service.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
 import { type KeyRange, rangeOf } from "./messages.ts";
+import { agree, PUT, readWitness, restored, type Witness, witnessOf } from "./witness.ts";
 
 /** A {@link Batch} as etcd sends it. */
 export interface EventBatch {
@@ -27,7 +28,15 @@ export interface EventBatch {
   readonly events: readonly EventMessage[];
 }
 
-const PUT = 0;
+interface EtcdFollowOptions extends FollowOptions {
+  /**
+   * Whether the watch fails as `compacted` when its stream breaks, instead of resuming. This is for callers that can read
+   * the keys again, which is right whatever has happened to the cluster meanwhile. Default false.
+   */
+  readonly isSingleStream?: boolean;
+  /** Whether `after` may be a revision that the cluster has not reached. By default, that is taken for a restored cluster. */
+  readonly allowsFuture?: boolean;
+}
 
 /**
  * Reports the changes of a range until `signal` aborts. The first batch confirms that the watch has begun.
@@ -36,7 +45,7 @@ const PUT = 0;
 export async function* follow(
   endpoints: Endpoints,
   keys: Keys,
-  options: FollowOptions,
+  options: EtcdFollowOptions,
 ): AsyncGenerator<Batch, void, undefined> {
   for await (const { revision, events } of followEvents(endpoints, keys, options)) {
     yield { revision, changes: events.map(changeOf) };
@@ -47,9 +56,10 @@ export async function* follow(
 export async function* followEvents(
   endpoints: Endpoints,
   keys: Keys,
-  { after, signal, isBackground = false }: FollowOptions,
+  followOptions: EtcdFollowOptions,
 ): AsyncGenerator<EventBatch, void, undefined> {
-  const position = new Position(after);
+  const { signal, isBackground = false, isSingleStream = false } = followOptions;
+  const position = new Position(endpoints, rangeOf(keys), followOptions);
   const backoff = endpoints.backoff();
   // Once the watch has begun, it is resumed without a limit.
   let beginBy = performance.now() + endpoints.timeoutMs;
@@ -60,34 +70,33 @@ export async function* followEvents(
     const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, options));
     if (stream === undefined || isOver()) return stream?.cancel();
     signal.addEventListener("abort", stream.cancel, { once: true });
-    let hasOldToken = false;
+    /** Why this client has given the stream up, although another one may work. */
+    let givenUp: QuorateError | undefined;
     try {
       create(stream, rangeOf(keys), position.start);
       for await (const response of stream.responses) {
-        if (response.canceled) {
-          hasOldToken = endpoints.isPassing({
-            code: 0,
-            message: response.cancelReason,
-            isUnknown: false,
-          });
-          // The next connection has a new one.
-          if (hasOldToken) break;
-          throw canceled(response);
-        }
+        if (response.canceled) throw canceled(endpoints, response);
+        const batch = position.advance(response);
+        if (response.created) await position.check(response);
         beginBy = Number.POSITIVE_INFINITY;
         backoff.reset();
-        yield position.advance(response);
+        yield batch;
       }
+    } catch (error) {
+      if (isOver()) return;
+      if (!(error instanceof QuorateError && error.code === "unavailable")) throw error;
+      givenUp = error;
     } finally {
       signal.removeEventListener("abort", stream.cancel);
       stream.cancel();
     }
     const status = await stream.ended;
     if (isOver()) return;
-    const isRefused = !hasOldToken && status.code !== 0 && !endpoints.isPassing(status);
-    if (isRefused || performance.now() > beginBy) throw endpoints.failure(status, false);
+    const isRefused = givenUp === undefined && status.code !== 0 && !endpoints.isPassing(status);
+    if (isRefused || performance.now() > beginBy) throw givenUp ?? endpoints.failure(status, false);
     stream.leave();
     await backoff.wait(options);
+    if (isSingleStream && !isOver()) throw new QuorateError("compacted", "the stream has broken");
   }
 }
 
@@ -107,9 +116,17 @@ class Position {
   private next: number;
   /** Of the cluster that counts these revisions. */
   private clusterId: string | undefined;
+  /** Undefined until the watch has begun, and while it waits for a future revision. */
+  private witness: Witness | undefined;
+  private readonly endpoints: Endpoints;
+  private readonly range: KeyRange;
+  private readonly options: EtcdFollowOptions;
 
-  constructor(after: number | undefined) {
-    this.next = after === undefined ? 0 : after + 1;
+  constructor(endpoints: Endpoints, range: KeyRange, options: EtcdFollowOptions) {
+    this.endpoints = endpoints;
+    this.range = range;
+    this.options = options;
+    this.next = options.after === undefined ? 0 : options.after + 1;
   }
 
   /** The revision at which a stream has to begin. */
@@ -121,20 +138,42 @@ class Position {
   advance({ header, created, events }: WatchResponse): EventBatch {
     const id = header?.clusterId;
     this.clusterId ??= id;
-    if (id !== undefined && id !== this.clusterId) {
-      throw new QuorateError(
-        "compacted",
-        "the cluster was replaced, as after a restore: read the keys again",
-      );
-    }
+    if (id !== undefined && id !== this.clusterId) throw restored();
     const { next } = this;
     const changes = events.filter(({ kv }) => kv !== undefined && kv.modRevision >= next);
     for (const { kv } of changes) this.next = Math.max(this.next, kv!.modRevision + 1);
+    if (changes.length > 0) this.witness = witnessOf(changes.at(-1)!);
     // A new watch begins after the revision of its confirmation. Later, a response without events reports progress.
     if (events.length === 0 && (!created || next === 0)) {
       this.next = Math.max(this.next, (header?.revision ?? 0) + 1);
     }
     return { revision: this.next - 1, events: changes };
+  }
+
+  /**
+   * Checks that a new stream continues the history that was reported so far.
+   * @throws QuorateError `compacted` if it does not, or `unavailable` if no node can tell
+   */
+  async check({ header }: WatchResponse): Promise<void> {
+    const { witness, options } = this;
+    const revision = this.next - 1;
+    if (options.isSingleStream === true) {
+      // The caller has just read the keys, so this is rare, and it need not know whether the member only lags behind.
+      if (header !== undefined && header.revision < revision) throw restored();
+      return;
+    }
+    if (revision < 1) return;
+    const found = await readWitness(
+      this.endpoints,
+      witness?.range ?? this.range,
+      revision,
+      options,
+    );
+    // The stream itself fails if the compaction has removed changes that it needs.
+    if (found === "compacted") return;
+    if (found === "future" && witness === undefined && options.allowsFuture === true) return;
+    if (found === "future" || (witness !== undefined && !agree(witness, found))) throw restored();
+    this.witness = found;
   }
 }
 
@@ -147,13 +186,17 @@ function create(
   stream.send({ requestUnion: { type: "createRequest", value } });
 }
 
-function canceled({ compactRevision, cancelReason }: WatchResponse): QuorateError {
-  return compactRevision > 0
-    ? new QuorateError(
-        "compacted",
-        `changes before revision ${compactRevision} have been compacted: read the keys again`,
-      )
-    : new QuorateError("refused", `the watch was canceled: ${cancelReason}`);
+/** The error is `unavailable` if a new connection can help, because it logs in again. */
+function canceled(endpoints: Endpoints, response: WatchResponse): QuorateError {
+  const { compactRevision, cancelReason } = response;
+  if (compactRevision > 0) {
+    return new QuorateError(
+      "compacted",
+      `changes before revision ${compactRevision} have been compacted: read the keys again`,
+    );
+  }
+  const message = `the watch was canceled: ${cancelReason}`;
+  return endpoints.failure({ code: 0, message, isUnknown: false }, false);
 }
 
 function changeOf({ type, kv }: EventMessage): Change {

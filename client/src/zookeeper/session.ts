@@ -174,27 +174,26 @@ export class EnsembleSession {
   }
 
   private async open(endpoint: string): Promise<Route> {
-    const { tls, user, password = "" } = this.options;
+    const { tls } = this.options;
     const askedAt = performance.now();
     const { connection, session, sessionMs } = await ClientConnection.open(endpoint, {
+      ...this.connectionOptions,
       session: this.key,
-      sessionMs: this.sessionMs + this.graceMs,
       lastZxid: this.lastZxid,
-      tls,
-      login: user === undefined ? undefined : `${user}:${password}`,
-      timeoutMs: CONNECT_MS,
       onEvent: (path) => this.wake(path),
       onClose: () => this.wake(),
-    }).catch((error: unknown) => {
-      throw notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
+    }).catch(async (error: unknown) => {
+      const failure = notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
+      // A server that has lost changes closes the connection without a reason, like one that lags behind or has no leader.
+      const wasRefused = this.lastZxid > 0 && performance.now() - askedAt < CONNECT_MS;
+      const isLost = wasRefused && failure.type !== "absent" && (await this.hasGoneBack(endpoint));
+      throw isLost ? this.expire("the ensemble was restored or emptied") : failure;
     });
-    this.key = session;
     if (session === undefined) {
       connection.close();
-      this.listener.onExpired?.();
-      if (this.closing.signal.aborted) throw closed();
-      throw new NodeFailure("rejected", "the session has expired");
+      throw this.expire("the session has expired");
     }
+    this.key = session;
     if (sessionMs <= this.graceMs) {
       connection.close();
       throw new QuorateError(
@@ -206,6 +205,37 @@ export class EnsembleSession {
     this.listener.onRenewed?.(askedAt, this.sessionMs);
     if (!this.isKept) void this.keepAlive();
     return { connection, askedAt };
+  }
+
+  private get connectionOptions() {
+    const { tls, user, password = "" } = this.options;
+    const login = user === undefined ? undefined : `${user}:${password}`;
+    return { tls, login, sessionMs: this.sessionMs + this.graceMs, timeoutMs: CONNECT_MS };
+  }
+
+  /**
+   * Whether the ensemble has lost changes that this session has seen. A temporary session finds that out: a quorum has to
+   * commit its creation, so the server that accepts it knows all changes that the ensemble has, and does not merely lag behind.
+   */
+  private async hasGoneBack(endpoint: string): Promise<boolean> {
+    const options = { ...this.connectionOptions, lastZxid: 0, onEvent() {}, onClose() {} };
+    try {
+      const { connection } = await ClientConnection.open(endpoint, options);
+      const replies = Promise.all([connection.request(sync(ROOT)), connection.endSession()]);
+      const [{ zxid }] = await replyWithin(CONNECT_MS, connection, replies);
+      return zxid < this.lastZxid;
+    } catch {
+      // The server serves nobody at the moment.
+      return false;
+    }
+  }
+
+  /** Forgets the session, so that the next attempt begins a new one. Returns the error for the current attempt. */
+  private expire(reason: string): Error {
+    this.key = undefined;
+    this.lastZxid = 0;
+    this.listener.onExpired?.();
+    return this.isClosed ? closed() : new NodeFailure("rejected", reason);
   }
 
   /**

@@ -2,7 +2,7 @@
  * - `unavailable`: no node could serve the call in time.
  * - `refused`: a node has rejected the call. The message has its reason.
  * - `lost`: the lock, the leadership or the lease has ended.
- * - `compacted`: the changes since the requested revision are no longer stored. Read the keys again.
+ * - `compacted`: the changes since the requested revision are no longer stored, or the cluster was restored. Read the keys again.
  * - `conflict`: other clients kept changing the keys of a transaction.
  * - `busy`: another client holds the lock.
  * - `aborted`: a transaction across databases was aborted.

@@ -128,6 +128,7 @@ export async function watch(
   process.once("SIGTERM", onSignal);
   const options = {
     after: flags.rev === undefined ? undefined : flags.rev - 1,
+    allowsFuture: true,
     signal: stop.signal,
   };
   const format = flags.json === true ? eventJson : eventLine;
