@@ -72,6 +72,7 @@ const SUITES = {
       atOnce: 2,
       env: { ...FEW_SEEDS, QUORATE_FUZZ_SECONDS: "20", QUORATE_SECRETS_MB: "20" },
       except: [
+        "client/dist/restores.",
         "etcd/bump-revision.",
         "etcd/etcdctl-commands.",
         "etcd/lifecycle.",

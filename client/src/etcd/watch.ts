@@ -159,7 +159,8 @@ class Position {
     const revision = this.next - 1;
     if (options.isSingleStream === true) {
       // The caller has just read the keys, so this is rare, and it need not know whether the member only lags behind.
-      if (header !== undefined && header.revision < revision) throw restored();
+      // Our own server confirms a watch with the revision before its start.
+      if (header !== undefined && header.revision < this.start - 1) throw restored();
       return;
     }
     if (revision < 1) return;

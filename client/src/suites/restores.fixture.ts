@@ -123,7 +123,7 @@ export function testRestores(server: string, start: Start): void {
       [empty, []],
     ] as const) {
       // The server must not reach these revisions again by itself.
-      for (let i = 0; i < 200; i++) await q.put("limits/rate", String(i));
+      await Promise.all(Array.from({ length: 200 }, (_, i) => q.put("limits/rate", String(i))));
       await q.put("limits/lost", "1");
       await until(() => limits.has("lost") && daily.length > 0 && terms.at(-1)?.aborted === false);
       const term = terms.at(-1)!;
