@@ -260,9 +260,16 @@ export class RunningNode {
    * @throws HostError if its id is in use
    */
   replicate<Result>(options: Omit<GroupOptions<Result>, "log">): Group<Result> {
-    const { electionMs, heartbeatMs } = this.options.settings;
-    return this.node.replicate({ ...options, log: { electionMs, heartbeatMs } });
+    const { electionMs, heartbeatMs, checkpointBytes } = this.options.settings;
+    const replica = { checkpointBytes, ...options.replica };
+    return this.node.replicate({ ...options, log: { electionMs, heartbeatMs }, replica });
   }
+
+  /**
+   * Hosts any other process of the program, before the start.
+   * @throws HostError if its id is in use
+   */
+  readonly host: Node["host"] = (options) => this.node.host(options);
 
   /** Loses all messages to and from these members, and no others: a partition of the network, for tests. */
   separate(members: readonly string[]): void {

@@ -11,18 +11,19 @@ import type {
 } from "@quorate/consensus";
 import { type Codec, crc32c, jsonCopy, text, utf8 } from "@quorate/kernel";
 
-import { Draft } from "../node/draft.ts";
-import { JsonSink, JsonSource } from "../node/json-snapshot.ts";
-import { applyChanges } from "../node/json.ts";
+import { createDraft } from "../json/draft.ts";
+import { applyEdits } from "../json/edits.ts";
+import { JsonSink, JsonSource } from "../json/snapshot.ts";
+import { type Container, fromJson, toJson } from "../json/stored.ts";
 
 /** What `apply` has returned, or the message of what it has thrown. */
 export type JsonResult<Result> = { readonly value: Result } | { readonly error: string };
 
-interface Stored<State> {
-  readonly state: State;
+type Stored = {
+  readonly state: Container;
   /** Checksum of all changes so far. */
-  digest: number;
-}
+  readonly digest: number;
+};
 
 /**
  * State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. A command that
@@ -38,7 +39,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     write: (writer, result) => text.write(writer, JSON.stringify(result)),
     read: (reader) => JSON.parse(text.read(reader)),
   });
-  private stored: Stored<State>;
+  private stored: Stored;
   /** Frozen, so that the model checker can copy the machine (kernel K2). */
   private readonly code: { readonly apply: (state: State, command: Command) => Result };
 
@@ -51,26 +52,31 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     if (Object(initial) !== initial) {
       throw new TypeError("initial must be an object or an array");
     }
-    this.stored = { state: jsonCopy(initial, ["initial"]), digest: 0 };
+    // The stored form of an object or an array is a container.
+    this.stored = { state: fromJson(jsonCopy(initial, ["initial"])) as Container, digest: 0 };
     this.code = Object.freeze({ apply });
   }
 
   /** A copy of this replica's state. It has all acknowledged commands only after a linearizable `read` request. */
   get state(): State {
-    return jsonCopy(this.stored.state, ["state"]);
+    // Only `initial` and `apply` have shaped the state.
+    return toJson(this.stored.state) as State;
   }
 
   apply(command: Uint8Array): JsonResult<Result> {
     const { stored } = this;
     try {
-      const draft = new Draft(stored.state);
-      const result = this.code.apply(draft.view, JSON.parse(new TextDecoder().decode(command)));
+      const draft = createDraft(stored.state);
+      const result = this.code.apply(
+        draft.view as State,
+        JSON.parse(new TextDecoder().decode(command)),
+      );
       // A promise is refused below; its rejection must not end the process.
       if (result instanceof Promise) result.catch(() => {});
       const value = jsonCopy(result, ["result"]);
-      const changes = draft.changes(["state"]);
-      stored.digest = crc32c(utf8(JSON.stringify([stored.digest, changes])));
-      applyChanges(stored, changes);
+      const changes = draft.edits(["state"]);
+      const digest = crc32c(utf8(JSON.stringify([stored.digest, changes])));
+      this.stored = applyEdits({ ...stored, digest }, changes);
       return { value };
     } catch (error) {
       return { error: error instanceof Error ? error.message : String(error) };
@@ -87,7 +93,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
 
   install(sink: SnapshotSink): void {
     // The sink was created by `receive`, and has finished.
-    this.stored = (sink as JsonSink).state as Stored<State>;
+    this.stored = (sink as JsonSink).value as Stored;
   }
 
   digest(): number {

@@ -32,7 +32,10 @@ export interface NodeOptions {
 
 /** What the program adds to the node. */
 interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
-  readonly beforeStart?: (node: RunningNode) => void;
+  /** `onError` stops the node and reports the error to the application. */
+  readonly beforeStart?: (node: RunningNode, onError: (error: unknown) => void) => void;
+  /** Called when the node has stopped or failed, perhaps more than once. */
+  readonly afterStop?: () => void;
 }
 
 export class Embedded {
@@ -44,6 +47,7 @@ export class Embedded {
   private readonly stopping = new AbortController();
   /** Undefined until the cluster has accepted the node. */
   private node: RunningNode | undefined;
+  private afterStop: Additions["afterStop"];
 
   /** @throws Error that names the wrong option */
   constructor({ name, dataDir, cluster, services = ["etcd"], flags, onFatal }: NodeOptions) {
@@ -80,10 +84,10 @@ export class Embedded {
 
   async stop(graceMs: number): Promise<void> {
     this.stopping.abort();
-    await this.node?.stop(graceMs);
+    await this.node?.stop(graceMs).finally(this.afterStop);
   }
 
-  private async run({ beforeStart, ownServices }: Additions): Promise<void> {
+  private async run({ beforeStart, afterStop, ownServices }: Additions): Promise<void> {
     const { signal } = this.stopping;
     const logger = createLogger(this.settings.name, this.settings.logLevel);
     const onWait = (reason: string): void => logger.warn(`waiting for ${reason}`);
@@ -92,10 +96,12 @@ export class Embedded {
     const onFatal = (error: unknown): void => void this.fail(settings, error);
     const node = new RunningNode({ settings, ownServices, onFatal });
     this.node = node;
-    beforeStart?.(node);
-    this.addresses = await node
-      .start()
-      .catch((error: unknown) => raise(withoutLostData(settings, error)));
+    this.afterStop = afterStop;
+    beforeStart?.(node, onFatal);
+    this.addresses = await node.start().catch((error: unknown) => {
+      afterStop?.();
+      return raise(withoutLostData(settings, error));
+    });
   }
 
   /** Closes the ports, so that clients go to other nodes. A start that fails reports its error itself. */

@@ -3,6 +3,7 @@
  * @module quorate/node
  */
 
+export { type ChangeEvent, type StateChange } from "./change-events.ts";
 export { type Machine } from "./machine.ts";
 export { type NodeOptions } from "./embedded.ts";
 export { Node, type Replicated } from "./node.ts";

@@ -1,97 +1,123 @@
 /**
- * A replicated JSON value. Its log has the changes that commands have made, not the commands (passive replication), so
- * no code of the application runs when the log is read again, and new code cannot alter history.
+ * The replicated state behind `replicate`. Its log holds the edits that commands have made, not the commands (passive
+ * replication). So no code of the application runs when the log is read again, and new code cannot alter history.
  *
- * Changes are accepted only for the revision from which they were computed. Nodes that have lost such a race take turns:
- * otherwise the leader, which applies each entry first, would always win.
+ * Edits are only right for the state from which they were computed. So each proposal names its parent, the proposal that
+ * has produced that state, and the machine rejects it if another one has come in between.
  */
 
-import type { Applied, SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
+import type { SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
 import { bool, type Codec, crc32c } from "@quorate/kernel";
 
-import { JsonSink, JsonSource } from "./json-snapshot.ts";
-import { applyChanges, type Change } from "./json.ts";
+import { applyEdits, type Edit } from "../json/edits.ts";
+import { JsonSink, JsonSource } from "../json/snapshot.ts";
 
-/** The value that changes apply to. */
-export interface Root {
-  /** Of the format of the state; 0 before the first command. */
+/** The value that edits apply to. It is a type and no interface, so that it counts as a stored object. */
+export type Root = {
+  /** The version of the state's format; 0 before the first command. */
   version: number;
   state?: unknown;
+};
+
+/** What `apply` has returned, or the message of what it has thrown. */
+export type Answer = { readonly result?: unknown } | { readonly error: string };
+
+/** Records the last request of an instance that has taken effect. */
+export interface Receipt {
+  /** The id of the proposal that has executed the request. */
+  readonly id: string;
+  /** The id of the request. */
+  readonly request: string;
+  /** One for each command that was executed. These may be only the first commands of the request. */
+  readonly answers: readonly Answer[];
 }
 
-/** A command of the log, as JSON. */
-export type Proposal = readonly [
-  node: string,
-  revision: number,
-  changes: readonly (readonly Change[])[],
-];
+/** The outcome of one request, as the log stores it in JSON. */
+export interface Proposal extends Receipt {
+  readonly parent: string;
+  /** The name of the instance that has made the request. */
+  readonly from: string;
+  /** Whether that instance has run the commands itself, because the leader has other code. */
+  readonly isGuest: boolean;
+  /** The edits of each command. */
+  readonly edits: readonly (readonly Edit[])[];
+}
 
-interface Stored {
+/** One version of all that is replicated. It never changes. */
+export interface Head {
+  /** The id of the last accepted proposal. */
+  readonly id: string;
   readonly root: Root;
-  /** Number of accepted proposals. */
-  revision: number;
-  /** Nodes with a rejected proposal. Only that of the first is accepted. */
-  readonly waiting: string[];
-  /** When the turn of the first began, in the time of the log. */
-  turnMs: number;
+  /** The receipts by the names of the instances. */
+  readonly receipts: ReadonlyMap<string, Receipt>;
 }
 
-/** Time after which a node loses its turn: it may have failed. */
-export const TURN_MS = 1000;
-
-const CHANGES: ReadonlySet<string> = new Set<Change[0]>(["set", "delete", "splice"]);
+export type MachineEvent =
+  /** `roots` has the state before the first command of the proposal, and after each one. */
+  | { readonly type: "accepted"; readonly proposal: Proposal; readonly roots: readonly Root[] }
+  | { readonly type: "rejected"; readonly proposal: Proposal }
+  | { readonly type: "restored" };
 
 export class JsonMachine implements StateMachine<boolean> {
-  /** Whether a proposal was accepted. */
+  /** The result of a proposal is whether it was accepted. */
   readonly results: Codec<boolean> = bool;
-  stored: Stored = { root: { version: 0 }, revision: 0, waiting: [], turnMs: 0 };
+  head: Head = { id: "", root: { version: 0 }, receipts: new Map() };
+  private readonly onEvent: (event: MachineEvent) => void;
 
-  versionOf(command: Uint8Array): number | undefined {
-    try {
-      const [, , changes] = JSON.parse(Buffer.from(command).toString()) as Proposal;
-      return changes.every((each) => each.every(([kind]) => CHANGES.has(kind))) ? 1 : undefined;
-    } catch {
-      // It is not JSON, or has another shape.
-      return undefined;
-    }
+  constructor(onEvent: (event: MachineEvent) => void) {
+    this.onEvent = onEvent;
   }
 
-  apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): boolean {
-    const { stored } = this;
-    // Only `Proposer` submits commands.
-    const proposal = JSON.parse(Buffer.from(command).toString()) as Proposal;
-    const [node, revision, changes] = proposal;
-    const isOverdue = stored.waiting[0] !== node && timeMs - stored.turnMs >= TURN_MS;
-    if (stored.waiting.length === 0 || isOverdue) this.nextTurn(timeMs);
-    if (!stored.waiting.includes(node)) stored.waiting.push(node);
-    if (stored.waiting[0] !== node || revision !== stored.revision) return false;
-    for (const ofCommand of changes) applyChanges(stored.root, ofCommand);
-    stored.revision++;
-    this.nextTurn(timeMs);
+  /** The proposals of earlier releases were arrays. A node halts at one of them instead of misreading it. */
+  versionOf(command: Uint8Array): number | undefined {
+    return command[0] === "{".codePointAt(0) ? 1 : undefined;
+  }
+
+  apply(command: Uint8Array): boolean {
+    // Only a `Runner` submits commands.
+    const proposal = JSON.parse(new TextDecoder().decode(command)) as Proposal;
+    if (proposal.parent !== this.head.id) {
+      this.onEvent({ type: "rejected", proposal });
+      return false;
+    }
+    const roots = [this.head.root];
+    for (const edits of proposal.edits) roots.push(applyEdits(roots.at(-1)!, edits));
+    this.head = advance(this.head, proposal, roots.at(-1));
+    this.onEvent({ type: "accepted", proposal, roots });
     return true;
   }
 
   snapshot(): SnapshotSource {
-    return new JsonSource(this.stored);
+    const { id, root, receipts } = this.head;
+    return new JsonSource({ id, root, receipts: JSON.stringify([...receipts]) });
   }
 
   receive(): SnapshotSink {
     return new JsonSink();
   }
 
-  install(state: SnapshotSink): void {
-    // The sink was created by `receive`, and has finished.
-    this.stored = (state as JsonSink).state as Stored;
+  install(sink: SnapshotSink): void {
+    // The sink was created by `receive`, and has read what `snapshot` has written.
+    const { id, root, receipts } = (sink as JsonSink).value as {
+      id: string;
+      root: Root;
+      receipts: string;
+    };
+    this.head = { id, root, receipts: new Map(JSON.parse(receipts) as [string, Receipt][]) };
+    this.onEvent({ type: "restored" });
   }
 
-  /** The log has the changes themselves, so states can only differ in the proposals that they have accepted. */
+  /** The log has the edits themselves, so states can only differ in the proposals that they have accepted. */
   digest(): number {
-    const { revision, turnMs, waiting } = this.stored;
-    return crc32c(Buffer.from(JSON.stringify([revision, turnMs, waiting])));
+    return crc32c(Buffer.from(this.head.id));
   }
+}
 
-  private nextTurn(timeMs: number): void {
-    this.stored.waiting.shift();
-    this.stored.turnMs = timeMs;
-  }
+/** The head after a proposal whose parent is `head`. Pass `root` if the edits are applied already. */
+export function advance(
+  head: Head,
+  { id, request, answers, from, edits }: Proposal,
+  root: Root = edits.reduce(applyEdits, head.root),
+): Head {
+  return { id, root, receipts: new Map(head.receipts).set(from, { id, request, answers }) };
 }

@@ -1,9 +1,12 @@
 /** The state machine of an application, and how its functions are run. */
 
+import { QuorateError } from "@quorate/client";
 import { jsonCopy } from "@quorate/kernel";
 
 import { types } from "node:util";
 
+import { createDraft } from "../json/draft.ts";
+import { toJson } from "../json/stored.ts";
 import type { Root } from "./json-machine.ts";
 
 /** State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. */
@@ -12,8 +15,8 @@ export interface Machine<State, Command, Result> {
   readonly initial: State;
   /**
    * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and changes
-   * nothing. It runs on the calling node, and again if another node was faster, so it must have no other effects.
-   * `state` is a proxy, valid during the call.
+   * nothing. It usually runs on the leader, whichever instance has called `execute`, and may run again after a failover, so
+   * it must have no other effects. `state` is a proxy that records the changes.
    * @example
    * apply: (state, { amount }) => (state.total += amount)
    */
@@ -32,12 +35,20 @@ export interface Machine<State, Command, Result> {
   readonly migrate?: (state: unknown, from: number) => State;
 }
 
+/** A machine with its defaults. Only the public interface knows the types of its values. */
+export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
+
 /** Returns a machine with its defaults. @throws TypeError that names the wrong property. */
 export function checkedMachine<State, Command, Result>(
   machine: Machine<State, Command, Result>,
-): Required<Machine<State, Command, Result>> {
-  // Without `migrate`, all versions have the same type.
-  const { initial, apply, version = 1, migrate = (state) => state as State } = machine;
+): CheckedMachine {
+  // The functions only get states and commands that have come from the same machine.
+  const {
+    initial,
+    apply,
+    version = 1,
+    migrate = (state) => state,
+  } = machine as Machine<unknown, unknown, unknown>;
   for (const [name, given] of Object.entries({ apply, migrate })) {
     if (typeof given !== "function" || types.isAsyncFunction(given)) {
       throw new TypeError(`${name} must be a synchronous function`);
@@ -50,10 +61,7 @@ export function checkedMachine<State, Command, Result>(
 }
 
 /** Gives a draft the version of a machine, and returns its state. @throws Error if that is not possible. */
-export function upgraded<State>(
-  root: Root,
-  machine: Required<Machine<State, never, unknown>>,
-): State {
+export function upgraded(root: Root, machine: CheckedMachine): unknown {
   const { initial, version, migrate } = machine;
   const from = root.version;
   if (from > version) {
@@ -64,8 +72,31 @@ export function upgraded<State>(
     if (state !== root.state) root.state = stateCopy(state, "the result of migrate");
     root.version = version;
   }
-  // The version stands for the type.
-  return root.state as State;
+  return root.state;
+}
+
+/**
+ * A copy of a stored state in the machine's format, or of the part that `select` chooses.
+ * @throws QuorateError `refused` if the state is too new, or if `migrate` or `select` fails
+ */
+export function readState(
+  machine: CheckedMachine,
+  root: Root,
+  select?: (state: unknown) => unknown,
+): unknown {
+  // Only functions of the application need a draft, which is slower to copy.
+  if (select === undefined && root.version === machine.version) return toJson(root.state);
+  try {
+    // The view has the properties of its base.
+    const state = upgraded(createDraft(root).view as Root, machine);
+    return resultCopy(select === undefined ? state : select(state));
+  } catch (error) {
+    throw new QuorateError("refused", messageOf(error));
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** A copy of what a function of the application has returned. @throws TypeError if it is not JSON. */

@@ -4,16 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
-import { HostError } from "@quorate/host";
-
 import { Node } from "./index.ts";
-import { outcomeOf } from "./proposer.ts";
-
-test("an error says once that the outcome is unknown", async () => {
-  const late = Promise.reject(new HostError({ code: "timeout", afterMs: 5 }));
-  const message = "no answer within 5 ms; it is unknown whether it was executed";
-  await assert.rejects(outcomeOf(late), { outcome: "unknown", message });
-});
 
 test("a machine keeps its state over restarts, beside the services of the node", async (t) => {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-node-"));

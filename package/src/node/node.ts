@@ -6,27 +6,37 @@ import type { RunningNode } from "@quorate/server";
 
 import { connect, type Quorate } from "../index.ts";
 import { Embedded, type NodeOptions, notStarted } from "./embedded.ts";
-import { JsonMachine } from "./json-machine.ts";
+import { type ChangeEvent, ChangeListeners } from "./change-events.ts";
+import { hostForwarding } from "./forwarding.ts";
 import { checkedMachine, type Machine } from "./machine.ts";
-import { Proposer } from "./proposer.ts";
+import { Replication, type ReplicationOptions } from "./replication.ts";
 
 /** A state machine that all nodes replicate. */
 export interface Replicated<State, Command, Result> {
   /**
-   * Applies a command after all earlier ones. Resolves to its result when a majority has stored its changes.
+   * Applies a command once, after the earlier commands of this instance. Resolves to its result when a majority has stored
+   * its changes. It is about equally fast on every instance.
    * @throws TypeError if JSON does not preserve the command
-   * @throws QuorateError; its `outcome` says whether the command may have been applied
+   * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; or `unavailable` after 10 s without a majority,
+   * and if the node stops. Then its `outcome` is `unknown` if the command may have been applied, or may still be.
    * @example
    * const total = await counter.execute(5);
    */
   readonly execute: (command: Command) => Promise<Result>;
   /**
    * A copy of the state, with the effects of all commands with a known result. `select` chooses the part to be copied.
-   * @throws QuorateError
+   * @throws QuorateError `unavailable` without a majority, or `refused` if `select` has thrown or the state has a higher version
    * @example
    * const total = await counter.read((state) => state.total);
    */
   readonly read: { (): Promise<State>; <Part>(select: (state: State) => Part): Promise<Part> };
+  /**
+   * Calls `listener` after each command that has changed the state, whichever instance has executed it, in the order of the
+   * commands. Returns a function that removes the listener. An error of the listener is an uncaught exception.
+   * @example
+   * seats.on("change", ({ changes }) => console.log(changes)); // [{ type: "set", path: ["12A"], value: "Ada" }]
+   */
+  readonly on: (event: "change", listener: (event: ChangeEvent<State>) => void) => () => void;
 }
 
 /** Ids of groups for machines of applications; lower ones belong to services. */
@@ -36,8 +46,10 @@ const IDS = 900;
 /** A node within this program. The copies of the program are the cluster. */
 export class Node {
   private readonly node: Embedded;
-  /** Functions that add a machine to the node, by the id of its group. */
-  private readonly machines = new Map<number, (node: RunningNode) => void>();
+  /** The machines by the ids of their groups. */
+  private readonly machines = new Map<number, ReplicationOptions>();
+  /** The running machines by their names. It is empty until the cluster has accepted the node. */
+  private readonly running = new Map<string, Replication>();
 
   /**
    * @throws Error that names the wrong option
@@ -68,16 +80,21 @@ export class Node {
       throw new RangeError("replicate must be called before start");
     if (this.machines.has(id))
       throw new RangeError(`${name} collides with another machine: choose another name`);
-    let proposer: Proposer<State, Command, Result> | undefined;
-    this.machines.set(id, (node) => {
-      const replica = new JsonMachine();
-      const group = node.replicate({ id, name, machine: replica });
-      proposer = new Proposer(this.node.settings.name, group, replica, checked);
-    });
-    return {
-      execute: (command) => proposer?.execute(command) ?? notStarted(),
-      read: <Part>(select?: (state: State) => Part) => proposer?.read(select) ?? notStarted(),
+    const listeners = new ChangeListeners(checked);
+    this.machines.set(id, { id, name, self: this.node.settings.name, machine: checked, listeners });
+    const replicated: Replicated<unknown, unknown, unknown> = {
+      execute: (command) => this.running.get(name)?.caller.execute(command) ?? notStarted(),
+      read: (select?: (state: unknown) => unknown) =>
+        this.running.get(name)?.read(select) ?? notStarted(),
+      on: (event: string, listener) => {
+        if (event !== "change" || typeof listener !== "function") {
+          throw new TypeError('on needs the event "change" and a function');
+        }
+        return listeners.add(listener);
+      },
     };
+    // All states and results come from the functions of `machine`.
+    return replicated as Replicated<State, Command, Result>;
   }
 
   /**
@@ -88,10 +105,18 @@ export class Node {
    * await node.start();
    */
   start(): Promise<void> {
-    const beforeStart = (node: RunningNode): void => {
-      for (const add of this.machines.values()) add(node);
+    const beforeStart = (node: RunningNode, onError: (error: unknown) => void): void => {
+      const send = hostForwarding(node, onError, (message) =>
+        this.running.get(message.machine)?.onMessage(message),
+      );
+      for (const options of this.machines.values()) {
+        this.running.set(options.name, new Replication(node, send, options));
+      }
     };
-    return this.node.start({ beforeStart });
+    const afterStop = (): void => {
+      for (const { caller } of this.running.values()) caller.close();
+    };
+    return this.node.start({ beforeStart, afterStop });
   }
 
   /**

@@ -5,9 +5,9 @@ import os from "node:os";
 import path from "node:path";
 import { after, test, type TestContext } from "node:test";
 
-import { Draft } from "./draft.ts";
-import { type Machine, Node } from "./index.ts";
-import { JsonMachine, type Proposal, TURN_MS } from "./json-machine.ts";
+import { createDraft } from "../json/draft.ts";
+import { type Machine, Node, type StateChange } from "./index.ts";
+import type { Root } from "./json-machine.ts";
 import { checkedMachine, upgraded } from "./machine.ts";
 
 const directory = await mkdtemp(path.join(os.tmpdir(), "quorate-replicate-"));
@@ -117,9 +117,9 @@ test("a higher version migrates the state once, and a lower one cannot use it af
 
 test("a higher version writes only what it changes, so the state may be larger than a command", () => {
   const changesOf = (machine: Machine<{ n: number }, null, number>) => {
-    const draft = new Draft({ version: 1, state: { n: 0, kept: "long" } });
-    upgraded(draft.view, checkedMachine({ ...machine, version: 2 }));
-    return draft.changes();
+    const draft = createDraft({ version: 1, state: { n: 0, kept: "long" } });
+    upgraded(draft.view as Root, checkedMachine({ ...machine, version: 2 }));
+    return draft.edits();
   };
   const raised = ["set", [], "version", 2];
   assert.deepEqual(changesOf(adding(1)), [raised]);
@@ -127,19 +127,56 @@ test("a higher version writes only what it changes, so the state may be larger t
   assert.deepEqual(changesOf({ ...adding(1), migrate }), [["set", ["state"], "n", 1], raised]);
 });
 
-test("a node that has lost a race is next, unless it stays silent; a snapshot keeps that order", () => {
-  let machine = new JsonMachine();
-  const propose = (node: string, revision: number, timeMs: number = 0): boolean => {
-    const sink = machine.receive();
-    sink.write(machine.snapshot().next()!);
-    sink.finish?.();
-    machine = new JsonMachine();
-    machine.install(sink);
-    return machine.apply(Buffer.from(JSON.stringify([node, revision, []] satisfies Proposal)), {
-      timeMs,
-    });
-  };
-  assert.deepEqual([propose("a", 0), propose("b", 0)], [true, false]);
-  assert.deepEqual([propose("a", 1), propose("b", 1)], [false, true]);
-  assert.deepEqual([propose("b", 2), propose("b", 2, TURN_MS)], [false, true]);
+test("change events have the changes of each command, and the state right after them", async (t) => {
+  const initial = { jobs: [] as { id: number }[], byId: {} as Record<string, number[]> };
+  const { execute, read, on } = await start(t, "events", {
+    initial,
+    apply: ({ jobs, byId }, id: number) => {
+      if (id > 0) jobs.push({ id });
+      if (id > 0) byId[id] = [id];
+      if (id < 0) delete byId[jobs.shift()!.id];
+    },
+  });
+  const events: [readonly StateChange[], number][] = [];
+  on("change", ({ changes }) => {
+    // What a listener does to its event reaches neither the state nor other listeners.
+    for (const change of changes) if (change.type === "set") (change.value as number[]).pop();
+  });
+  const stop = on("change", (event) =>
+    events.push([event.changes, event.read(({ jobs }) => jobs.length)]),
+  );
+  await Promise.all([1, 2, 0, -1].map((id) => execute(id)));
+  stop();
+  await execute(3);
+  assert.deepEqual(events, [
+    [[{ type: "reset" }], 1],
+    [
+      [
+        { type: "splice", path: ["jobs"], start: 1, removed: 0, inserted: [{ id: 2 }] },
+        { type: "set", path: ["byId", "2"], value: [2] },
+      ],
+      2,
+    ],
+    [
+      [
+        { type: "splice", path: ["jobs"], start: 0, removed: 1, inserted: [] },
+        { type: "delete", path: ["byId", "1"] },
+      ],
+      1,
+    ],
+  ]);
+  assert.deepEqual(await read(({ byId }) => byId), { 2: [2], 3: [3] });
+  assert.throws(() => on("changed" as never, () => {}), /on needs the event "change"/);
+});
+
+test("calls fail when the node stops, with an honest outcome", async (t) => {
+  const { execute, read, node } = await start(t, "stopping", adding(1));
+  await execute(null);
+  const sent = assert.rejects(execute(null), { code: "unavailable", outcome: "unknown" });
+  await new Promise((resolve) => process.nextTick(resolve));
+  const queued = assert.rejects(execute(null), { code: "unavailable", outcome: "never" });
+  await node.stop(0);
+  await Promise.all([sent, queued]);
+  await assert.rejects(execute(null), { code: "unavailable", outcome: "never" });
+  await assert.rejects(read(), { code: "unavailable", outcome: "never" });
 });

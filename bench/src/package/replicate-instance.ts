@@ -1,0 +1,111 @@
+/** One instance for the benchmark `replicate`: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER`. It executes the orders of its parent. */
+
+import { readFileSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+
+export type Command =
+  | { readonly type: "count" }
+  | { readonly type: "queue"; readonly length: number }
+  | { readonly type: "rotate" }
+  | { readonly type: "fill"; readonly part: number; readonly records: number }
+  | { readonly type: "scribble"; readonly bytes: number };
+
+export type Order =
+  /** Each caller repeats the command for that time. The answer is the number of commands. */
+  | { readonly type: "repeat"; readonly command: Command; readonly callers: number; readonly ms: number }
+  /** The command is repeated until it succeeds. */
+  | { readonly type: "execute"; readonly command: Command }
+  /** The answer is 1 if this instance leads the machine's group. */
+  | { readonly type: "leads" }
+  /** The answer is the longest turn since the last such order, in ms of the main thread's processor time or of the clock. */
+  | { readonly type: "pause"; readonly by: "processor" | "clock" };
+
+interface State {
+  count: number;
+  queue: object[];
+  byKey: Record<string, object>;
+  list: object[];
+  scribble: string;
+}
+
+/** The part of `quorate/node` that all compared builds have. */
+interface Library {
+  readonly Node: new (options: object) => {
+    replicate(name: string, machine: object): { execute(command: Command): Promise<unknown> };
+    start(): Promise<void>;
+    address(port: string): string;
+  };
+}
+
+/** About 100 bytes as JSON. */
+const recordOf = (id: number) => ({ id, name: `customer number ${id}`, tags: ["new", "europe"], note: "pays by invoice" });
+
+function apply(state: State, command: Command): void {
+  if (command.type === "count") state.count++;
+  else if (command.type === "rotate") {
+    state.queue.push(recordOf(1));
+    state.queue.shift();
+  } else if (command.type === "queue") state.queue = Array.from({ length: command.length }, (_, id) => recordOf(id));
+  else if (command.type === "scribble") state.scribble = String(++state.count).padEnd(command.bytes);
+  else {
+    for (let at = 0; at < command.records; at += 2) {
+      const id = command.part * command.records + at;
+      state.byKey[(Math.imul(id, 0x9e37_79b1) >>> 0).toString(36)] = recordOf(id);
+      state.list.push(recordOf(id + 1));
+    }
+  }
+}
+
+const [checkout = "", name = "", dataDir = "", cluster = ""] = process.argv.slice(2);
+const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/node/index.js`).href)) as Library;
+const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
+const flags = { host: members[name]!.split(":")[0], httpPort: 0, etcdPort: 0, logLevel: "fatal" };
+
+const clocks = {
+  processor: () => parseInt(readFileSync(`/proc/${process.pid}/schedstat`, "utf8")) / 1e6,
+  clock: () => performance.now(),
+};
+const longest = { processor: 0, clock: 0 };
+for (const by of ["processor", "clock"] as const) {
+  let lastMs = clocks[by]();
+  setInterval(() => {
+    const nowMs = clocks[by]();
+    longest[by] = Math.max(longest[by], nowMs - lastMs);
+    lastMs = nowMs;
+  }, 2);
+}
+
+const node = new Node({ name, dataDir, cluster: members, flags });
+const initial: State = { count: 0, queue: [], byKey: {}, list: [], scribble: "" };
+const machine = node.replicate("bench", { initial, apply });
+const started = node.start();
+const succeeds = (command: Command): Promise<boolean> => machine.execute(command).then(() => true, () => false);
+
+async function obey(order: Order): Promise<number> {
+  await started;
+  if (order.type === "pause") {
+    const ms = longest[order.by];
+    longest[order.by] = 0;
+    return ms;
+  }
+  if (order.type === "leads") {
+    const response = await fetch(`http://${node.address("http")}/status`);
+    const { groups } = (await response.json()) as { groups: { name: string; role: string }[] };
+    return groups.filter((group) => group.name === "bench" && group.role === "leader").length;
+  }
+  if (order.type === "execute") {
+    while (!(await succeeds(order.command)));
+    return 1;
+  }
+  const endMs = performance.now() + order.ms;
+  let count = 0;
+  const call = async (): Promise<void> => {
+    while (performance.now() < endMs) if (await succeeds(order.command)) count++;
+  };
+  await Promise.all(Array.from({ length: order.callers }, call));
+  return count;
+}
+
+process.on("message", (order: Order) => void obey(order).then((answer) => process.send!(answer)));
+process.on("disconnect", () => process.exit());
+process.send!(0);

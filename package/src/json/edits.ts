@@ -1,0 +1,43 @@
+/** The changes that a command makes to a JSON state. The log stores them as JSON. */
+
+import { itemAt, splice } from "./sequence.ts";
+import {
+  arrayOf,
+  type Container,
+  fromJson,
+  itemsOf,
+  propertyOf,
+  type StoredArray,
+  type StoredObject,
+  withProperty,
+} from "./stored.ts";
+
+/** The way to a container from the outermost one: a text for each key of an object, and a number for each index of an array. */
+export type Path = readonly (string | number)[];
+
+/** A change of the container at a path: `set` and `delete` for objects, and `splice` for arrays. */
+export type Edit =
+  | readonly [type: "set", path: Path, key: string, value: unknown]
+  | readonly [type: "delete", path: Path, key: string]
+  | readonly [type: "splice", path: Path, start: number, removed: number, inserted: unknown[]];
+
+/** The version of a stored value after edits that were computed from it. The new version shares their values. */
+export function applyEdits<T extends Container>(root: T, edits: readonly Edit[]): T {
+  // An edit never turns an array into an object, or the reverse.
+  return edits.reduce<unknown>((version, edit) => applyBelow(version, edit, 0), root) as T;
+}
+
+/** The casts are safe because a draft of the same value has computed the path. */
+function applyBelow(container: unknown, edit: Edit, depth: number): Container {
+  const [array, object] = [container as StoredArray, container as StoredObject];
+  const step = edit[1][depth];
+  if (typeof step === "string") {
+    return withProperty(object, step, applyBelow(propertyOf(object, step), edit, depth + 1));
+  }
+  if (typeof step === "number") {
+    const items = itemsOf(array);
+    return arrayOf(splice(items, step, 1, [applyBelow(itemAt(items, step), edit, depth + 1)]));
+  }
+  if (edit[0] !== "splice") return withProperty(object, edit[2], fromJson(edit[3]));
+  return arrayOf(splice(itemsOf(array), edit[2], edit[3], edit[4].map(fromJson)));
+}

@@ -1,0 +1,181 @@
+/**
+ * The snapshot of a stored value. It is written and read in small pieces, so that a large state never blocks the event loop.
+ *
+ * A snapshot has one JSON row on each line. A large container is opened by one row, filled by further ones, and closed:
+ *
+ *     ["object"]                        the value itself
+ *     ["items", [["count", 1, 7]]]      some of its entries, each with its key, its order and its value
+ *     ["array", "jobs", 0]              its entry `jobs`, which is too large for one row
+ *     ["items", [{ "id": 1 }, …]]
+ *     ["end"]
+ *     ["end"]
+ *
+ * Both classes are plain data without generators, because the model checker copies them (kernel K2).
+ */
+
+import type { SnapshotSink, SnapshotSource } from "@quorate/consensus";
+import { demand, MalformedInput } from "@quorate/kernel";
+
+import { type Sequence, slice, splice } from "./sequence.ts";
+import {
+  arrayOf,
+  asLarge,
+  type Container,
+  type Entry,
+  isArray,
+  isContainer,
+  itemsOf,
+  LargeArray,
+  LargeObject,
+  objectOf,
+} from "./stored.ts";
+
+/** Opens a container. It has a key and an order if it is the value of an object's entry. */
+type Opening = readonly [type: "array" | "object", key?: string, order?: number];
+type Row = Opening | readonly [type: "items", items: readonly unknown[]] | readonly [type: "end"];
+
+/** The usual size of a row, and the largest size of a piece. */
+const PIECE_BYTES = 64 << 10;
+/** The most items in a row. */
+const ROW_ITEMS = 512;
+/** What a number, or the punctuation around any other value, adds to a row at most. */
+const VALUE_BYTES = 24;
+
+export class JsonSource implements SnapshotSource {
+  /** The containers that are open, outermost first, each with the index of its next item or entry. */
+  private open: { readonly isArray: boolean; readonly items: Sequence<unknown>; next: number }[] =
+    [];
+  /** The bytes that are encoded but not returned yet. */
+  private rest: Uint8Array;
+
+  constructor(value: Container) {
+    this.rest = new TextEncoder().encode(lineOf(this.enter(value, [])));
+  }
+
+  next(): Uint8Array | undefined {
+    if (this.rest.length === 0) {
+      let text = "";
+      while (this.open.length > 0 && text.length < PIECE_BYTES / 2) text += lineOf(this.nextRow());
+      this.rest = new TextEncoder().encode(text);
+    }
+    const piece = this.rest.subarray(0, PIECE_BYTES);
+    this.rest = this.rest.subarray(PIECE_BYTES);
+    return piece.length === 0 ? undefined : piece;
+  }
+
+  close(): void {
+    this.open = [];
+    this.rest = new Uint8Array(0);
+  }
+
+  private nextRow(): Row {
+    const current = this.open.at(-1)!;
+    const items: unknown[] = [];
+    let bytes = 0;
+    for (const item of slice(current.items, current.next, current.next + ROW_ITEMS)) {
+      // The items of an object are its entries.
+      const [key, order, value] = current.isArray ? ["", 0, item] : (item as Entry);
+      bytes += key.length + sizeOf(value, PIECE_BYTES);
+      if (bytes > PIECE_BYTES && items.length > 0) break;
+      current.next++;
+      if (bytes > PIECE_BYTES && isContainer(value))
+        return this.enter(value, current.isArray ? [] : [key, order]);
+      items.push(item);
+    }
+    if (items.length > 0) return ["items", items];
+    this.open.pop();
+    return ["end"];
+  }
+
+  private enter(value: Container, entry: readonly [key?: string, order?: number]): Opening {
+    const items = isArray(value) ? itemsOf(value) : asLarge(value).entries;
+    this.open.push({ isArray: isArray(value), items, next: 0 });
+    return [isArray(value) ? "array" : "object", ...entry];
+  }
+}
+
+export class JsonSink implements SnapshotSink {
+  /** The stored value, once its last row was written. */
+  value: Container | undefined;
+  /** The containers that are open, outermost first. */
+  private readonly open: { readonly row: Opening; items: Sequence<unknown>; nextOrder: number }[] =
+    [];
+  /** The beginning of a line whose end is in a later piece. */
+  private line: Uint8Array[] = [];
+
+  write(piece: Uint8Array): void {
+    let start = 0;
+    for (let end = piece.indexOf(10); end >= 0; end = piece.indexOf(10, start)) {
+      this.add(parseRow([...this.line, piece.subarray(start, end)]));
+      this.line = [];
+      start = end + 1;
+    }
+    // The bytes belong to the caller.
+    if (start < piece.length) this.line.push(Uint8Array.from(piece.subarray(start)));
+  }
+
+  finish(): void {
+    demand(this.value !== undefined && this.line.length === 0, "a snapshot is complete");
+  }
+
+  private add(row: Row): void {
+    if (row[0] === "items") return this.append(row[1]);
+    if (row[0] !== "end") return void this.open.push({ row, items: [], nextOrder: 0 });
+    const closed = this.open.pop();
+    demand(closed !== undefined, "a snapshot closes only what it has opened");
+    const [type, key, order] = closed.row;
+    // The items of an object are its entries.
+    const value =
+      type === "array"
+        ? arrayOf(closed.items)
+        : objectOf(closed.items as Sequence<Entry>, closed.nextOrder);
+    if (this.open.length === 0) this.value = value;
+    else this.append([key === undefined ? value : [key, order, value]]);
+  }
+
+  private append(items: readonly unknown[]): void {
+    const current = this.open.at(-1);
+    demand(current !== undefined, "the items of a snapshot are in a container");
+    current.items = splice(current.items, current.items.length, 0, items);
+    if (current.row[0] === "array") return;
+    for (const entry of items)
+      current.nextOrder = Math.max(current.nextOrder, (entry as Entry)[1] + 1);
+  }
+}
+
+/**
+ * About the size of a value as JSON, but it stops counting above `limit`. A B-tree counts as infinite, so a row contains
+ * only plain values, which `JSON.stringify` can write and which need no conversion after `JSON.parse`.
+ */
+function sizeOf(value: unknown, limit: number): number {
+  if (!isContainer(value)) return VALUE_BYTES + (typeof value === "string" ? value.length : 0);
+  if (value instanceof LargeArray || value instanceof LargeObject) return Infinity;
+  let bytes = VALUE_BYTES;
+  for (const [key, item] of Object.entries(value)) {
+    bytes += key.length + sizeOf(item, limit - bytes);
+    if (bytes > limit) break;
+  }
+  return bytes;
+}
+
+function lineOf(row: Row): string {
+  return `${JSON.stringify(row)}\n`;
+}
+
+function parseRow(parts: readonly Uint8Array[]): Row {
+  // A character may be divided between two parts.
+  const decoder = new TextDecoder();
+  const text = parts.map((part, at) => decoder.decode(part, { stream: at < parts.length - 1 }));
+  let row: unknown;
+  try {
+    row = JSON.parse(text.join(""));
+  } catch {
+    throw new MalformedInput("a snapshot that is not JSON");
+  }
+  const isRow =
+    Array.isArray(row) &&
+    (row[0] === "items" ? Array.isArray(row[1]) : /^(array|object|end)$/.test(String(row[0])));
+  demand(isRow, "a snapshot consists of rows");
+  // Checksums have protected what is inside the row.
+  return row as Row;
+}

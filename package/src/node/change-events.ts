@@ -1,0 +1,96 @@
+/** Tells the application how a replicated state has changed, on every instance. */
+
+import { jsonCopy } from "@quorate/kernel";
+
+import type { Edit } from "../json/edits.ts";
+import type { MachineEvent, Root } from "./json-machine.ts";
+import { type CheckedMachine, readState } from "./machine.ts";
+
+/**
+ * One change of the state. A `path` has a text for each key of an object, and a number for each index of an array.
+ *
+ * - `set` and `delete`: the property at `path` has a new value, or is gone.
+ * - `splice`: in the array at `path`, `inserted` replaces `removed` elements from `start` on.
+ * - `reset`: the whole state is new, because it was created, migrated, or loaded from a snapshot. Read what you need again.
+ */
+export type StateChange =
+  | { readonly type: "set"; readonly path: readonly (string | number)[]; readonly value: unknown }
+  | { readonly type: "delete"; readonly path: readonly (string | number)[] }
+  | {
+      readonly type: "splice";
+      readonly path: readonly (string | number)[];
+      readonly start: number;
+      readonly removed: number;
+      readonly inserted: readonly unknown[];
+    }
+  | { readonly type: "reset" };
+
+/** What one command has changed. */
+export interface ChangeEvent<State> {
+  /** The changes in their order: each path refers to the state after the changes before it. */
+  readonly changes: readonly StateChange[];
+  /**
+   * Returns a copy of the state as it was right after these changes, or of the part that `select` chooses. It is synchronous.
+   * @example
+   * seats.on("change", ({ read }) => console.log(read((taken) => taken["12A"])));
+   */
+  readonly read: { (): State; <Part>(select: (state: State) => Part): Part };
+}
+
+type Listener = (event: ChangeEvent<unknown>) => void;
+
+export class ChangeListeners {
+  private readonly machine: CheckedMachine;
+  private readonly listeners = new Set<{ readonly listener: Listener }>();
+
+  constructor(machine: CheckedMachine) {
+    this.machine = machine;
+  }
+
+  /** Returns a function that removes the listener. */
+  add(listener: Listener): () => void {
+    const entry = { listener };
+    this.listeners.add(entry);
+    return () => void this.listeners.delete(entry);
+  }
+
+  /** @param root - The state after the event. */
+  onEvent(event: MachineEvent, root: Root): void {
+    if (event.type === "restored" && root.version > 0) this.emit(root, undefined);
+    if (event.type !== "accepted" || this.listeners.size === 0) return;
+    for (const [at, edits] of event.proposal.edits.entries()) {
+      if (edits.length === 0) continue;
+      // Edits of a state in another format would mean nothing to this instance's code.
+      const isCurrent = event.roots[at]!.version === this.machine.version;
+      this.emit(event.roots[at + 1]!, isCurrent ? edits : undefined);
+    }
+  }
+
+  /** @param edits - Undefined for a reset. */
+  private emit(root: Root, edits: readonly Edit[] | undefined): void {
+    if (root.version > this.machine.version) return;
+    const read = (select?: (state: unknown) => unknown) => readState(this.machine, root, select);
+    for (const entry of this.listeners) {
+      // Each listener runs in a task of its own, so that its error cannot disturb the replica or another listener.
+      queueMicrotask(() => {
+        if (!this.listeners.has(entry)) return;
+        entry.listener({ changes: edits?.map(changeOf) ?? [{ type: "reset" }], read });
+      });
+    }
+  }
+}
+
+/** The paths of edits begin with the key `state` of the root. Their values are copied, because they are part of the state. */
+function changeOf(edit: Edit): StateChange {
+  const path = edit[1].slice(1);
+  if (edit[0] === "delete") return { type: "delete", path: [...path, edit[2]] };
+  if (edit[0] === "set")
+    return { type: "set", path: [...path, edit[2]], value: jsonCopy(edit[3], []) };
+  return {
+    type: "splice",
+    path,
+    start: edit[2],
+    removed: edit[3],
+    inserted: jsonCopy(edit[4], []),
+  };
+}
