@@ -91,7 +91,7 @@ test("an instance that has missed much gets a large state as a snapshot, and a r
   const pages = {
     initial: {} as Record<string, string>,
     apply: (all: Record<string, string>, page: number) => {
-      for (let line = 0; line < 100; line++) all[`${page % 20}/${line}`] = `${page} `.repeat(250);
+      for (let line = 0; line < 100; line++) all[`${page % 20}/${line}`] = `${page} `.repeat(400);
     },
   };
   const [first] = await Promise.all([start("n1", pages), start("n2", pages)]);
