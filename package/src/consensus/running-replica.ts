@@ -374,8 +374,12 @@ export class RunningReplica<M extends SomeMachine> {
   }
 }
 
-/** Calls a function of the application whose errors have no caller to go to. */
-function guarded<Value>(what: string, callback: (value: Value) => unknown, value: Value): void {
+/** Calls a function of the application whose errors have no caller to go to. @internal */
+export function guarded<Value>(
+  what: string,
+  callback: (value: Value) => unknown,
+  value: Value,
+): void {
   const print = (error: unknown): void => console.error(`quorate: ${what} has failed:`, error);
   try {
     const result = callback(value);

@@ -18,6 +18,7 @@ const BATCH_CALLS = 1000;
 const TIMEOUT_MS = 10_000;
 /** Time after which a request is first sent again. It doubles with each repetition. */
 const RESEND_MS = 200;
+const STOPPED = "the node has stopped";
 
 export interface CallerLinks {
   /** This instance's receipt in the committed state. */
@@ -59,7 +60,7 @@ export class Caller {
 
   execute(given: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      if (this.isClosed) throw new QuorateError("unavailable", "the node has stopped");
+      if (this.isClosed) throw new QuorateError("closed", STOPPED);
       const command = given === undefined ? "" : JSON.stringify(jsonCopy(given, ["command"]));
       if (Buffer.byteLength(command) > COMMAND_BYTES) {
         throw new QuorateError("refused", `a command may have at most ${COMMAND_BYTES >> 20} MiB`);
@@ -97,10 +98,8 @@ export class Caller {
   close(): void {
     this.isClosed = true;
     const { current } = this;
-    if (current !== undefined && !this.settle(current))
-      this.giveUp(current, "the node has stopped");
-    for (const { reject } of this.calls.splice(0))
-      reject(new QuorateError("unavailable", "the node has stopped"));
+    if (current !== undefined && !this.settle(current)) this.giveUp(current, "closed", STOPPED);
+    for (const { reject } of this.calls.splice(0)) reject(new QuorateError("closed", STOPPED));
   }
 
   private update(): void {
@@ -138,7 +137,8 @@ export class Caller {
     if (performance.now() < current.deadlineMs) return this.resend();
     const reason =
       current.after === undefined ? "no leader was elected" : "no majority has stored the command";
-    if (!this.settle(current)) this.giveUp(current, `${reason} within ${TIMEOUT_MS} ms`);
+    if (!this.settle(current))
+      this.giveUp(current, "unavailable", `${reason} within ${TIMEOUT_MS} ms`);
     this.wake();
   }
 
@@ -156,10 +156,10 @@ export class Caller {
   }
 
   /** A request that was sent may still take effect, but not after a later one, whose execution replaces the receipt. */
-  private giveUp({ commands, after }: Current, reason: string): void {
+  private giveUp({ commands, after }: Current, code: QuorateError["code"], reason: string): void {
     const outcome = after === undefined ? "never" : "unknown";
     for (const { reject } of this.end(commands.length))
-      reject(new QuorateError("unavailable", reason, outcome));
+      reject(new QuorateError(code, reason, outcome));
   }
 
   /** Ends the current request, and removes its first `count` calls. */

@@ -2,6 +2,7 @@
 
 import { jsonCopy } from "@quorate/kernel";
 
+import { guarded } from "../consensus/running-replica.ts";
 import type { Edit } from "../json/edits.ts";
 import type { MachineEvent, Root } from "./json-machine.ts";
 import { type CheckedMachine, readState } from "./machine.ts";
@@ -37,7 +38,7 @@ export interface ChangeEvent<State> {
   readonly read: { (): State; <Part>(select: (state: State) => Part): Part };
 }
 
-type Listener = (event: ChangeEvent<unknown>) => void;
+type Listener = (event: ChangeEvent<unknown>) => unknown;
 
 export class ChangeListeners {
   private readonly machine: CheckedMachine;
@@ -70,12 +71,9 @@ export class ChangeListeners {
   private emit(root: Root, edits: readonly Edit[] | undefined): void {
     if (root.version > this.machine.version) return;
     const read = (select?: (state: unknown) => unknown) => readState(this.machine, root, select);
-    for (const entry of this.listeners) {
-      // Each listener runs in a task of its own, so that its error cannot disturb the replica or another listener.
-      queueMicrotask(() => {
-        if (!this.listeners.has(entry)) return;
-        entry.listener({ changes: edits?.map(changeOf) ?? [{ type: "reset" }], read });
-      });
+    for (const { listener } of this.listeners) {
+      const changes = edits?.map(changeOf) ?? [{ type: "reset" } as const];
+      guarded("a listener for change", listener, { changes, read });
     }
   }
 }

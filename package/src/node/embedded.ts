@@ -35,7 +35,7 @@ interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
   /** `onError` stops the node and reports the error to the application. */
   readonly beforeStart?: (node: RunningNode, onError: (error: unknown) => void) => void;
   /** Called when the node has stopped or failed, perhaps more than once. */
-  readonly afterStop?: () => void;
+  readonly afterStop?: () => Promise<void>;
 }
 
 export class Embedded {
@@ -98,8 +98,8 @@ export class Embedded {
     this.node = node;
     this.afterStop = afterStop;
     beforeStart?.(node, onFatal);
-    this.addresses = await node.start().catch((error: unknown) => {
-      afterStop?.();
+    this.addresses = await node.start().catch(async (error: unknown) => {
+      await afterStop?.();
       return raise(withoutLostData(settings, error));
     });
   }

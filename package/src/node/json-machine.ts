@@ -6,9 +6,7 @@
  * has produced that state, and the machine rejects it if another one has come in between.
  */
 
-import type { SnapshotSink, SnapshotSource, StateMachine } from "@quorate/consensus";
-import { bool, type Codec, crc32c } from "@quorate/kernel";
-
+import type { CommandCodec, Machine } from "../consensus/machine.ts";
 import { applyEdits, type Edit } from "../json/edits.ts";
 import { JsonSink, JsonSource } from "../json/snapshot.ts";
 
@@ -58,9 +56,17 @@ export type MachineEvent =
   | { readonly type: "rejected"; readonly proposal: Proposal }
   | { readonly type: "restored" };
 
-export class JsonMachine implements StateMachine<boolean> {
-  /** The result of a proposal is whether it was accepted. */
-  readonly results: Codec<boolean> = bool;
+/** Proposals are submitted as the JSON that the runner has produced, and are parsed only to be applied. */
+const proposals: CommandCodec<string> = {
+  encode: (json) => Buffer.from(json),
+  decode: (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
+};
+
+/** The result of a proposal is whether it was accepted. */
+export class JsonMachine implements Machine<string, boolean> {
+  readonly codec: CommandCodec<string> = proposals;
+  /** A head never changes, so proposals can be applied while its snapshot is written. */
+  readonly hasIsolatedSnapshots = true;
   head: Head = { id: "", root: { version: 0 }, receipts: new Map() };
   private readonly onEvent: (event: MachineEvent) => void;
 
@@ -68,14 +74,10 @@ export class JsonMachine implements StateMachine<boolean> {
     this.onEvent = onEvent;
   }
 
-  /** The proposals of earlier releases were arrays. A node halts at one of them instead of misreading it. */
-  versionOf(command: Uint8Array): number | undefined {
-    return command[0] === "{".codePointAt(0) ? 1 : undefined;
-  }
-
-  apply(command: Uint8Array): boolean {
+  apply(json: string): boolean {
+    if (!json.startsWith("{")) throw new Error("its log has the format of an earlier release");
     // Only a `Runner` submits commands.
-    const proposal = JSON.parse(new TextDecoder().decode(command)) as Proposal;
+    const proposal = JSON.parse(json) as Proposal;
     if (proposal.parent !== this.head.id) {
       this.onEvent({ type: "rejected", proposal });
       return false;
@@ -87,30 +89,29 @@ export class JsonMachine implements StateMachine<boolean> {
     return true;
   }
 
-  snapshot(): SnapshotSource {
+  snapshot(): Iterable<Uint8Array> {
     const { id, root, receipts } = this.head;
-    return new JsonSource({ id, root, receipts: JSON.stringify([...receipts]) });
+    return piecesOf(
+      new JsonSource({ id, root, receipts: JSON.stringify([...receipts]) } satisfies Snapshot),
+    );
   }
 
-  receive(): SnapshotSink {
-    return new JsonSink();
-  }
-
-  install(sink: SnapshotSink): void {
-    // The sink was created by `receive`, and has read what `snapshot` has written.
-    const { id, root, receipts } = (sink as JsonSink).value as {
-      id: string;
-      root: Root;
-      receipts: string;
-    };
+  async restore(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+    const sink = new JsonSink();
+    for await (const piece of pieces) sink.write(piece);
+    sink.finish();
+    // The sink has read what `snapshot` has written.
+    const { id, root, receipts } = sink.value as Snapshot;
     this.head = { id, root, receipts: new Map(JSON.parse(receipts) as [string, Receipt][]) };
     this.onEvent({ type: "restored" });
   }
+}
 
-  /** The log has the edits themselves, so states can only differ in the proposals that they have accepted. */
-  digest(): number {
-    return crc32c(Buffer.from(this.head.id));
-  }
+/** A head as a stored value. The receipts are JSON, because they hold plain values and not stored ones. */
+type Snapshot = { readonly id: string; readonly root: Root; readonly receipts: string };
+
+function* piecesOf(source: JsonSource): Generator<Uint8Array> {
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) yield piece;
 }
 
 /** The head after a proposal whose parent is `head`. Pass `root` if the edits are applied already. */

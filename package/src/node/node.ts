@@ -17,8 +17,8 @@ export interface Replicated<State, Command, Result> {
    * Applies a command once, after the earlier commands of this instance. Resolves to its result when a majority has stored
    * its changes. It is about equally fast on every instance.
    * @throws TypeError if JSON does not preserve the command
-   * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; or `unavailable` after 10 s without a majority,
-   * and if the node stops. Then its `outcome` is `unknown` if the command may have been applied, or may still be.
+   * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; `unavailable` after 10 s without a majority; or
+   *   `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied, or may still be.
    * @example
    * const total = await counter.execute(5);
    */
@@ -32,11 +32,11 @@ export interface Replicated<State, Command, Result> {
   readonly read: { (): Promise<State>; <Part>(select: (state: State) => Part): Promise<Part> };
   /**
    * Calls `listener` after each command that has changed the state, whichever instance has executed it, in the order of the
-   * commands. Returns a function that removes the listener. An error of the listener is an uncaught exception.
+   * commands. Returns a function that removes the listener. If a listener throws or rejects, the error is printed.
    * @example
    * seats.on("change", ({ changes }) => console.log(changes)); // [{ type: "set", path: ["12A"], value: "Ada" }]
    */
-  readonly on: (event: "change", listener: (event: ChangeEvent<State>) => void) => () => void;
+  readonly on: (event: "change", listener: (event: ChangeEvent<State>) => unknown) => () => void;
 }
 
 /** Ids of groups for machines of applications; lower ones belong to services. */
@@ -80,8 +80,9 @@ export class Node {
       throw new RangeError("replicate must be called before start");
     if (this.machines.has(id))
       throw new RangeError(`${name} collides with another machine: choose another name`);
+    const { name: self, dataDir } = this.node.settings;
     const listeners = new ChangeListeners(checked);
-    this.machines.set(id, { id, name, self: this.node.settings.name, machine: checked, listeners });
+    this.machines.set(id, { id, name, self, dataDir, machine: checked, listeners });
     const replicated: Replicated<unknown, unknown, unknown> = {
       execute: (command) => this.running.get(name)?.caller.execute(command) ?? notStarted(),
       read: (select?: (state: unknown) => unknown) =>
@@ -104,19 +105,20 @@ export class Node {
    * @example
    * await node.start();
    */
-  start(): Promise<void> {
+  async start(): Promise<void> {
     const beforeStart = (node: RunningNode, onError: (error: unknown) => void): void => {
       const send = hostForwarding(node, onError, (message) =>
         this.running.get(message.machine)?.onMessage(message),
       );
       for (const options of this.machines.values()) {
-        this.running.set(options.name, new Replication(node, send, options));
+        this.running.set(options.name, new Replication(node, send, onError, options));
       }
     };
-    const afterStop = (): void => {
-      for (const { caller } of this.running.values()) caller.close();
+    const afterStop = async (): Promise<void> => {
+      await Promise.all(Array.from(this.running.values(), (machine) => machine.close()));
     };
-    return this.node.start({ beforeStart, afterStop });
+    await this.node.start({ beforeStart, afterStop });
+    await Promise.all(Array.from(this.running.values(), (machine) => machine.loaded()));
   }
 
   /**

@@ -172,11 +172,11 @@ test("change events have the changes of each command, and the state right after 
 test("calls fail when the node stops, with an honest outcome", async (t) => {
   const { execute, read, node } = await start(t, "stopping", adding(1));
   await execute(null);
-  const sent = assert.rejects(execute(null), { code: "unavailable", outcome: "unknown" });
+  const sent = assert.rejects(execute(null), { code: "closed", outcome: "unknown" });
   await new Promise((resolve) => process.nextTick(resolve));
-  const queued = assert.rejects(execute(null), { code: "unavailable", outcome: "never" });
+  const queued = assert.rejects(execute(null), { code: "closed", outcome: "never" });
   await node.stop(0);
   await Promise.all([sent, queued]);
-  await assert.rejects(execute(null), { code: "unavailable", outcome: "never" });
-  await assert.rejects(read(), { code: "unavailable", outcome: "never" });
+  await assert.rejects(execute(null), { code: "closed", outcome: "never" });
+  await assert.rejects(read(), { code: "closed", outcome: "never" });
 });

@@ -1,17 +1,19 @@
 /**
- * One machine of `replicate` on one instance. A command passes through these parts:
+ * One machine of `replicate` on one instance. It is a {@link JsonMachine} on the same replica that `open` returns. A command
+ * passes through these parts:
  *
  *     Caller ──request──▶ Runner on the leader ──proposal──▶ log ──▶ JsonMachine on every instance ──receipt──▶ Caller
  */
 
 import { createHash } from "node:crypto";
 
-import { QuorateError } from "@quorate/client";
-import { type Group, HostError } from "@quorate/host";
 import type { RunningNode } from "@quorate/server";
 
+import { Applier } from "../consensus/applier.ts";
+import { fileSpool } from "../consensus/file-spool.ts";
+import { APPLIER_SETTINGS, RunningReplica } from "../consensus/running-replica.ts";
 import { Caller } from "./caller.ts";
-import { ChangeListeners } from "./change-events.ts";
+import type { ChangeListeners } from "./change-events.ts";
 import type { Message, Request, Send } from "./forwarding.ts";
 import { JsonMachine } from "./json-machine.ts";
 import { type CheckedMachine, readState } from "./machine.ts";
@@ -23,6 +25,7 @@ export interface ReplicationOptions {
   readonly name: string;
   /** The name of this instance. */
   readonly self: string;
+  readonly dataDir: string;
   readonly machine: CheckedMachine;
   readonly listeners: ChangeListeners;
 }
@@ -35,13 +38,19 @@ export class Replication {
   private readonly release: string;
   private readonly state: JsonMachine;
   private readonly runner: Runner;
-  private readonly group: Group<boolean>;
+  private readonly applier: Applier<JsonMachine>;
+  private readonly replica: RunningReplica<JsonMachine>;
   /** The request that this instance has last sent to the leader. */
   private forwarded: Request | undefined;
 
   /** Adds the machine to a node that has not started. */
-  constructor(node: RunningNode, send: Send, options: ReplicationOptions) {
-    const { id, name, self, machine, listeners } = options;
+  constructor(
+    node: RunningNode,
+    send: Send,
+    onFatal: (error: unknown) => void,
+    options: ReplicationOptions,
+  ) {
+    const { id, name, self, dataDir, machine, listeners } = options;
     this.options = options;
     this.send = send;
     this.release = createHash("sha256")
@@ -53,25 +62,40 @@ export class Replication {
       this.runner.onEvent(event);
       if (event.type === "restored" || event.proposal.from === self) this.caller.wake();
     });
-    this.group = node.replicate({ id, name, machine: this.state });
+    const applier = new Applier(this.state, () => fileSpool(dataDir));
+    const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
+    this.applier = applier;
+    this.replica = new RunningReplica({
+      name: self,
+      group,
+      applier,
+      stop: () => node.stop(),
+      onFatal,
+    });
     this.runner = new Runner(machine, {
       head: () => this.state.head,
-      propose: (proposal) => this.group.execute(proposal),
+      propose: (json) => this.replica.execute(json),
     });
     this.caller = new Caller({
       receipt: () => this.state.head.receipts.get(self),
       send: (request) => this.submit({ ...request, from: self, release: this.release }),
     });
-    this.group.listen(({ type }) => {
-      if (type === "role") queueMicrotask(() => this.caller.resend());
-    });
+    this.replica.on("leader", () => this.caller.resend());
   }
 
-  async read(select?: (state: unknown) => unknown): Promise<unknown> {
-    await this.group.read("linearizable").catch((error: unknown) => {
-      throw error instanceof HostError ? new QuorateError("unavailable", error.message) : error;
-    });
-    return readState(this.options.machine, this.state.head.root, select);
+  /** Resolves when the state that this instance had on its disk is in memory again. */
+  loaded(): Promise<void> {
+    return this.applier.drained();
+  }
+
+  read(select?: (state: unknown) => unknown): Promise<unknown> {
+    return this.replica.read(({ head }) => readState(this.options.machine, head.root, select));
+  }
+
+  /** Call this when the node has stopped. */
+  close(): Promise<void> {
+    this.caller.close();
+    return this.replica.close();
   }
 
   onMessage(message: Message): void {
@@ -80,7 +104,7 @@ export class Replication {
       return;
     }
     // The sender repeats its request when it learns of the new leader.
-    if (this.group.log.leader !== this.options.self) return;
+    if (!this.replica.isLeader) return;
     const { request, machine } = message;
     // During a rolling upgrade, this instance's code may not know the commands of the other one.
     if (request.release === this.release) this.runner.run(request, false);
@@ -88,7 +112,7 @@ export class Replication {
   }
 
   private submit(request: Request): boolean {
-    const { leader } = this.group.log;
+    const { leader } = this.replica;
     if (leader === undefined) return false;
     if (leader === this.options.self) this.runner.run(request, false);
     else {

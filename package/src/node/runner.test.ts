@@ -20,7 +20,7 @@ const journal = checkedMachine({
 });
 
 interface Entry {
-  readonly bytes: Uint8Array;
+  readonly json: string;
   readonly by: Instance;
   readonly resolve: (isAccepted: boolean) => void;
   readonly reject: (error: Error) => void;
@@ -40,8 +40,8 @@ class Instance {
     });
     this.runner = new Runner(journal, {
       head: () => this.machine.head,
-      propose: (bytes) =>
-        new Promise((resolve, reject) => propose({ bytes, by: this, resolve, reject })),
+      propose: (json) =>
+        new Promise((resolve, reject) => propose({ json, by: this, resolve, reject })),
     });
     this.caller = new Caller({
       receipt: () => this.machine.head.receipts.get(name),
@@ -53,19 +53,17 @@ class Instance {
     const entry = log[this.applied];
     if (entry === undefined) return;
     this.applied++;
-    const isAccepted = this.machine.apply(entry.bytes);
+    const isAccepted = this.machine.apply(entry.json);
     if (entry.by === this) entry.resolve(isAccepted);
   }
 
-  restoreFrom(other: Instance, log: readonly Entry[]): void {
+  async restoreFrom(other: Instance, log: readonly Entry[]): Promise<void> {
     if (other.applied <= this.applied) return;
-    const [source, sink] = [other.machine.snapshot(), this.machine.receive()];
-    for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
     for (const { by, reject } of log.slice(this.applied, other.applied)) {
       if (by === this) reject(new Error("a snapshot has replaced the result"));
     }
     this.applied = other.applied;
-    this.machine.install(sink);
+    await this.machine.restore(other.machine.snapshot());
   }
 }
 
@@ -85,7 +83,7 @@ test("a command is applied once and in order, whoever runs its request and howev
     (at, step) => {
       const line = `${"abc"[at]} ${step}`;
       const record = (outcome: unknown) => outcomes.set(line, outcome);
-      instances[at]!.caller.execute(line).then(record, (error: QuorateError) =>
+      void instances[at]!.caller.execute(line).then(record, (error: QuorateError) =>
         record(error.outcome),
       );
     },
@@ -97,16 +95,16 @@ test("a command is applied once and in order, whoever runs its request and howev
     (at) => [1, 2, 3].forEach(() => instances[at]!.applyNext(log)),
     (at, step) => step % 20 === 0 && instances[at]!.restoreFrom(pick(instances), log),
     (at, step) => step % 10 === 0 && instances[at]!.caller.resend(),
-    (at, step) => {
+    async (at, step) => {
       if (step % 30 !== 0) return;
       instances[at]!.caller.close();
       instances[at] = start("abc"[at]!);
-      if (step % 120 !== 0) instances[at].restoreFrom(pick(instances), log);
+      if (step % 120 !== 0) await instances[at].restoreFrom(pick(instances), log);
     },
   ];
   t.after(() => instances.forEach(({ caller }) => caller.close()));
   for (let step = 0; step < 10_000; step++) {
-    pick(steps)(random.below(3), step);
+    await pick(steps)(random.below(3), step);
     await turn();
   }
   const last = start("reader");

@@ -36,7 +36,7 @@ export interface ProposalLog {
   /** The committed state on this instance. */
   readonly head: () => Head;
   /** Resolves to whether the machine has accepted the proposal. Rejects if that is unknown. */
-  readonly propose: (proposal: Uint8Array) => Promise<boolean>;
+  readonly propose: (json: string) => Promise<boolean>;
 }
 
 export class Runner {
@@ -81,7 +81,7 @@ export class Runner {
       if (isRejected) again();
     };
     // After an error the caller sends its request again, for as long as it waits.
-    this.log.propose(Buffer.from(json)).then(
+    this.log.propose(json).then(
       (isAccepted) => settle(!isAccepted),
       () => settle(false),
     );
@@ -106,7 +106,7 @@ export class Runner {
         this.beginTurn();
       }, TURN_MS).unref();
     }
-    // Commands must not run while the machine applies a proposal.
+    // The machine may have further proposals to apply first.
     for (const run of this.held.values()) queueMicrotask(run);
     this.held.clear();
   }
