@@ -153,9 +153,9 @@ test("the examples of the package's own page run", async () => {
   installed.write("faults.mjs", exampleOf("Clusters for tests", page));
   const faults = await installed.shell("node faults.mjs");
   assert.equal(faults.status, 0, faults.stderr);
-  installed.write("seats.mjs", exampleOf("A node within a service", page));
+  installed.write("seats.mjs", exampleOf("Replicate state inside your service", page));
   const { stdout, stderr } = await installed.shell("node seats.mjs && node seats.mjs");
-  assert.equal(stdout, "Ada\nAda\n", stderr);
+  assert.equal(stdout, "Ada\n".repeat(6), stderr);
 });
 
 test("Raft works in a page, and in the simulator", async (t) => {
