@@ -102,12 +102,13 @@ spec:
             - { name: peer, containerPort: 7001 }
             - { name: etcd, containerPort: 7002 }
           # A pod without data listens only once the others have accepted it.
+          # A restart would not help a pod that waits for a majority, so these two probes only check that it responds.
           startupProbe:
-            httpGet: { path: /livez, port: etcd }
+            httpGet: { path: "/livez?exclude=serializable_read", port: etcd }
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: /livez, port: etcd }
+            httpGet: { path: "/livez?exclude=serializable_read", port: etcd }
             periodSeconds: 10
             timeoutSeconds: 5
           readinessProbe:

@@ -16,12 +16,15 @@ export class Wire {
   /** All bytes so far. */
   bytes = 0;
   speed: Speed = {};
+  /** A larger write never arrives, nor does anything after it on its connection, as when a router drops large packets. */
+  mtu: number = Infinity;
   /** When the last segment has left. */
   private freeAt = 0;
   private readonly travelling: { readonly arrivesAt: number; readonly arrive: () => void }[] = [];
 
   /** Calls `arrive` with each segment of `bytes`, and `sent` when the connection may send more. */
   send(bytes: Buffer, arrive: (segment: Buffer) => void, sent: () => void): void {
+    if (bytes.length > this.mtu) return;
     const { bitsPerSecond = Infinity } = this.speed;
     const segment = bitsPerSecond === Infinity ? bytes : bytes.subarray(0, SEGMENT_BYTES);
     const rest = bytes.subarray(segment.length);

@@ -13,6 +13,7 @@ export {
   virtualLog,
   virtualLogPlaceholder,
 } from "./engines.ts";
+export type { LeaderNote } from "./leader/context.ts";
 export { LEADER_TIMES, type LeaderSettings } from "./leader/settings.ts";
 export { VirtualLog } from "./virtual-log/virtual-log.ts";
 export { writeMove } from "./virtual-log/move.ts";

@@ -27,6 +27,7 @@ export {
   Group,
   type GroupStatus,
   type Member,
+  NOT_CAUGHT_UP,
   type ReadLevel,
 } from "./group/group.ts";
 export { addProcessMetrics, type NodeMetrics } from "./metrics.ts";

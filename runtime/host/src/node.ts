@@ -445,6 +445,9 @@ export class Node {
           for (const each of this.processes.hosted.values()) each.unreachable(peer);
         }
       },
+      onArriving: (peer) => {
+        for (const group of this.groups) group.reportArriving(peer);
+      },
       onRefused: (peer, refused) => this.onRefused(peer, refused),
       warnings: this.warnings,
     });

@@ -113,6 +113,11 @@ export class FramedConnection<Frame> {
     return this.out.length + this.connection.socket.writableLength;
   }
 
+  /** Number of bytes that have been read from the connection, including those of an incomplete frame, after any decryption. */
+  get readBytes(): number {
+    return this.connection.socket.bytesRead;
+  }
+
   /** Sends a message with its framing, such as a response. The bytes are copied. */
   send(bytes: Uint8Array): void {
     this.out.raw(bytes);

@@ -1,4 +1,4 @@
-/** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas. */
+/** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas that never go back in time. */
 
 import { SimulatedValueDisk } from "@quorate/consensus";
 import { BoundedMap, type Broken, invariant, type NodeId, Random } from "@quorate/kernel";
@@ -18,6 +18,12 @@ import type { NodeVocabulary, Packet } from "./vocabulary.ts";
 export const EQUAL_REPLICAS: Guarantee = {
   name: "equal-replicas",
   sentence: "replicas that have applied the same entries have the same state",
+};
+
+export const MONOTONIC_MEMBERS: Guarantee = {
+  name: "monotonic-members",
+  sentence:
+    "a member never offers its clients an older state than before, not even after a restart",
 };
 
 export const COMMON_MARKS: readonly Mark[] = [
@@ -45,6 +51,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   /** The first digest at each index, and the last compared index of each node. */
   private readonly digests = new BoundedMap<number, number>(1000);
   private readonly compared = new Map<NodeId, number>();
+  /** The highest index at which each node has been ready for local reads, in any of its runs. */
+  private readonly shown = new Map<NodeId, number>();
   /** The highest index that any node has applied during the faults. */
   private applied = 0;
 
@@ -116,6 +124,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.service.stepped?.(host);
     // The replica would hide the difference by fetching a snapshot.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
+    const regress = host.group.hasCaughtUp ? this.show(node, applied) : undefined;
+    if (regress !== undefined) return regress;
     if (this.connections.hasFaults) this.applied = Math.max(this.applied, applied);
     if (applied % DIGEST_EVERY !== 0 || this.compared.get(node) === applied) return undefined;
     this.compared.set(node, applied);
@@ -124,6 +134,14 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     if (this.digests.get(applied) === digest) return undefined;
     const text = `the state of ${node} at index ${applied} differs from that of another replica`;
     return { invariant: EQUAL_REPLICAS.name, text };
+  }
+
+  private show(node: NodeId, index: number): Broken | undefined {
+    const before = this.shown.get(node) ?? 0;
+    this.shown.set(node, index);
+    if (index >= before) return undefined;
+    const text = `${node} serves the state at index ${index}, after it has served that at ${before}`;
+    return { invariant: MONOTONIC_MEMBERS.name, text };
   }
 
   /** The leader of the latest term first. */

@@ -10,7 +10,12 @@ import {
   substitution,
 } from "@quorate/lab";
 
-import { ClusterWorkload, COMMON_MARKS, EQUAL_REPLICAS } from "./cluster-workload.ts";
+import {
+  ClusterWorkload,
+  COMMON_MARKS,
+  EQUAL_REPLICAS,
+  MONOTONIC_MEMBERS,
+} from "./cluster-workload.ts";
 import { nodeFormat } from "./format.ts";
 import { ServiceNode } from "./service-node.ts";
 import type { AnyMachine, SimulatedService } from "./service.ts";
@@ -69,7 +74,7 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
     summary,
     bugs,
     parameters: { ...PARAMETERS, ...service.parameters },
-    invariants: () => [...service.guarantees, EQUAL_REPLICAS],
+    invariants: () => [...service.guarantees, EQUAL_REPLICAS, MONOTONIC_MEMBERS],
     marks: [...service.marks, ...COMMON_MARKS],
     format: nodeFormat(engine, (message) => service.messageText?.(message) ?? anyText(message)),
     placeholderOf(outer) {

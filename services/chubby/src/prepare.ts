@@ -28,7 +28,7 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
   const onError = (error: unknown): void => logger.error({ err: error }, "a call has failed");
   const identities = new Identities(tokens);
   const server = new ChubbyServer({ group, cell, identities, clock, onError });
-  const names = new NameServer(cell, () => group.fault !== "");
+  const names = new NameServer(cell, () => group.readFault !== "");
   const leaveHeap = heapBudget.add(() => cell.memoryBytes);
   return {
     listen: async () => ({ dns: await names.listen(host.listenAt("dns")) }),

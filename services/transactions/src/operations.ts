@@ -38,13 +38,22 @@ export function transactionOperations(server: TransactionServer): readonly Opera
     return reason === "" ? done({}) : refused(409, "refused", reason);
   };
   const tx = v.strictObject({ tx: text });
+  /** For operations that show this node's ledger even without a quorum. */
+  const whenCaughtUp = async (show: () => Promise<OperationOutcome>): Promise<OperationOutcome> => {
+    const reason = await server.admission.whyNotCaughtUp();
+    return reason === "" ? show() : refused(503, "unavailable", reason);
+  };
   return [
-    operation("/transactions/list", v.strictObject({}), async () => done(await server.list())),
-    operation("/transactions/show", tx, async (body) => {
-      const shown = await server.show(body.tx);
-      const refusal = server.whyForeign(body.tx);
-      return refusal === "" ? done(shown) : refused(409, "refused", refusal);
-    }),
+    operation("/transactions/list", v.strictObject({}), () =>
+      whenCaughtUp(async () => done(await server.list())),
+    ),
+    operation("/transactions/show", tx, (body) =>
+      whenCaughtUp(async () => {
+        const shown = await server.show(body.tx);
+        const refusal = server.whyForeign(body.tx);
+        return refusal === "" ? done(shown) : refused(409, "refused", refusal);
+      }),
+    ),
     operation("/transactions/resolve", tx, async (body) => {
       const result = await server.abort(body.tx);
       return typeof result === "string" ? refused(409, "refused", result) : done(result);
@@ -58,7 +67,7 @@ export function transactionOperations(server: TransactionServer): readonly Opera
       return typeof result === "string" ? refused(409, "refused", result) : done(result);
     }),
     operation("/transactions/participants", v.strictObject({}), () =>
-      Promise.resolve(done({ participants: server.registrations })),
+      whenCaughtUp(async () => done({ participants: server.registrations })),
     ),
     operation("/transactions/unregister", removal, (body) =>
       answer(server.unregister(body.name, body.force)),

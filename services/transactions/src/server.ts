@@ -76,7 +76,7 @@ export class TransactionServer {
   private readonly coordinator: Coordinator;
   private readonly participants: Participants;
   private readonly recovery: Recovery;
-  private readonly admission: Admission;
+  readonly admission: Admission;
   private readonly stopTicking: () => void;
   private readonly metrics: TransactionMetrics;
 
@@ -115,7 +115,7 @@ export class TransactionServer {
     });
     this.stopTicking = clock.every(recoveryMs / 4, () => this.recovery.tick());
     this.metrics = new TransactionMetrics(node.metrics.registry, this.coordinator, this.recovery);
-    this.admission = new Admission(() => group.fault);
+    this.admission = new Admission(group);
     this.routes = this.admission.guard(clientRoutes(this.coordinator, keyspaces, denialOf));
   }
 

@@ -22,7 +22,7 @@ export function addBackup(
   )
     .option(
       "--serializable",
-      "save one member's local state, even without a quorum; it may be stale",
+      "save all that one member knows to be committed, even without a quorum; it may be stale",
     )
     .addHelpText(
       "after",

@@ -49,10 +49,15 @@ export function backupOperation(
       if (isRunning) {
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
+      const empty = node.groups.find((group) => serializable && isEmpty(group));
+      if (empty !== undefined) {
+        const reason = `this node knows no committed entry of ${empty.name}, so its backup would be empty: use another node`;
+        return refused(503, "unavailable", reason);
+      }
       isRunning = true;
       const states: SavedState[] = [];
       try {
-        await openStates(node.groups, serializable ? "local" : "linearizable", states);
+        await openStates(node.groups, serializable ? "stale" : "linearizable", states);
       } catch (error) {
         for (const { pieces } of states) await pieces.return?.();
         isRunning = false;
@@ -68,10 +73,18 @@ export function backupOperation(
   );
 }
 
-/** Contains every write that was acknowledged before the request. */
+/** Whether this node has never received the group's state, such as after its disk was replaced. */
+function isEmpty(group: NodeGroup): boolean {
+  return group.status().commitIndex === 0;
+}
+
+/**
+ * At the level `linearizable`, the states contain every write that was acknowledged before the request. At `stale`, which is
+ * for a last survivor, they contain every write that this member knows to be committed.
+ */
 async function openStates(
   groups: readonly NodeGroup[],
-  level: "linearizable" | "local",
+  level: "linearizable" | "stale",
   states: SavedState[],
 ): Promise<void> {
   const isLast = ({ name }: NodeGroup): boolean => servicesNamed([name])[0]?.isSavedLast === true;

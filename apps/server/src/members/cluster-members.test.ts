@@ -39,6 +39,8 @@ class FakeGroup {
       version: 1,
       supportedVersion: 1,
       fault: "",
+      hasCaughtUp: true,
+      isStalled: false,
       role: "leader",
       term: 1,
     } as const;

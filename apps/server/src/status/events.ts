@@ -18,6 +18,7 @@ const REASONS: Readonly<Record<string, string>> = {
   higherTerm: "another node is in a later term",
   higherBallot: "another node is in a later ballot",
   quorumLost: "a majority did not answer",
+  cannotCommit: "a majority answered its heartbeats, but did not receive its entries",
   outdated: "a follower has a newer history",
   epochTaken: "a follower is in another epoch",
   handedOver: "the leadership was transferred",
@@ -30,6 +31,8 @@ const SENTENCES: Readonly<Record<string, (note: Note) => string>> = {
   steppedDown: ({ term, reason }) => {
     return `stepped down as leader of term ${term}: ${REASONS[reason] ?? reason}`;
   },
+  stalled: ({ index }) => `could not commit entry ${index} for several seconds`,
+  unstalled: () => "commits again",
   snapshotSent: ({ to, index }) => `sent a snapshot up to entry ${index} to ${to}`,
   snapshotFailed: ({ to, reason }) => `could not send a snapshot to ${to}: ${reason}`,
   restored: ({ index }) => `installed a snapshot up to entry ${index}`,

@@ -180,7 +180,8 @@ export class Reporter {
     return this.node.groups.map((group) => {
       const status = group.status();
       const service = this.services.get(status.name);
-      const stats = service?.stats() ?? {};
+      // Counts such as the revision would go back in time while a restarted member replays its log.
+      const stats = (status.hasCaughtUp ? service?.stats() : undefined) ?? {};
       const size = sizes.get(status.name);
       const { promotable } = group.log.configuration;
       const alarms = raised.get(status.name);

@@ -8,12 +8,19 @@ import type { LogOutput, LogResponse, SnapshotRecord } from "../log/ordered-log.
 /** An engine may have more. */
 export type LeaderTimer = "election" | "heartbeat" | "quorum" | "transfer";
 
+/** Why a leader steps down although it knows of no later one. */
+export type StepDownReason = "quorumLost" | "cannotCommit";
+
 /** @typeParam R - The engine's reasons to step down. */
 export type LeaderNote<R extends string = never> =
   | { readonly type: "elected"; readonly term: Term }
   | { readonly type: "steppedDown"; readonly term: Term; readonly reason: R }
   /** `joint`: two configurations are in force until the change is complete. */
   | { readonly type: "reconfiguring"; readonly term: Term; readonly joint: boolean }
+  /** The leader cannot commit the entry at `index`, which the voters in `peers` do not acknowledge (log-L10). */
+  | { readonly type: "stalled"; readonly index: Index; readonly peers: readonly NodeId[] }
+  /** The leader makes progress again after such a stall. */
+  | { readonly type: "unstalled" }
   | { readonly type: "lagging"; readonly peer: NodeId }
   | { readonly type: "damaged"; readonly from: Index; readonly entries: number }
   | { readonly type: "repaired"; readonly from: Index; readonly to: Index };
@@ -27,6 +34,10 @@ export function leaderNoteText(note: LeaderNote<string>, place: (term: Term) => 
       return `stepped down in ${place(note.term)}: ${note.reason}`;
     case "reconfiguring":
       return `reconfiguring in ${place(note.term)}${note.joint ? ", jointly" : ""}`;
+    case "stalled":
+      return `stalled at ${note.index}, waiting for ${note.peers.join(" ")}`;
+    case "unstalled":
+      return "no longer stalled";
     case "lagging":
       return `${note.peer} lags`;
     case "damaged":

@@ -27,7 +27,8 @@ import { compactionIndex, type Log } from "../log/log.ts";
 import type { LogRequest, PeerStatus, Rejected, Role } from "../log/ordered-log.ts";
 import { applyChanges, type ChangeProblem, withPromoted, traitsOf } from "../membership/changes.ts";
 import { isQuorum, reachedByQuorum, votes } from "../membership/quorum.ts";
-import type { LeaderContext } from "./context.ts";
+import type { CommitState } from "./commit-watch.ts";
+import type { LeaderContext, StepDownReason } from "./context.ts";
 import type { Leadership } from "./leadership.ts";
 import { bestSuccessor, hasLowerPriority } from "./priority.ts";
 import type { Progress } from "./progress.ts";
@@ -38,6 +39,15 @@ export const NEVER: number = -Infinity;
 
 /** After a failed transfer, the leader starts no other one by itself for this many election timeouts. */
 const TRANSFER_PAUSE = 10;
+
+/** A leader that has stepped down because it could not commit leaves the elections to others for this many timeouts. */
+export const ABSTENTION_TIMEOUTS = 10;
+
+/**
+ * For this time it also counts as slow. So it is not given the leadership back, and if the next leader cannot commit
+ * either, that one finds no healthy quorum to make way for: a fault of all members does not make the leadership flap.
+ */
+const SUSPECT_MS = 60_000;
 
 /** At most so much of the log is kept for the receivers of snapshots. */
 const TRANSFER_LOG_BYTES = 256 << 20;
@@ -68,6 +78,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected hasKnownLeader = false;
   /** Whether the driver has reported that this node's disk or event loop is slow. */
   protected slow = false;
+  /** Until this time the node counts as slow, because it could not commit as the leader. */
+  private suspectUntil = NEVER;
   /** A transfer of leadership, until the new leader is known. `id`: the request for it, if there was one. */
   protected transfer: { readonly id: RequestId | undefined; readonly to: NodeId } | undefined;
   /** Time before which the leader starts no transfer by itself. */
@@ -104,6 +116,11 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return votes(this.configuration, node);
   }
 
+  /** Whether other members are better suited to lead than this node. */
+  protected isSlow(ctx: LeaderContext): boolean {
+    return this.slow || ctx.now < this.suspectUntil;
+  }
+
   /** All members but this node. */
   protected others(ctx: LeaderContext): readonly NodeId[] {
     const { voters, outgoing, learners } = this.configuration;
@@ -126,7 +143,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected resetElectionTimer(ctx: LeaderContext): void {
     const { electionMs } = this.config;
     // A slow node, or one of lower priority, defers to others.
-    const defers = this.slow || hasLowerPriority(this.configuration, ctx.self);
+    const defers = this.isSlow(ctx) || hasLowerPriority(this.configuration, ctx.self);
     ctx.setTimer("election", defers ? 2 * electionMs : electionMs, electionMs);
   }
 
@@ -179,8 +196,62 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     const isActive = (node: NodeId) =>
       node === ctx.self || leadership.progress.get(node)?.active === true;
     if (!this.isQuorum(isActive)) return this.stepDown(ctx);
+    if (this.watchCommits(ctx, leadership) && this.hasHealthyQuorum(leadership)) {
+      this.suspectUntil = ctx.now + SUSPECT_MS;
+      return this.makeWay(ctx);
+    }
     for (const progress of leadership.progress.values()) progress.beginPeriod();
     ctx.setTimer("quorum", this.config.electionMs);
+  }
+
+  get isStalled(): boolean {
+    return this.leadership?.commits.isStalled === true;
+  }
+
+  /** Notes when commits stall or resume. Returns whether they have stalled for long enough to step down (log-L10). */
+  private watchCommits(ctx: LeaderContext, leadership: Leadership<P>): boolean {
+    const { commitIndex, isStalled: wasStalled } = this;
+    const isOverdue = leadership.commits.check(ctx.now, this.commitState(leadership), this.config);
+    if (this.isStalled && !wasStalled) {
+      const peers = this.others(ctx).filter((peer) => this.holdsUpCommit(peer));
+      ctx.note({ type: "stalled", index: commitIndex + 1, peers });
+    } else if (wasStalled && !this.isStalled) ctx.note({ type: "unstalled" });
+    return isOverdue;
+  }
+
+  private commitState({ progress: peers, uncommittedBytes }: Leadership<P>): CommitState {
+    const next = this.commitIndex + 1;
+    let progress = next;
+    // A voter that has the next entry already brings its commit no closer by taking later ones.
+    for (const [peer, { match }] of peers)
+      if (this.isVoter(peer)) progress += Math.min(match, next);
+    // If an entry exceeds the size of a message, the driver's reports have to show that it is arriving.
+    const bytes = Math.min(uncommittedBytes, this.config.appendBytes);
+    return { isWaiting: uncommittedBytes > 0 || !this.isReady, progress, bytes };
+  }
+
+  /** Whether `peer` is a voter that has not acknowledged the first uncommitted entry. */
+  private holdsUpCommit(peer: NodeId): boolean {
+    return this.isVoter(peer) && (this.progress.get(peer)?.match ?? 0) <= this.commitIndex;
+  }
+
+  /**
+   * Whether the other members could commit without this one. If they are down, overloaded or waiting for a snapshot, an
+   * election would only add to the outage.
+   */
+  private hasHealthyQuorum({ progress }: Leadership<P>): boolean {
+    const isHealthy = (node: NodeId): boolean => {
+      const peer = progress.get(node);
+      return peer !== undefined && peer.active && !peer.slow && peer.state !== "snapshot";
+    };
+    const mayTakeOver = (node: NodeId) => isHealthy(node) && this.mayLead(node);
+    return this.isQuorum(isHealthy) && [...progress.keys()].some(mayTakeOver);
+  }
+
+  /** Steps down and stays out of the next elections, which this node would win because it has the longest log. */
+  protected makeWay(ctx: LeaderContext): void {
+    this.stepDown(ctx, "cannotCommit");
+    ctx.setTimer("election", ABSTENTION_TIMEOUTS * this.config.electionMs);
   }
 
   /** A leader counts its own entries once its disk holds them (raft-R16, paxos-M6). */
@@ -297,7 +368,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     if (to === undefined || !this.isCaughtUp(ctx, to)) return;
     const other = leadership.progress.get(to)!;
     const priority = (node: NodeId) => traitsOf(this.configuration, node).priority;
-    const isBetter = this.slow === other.slow ? priority(to) > priority(ctx.self) : this.slow;
+    const isSlow = this.isSlow(ctx);
+    const isBetter = isSlow === other.slow ? priority(to) > priority(ctx.self) : isSlow;
     if (isBetter) this.startTransfer(ctx, leadership, undefined, to);
   }
 
@@ -351,6 +423,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
       case "health":
         this.slow = request.slow;
         return this.transferToBetter(ctx);
+      case "arriving":
+        return this.holdsUpCommit(request.at) ? this.leadership?.commits.onArriving() : undefined;
+      case "committed":
+        return this.commitTo(ctx, Math.min(request.index, this.knownIndex));
       case "install":
         return this.onInstall(ctx, id, request.meta);
       case "snapshotSent":
@@ -462,8 +538,11 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   /** Commits the entries that a quorum has now. */
   protected abstract advanceCommitIndex(ctx: LeaderContext): void;
 
+  /** Outputs the entries up to `index`, which are known to be committed. */
+  protected abstract commitTo(ctx: LeaderContext, index: Index): void;
+
   /** The leader becomes a follower without a later term. */
-  protected abstract stepDown(ctx: LeaderContext): void;
+  protected abstract stepDown(ctx: LeaderContext, reason?: StepDownReason): void;
 
   /** A member's log matches further than before. Continues a transfer to it once it has all entries. */
   protected abstract onProgress(ctx: LeaderContext, peer: NodeId, progress: P): void;

@@ -7,6 +7,7 @@ import type { NodeId, Position, RequestId } from "@quorate/kernel";
 
 import { type Entry, entryBytes, type Index, totalBytes } from "../log/entry.ts";
 import type { PeerStatus } from "../log/ordered-log.ts";
+import { CommitWatch } from "./commit-watch.ts";
 import type { LeaderContext } from "./context.ts";
 import type { Progress } from "./progress.ts";
 import { ReadIndex } from "./read-index.ts";
@@ -15,6 +16,7 @@ import { ReadIndex } from "./read-index.ts";
 export class Leadership<P extends Progress = Progress> {
   readonly progress: Map<NodeId, P> = new Map();
   readonly reads: ReadIndex = new ReadIndex();
+  readonly commits: CommitWatch = new CommitWatch();
   /** The last entry on this leader's own disk, since the leadership began. */
   durableIndex: Index = 0;
   /** Writes of the log in flight to the leader's own disk, in order, with the last entry of each. */

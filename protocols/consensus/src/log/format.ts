@@ -114,6 +114,10 @@ function requestText(r: LogRequest, data: DataText): string {
       return `snapshotSent ${r.to} ${r.index}`;
     case "snapshotFailed":
       return `snapshotFailed ${r.to}`;
+    case "committed":
+      return `committed up to ${r.index}`;
+    case "arriving":
+      return `arriving at ${r.at}`;
     case "health":
       return r.slow ? "health slow" : "health";
     default:

@@ -44,7 +44,17 @@ export type LogRequest =
    * transfers its leadership to a healthy member, and a slow follower campaigns later. A hint, like `onUnreachable`.
    * Not answered.
    */
-  | { readonly type: "health"; readonly slow: boolean };
+  | { readonly type: "health"; readonly slow: boolean }
+  /**
+   * The driver reports that data is queued for the member `at`, and that some of it has just arrived there. So the link
+   * is slow but works, and a leader that waits for it keeps leading (log-L10). A hint. Not answered.
+   */
+  | { readonly type: "arriving"; readonly at: NodeId }
+  /**
+   * Follows the start: before its restart, this node had persisted the entries up to `index` and knew that they were
+   * committed. The log outputs them without waiting for a leader, up to the first that its disk has lost. Not answered.
+   */
+  | { readonly type: "committed"; readonly index: Index };
 
 /**
  * A request was rejected. `definite`: it had no effect and never will. Otherwise the outcome is unknown: the command
@@ -170,6 +180,8 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   readonly configurationIndex: Index;
   /** The replication state of the other members. Empty unless this node leads. */
   readonly peers: readonly PeerStatus[];
+  /** Whether this node leads, but has been unable to commit for several seconds (log-L10). */
+  readonly isStalled?: boolean;
 
   /**
    * Called right after the start if this node has never run this log before: then no lease relies on an earlier answer

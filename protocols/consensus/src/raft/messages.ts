@@ -150,7 +150,7 @@ export type Record =
 export type Timer = LeaderTimer;
 
 export type Note =
-  | LeaderNote<"higherTerm" | "quorumLost">
+  | LeaderNote<"higherTerm" | "quorumLost" | "cannotCommit">
   | { readonly type: "campaigning"; readonly term: Term; readonly pre: boolean }
   | { readonly type: "truncated"; readonly from: Index; readonly to: Index };
 

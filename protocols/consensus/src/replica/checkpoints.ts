@@ -36,7 +36,7 @@ export class Checkpoints {
   private loggedEntries = 0;
   private keptEntries = 0;
   /** The state in the last checkpoint, for its size. */
-  private lastState: StateSource | undefined;
+  lastState: StateSource | undefined;
   /** The state machine's `replayBytes` and `sizeBytes` at that time. */
   private lastReplayBytes = 0;
   private lastSizeBytes = 0;

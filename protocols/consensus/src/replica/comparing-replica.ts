@@ -20,6 +20,7 @@ import {
   type Quotas,
   settingsEntry,
 } from "./cluster-settings.ts";
+import { CommitMark } from "./commit-mark.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
 import type {
@@ -45,6 +46,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   fault = "";
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
+  private readonly commitMark: CommitMark = new CommitMark();
+  /** Whether the driver has reported that this node is slow, and what the log was last told. */
+  private isSlow = false;
+  private isReportedSlow = false;
   /** Successive intervals in which another voter has differed and no digest has had a majority, and the details. */
   private dispute: { readonly intervals: number; readonly reason: string } | undefined;
   /** Whether this leader has proposed settings in the current interval. */
@@ -64,15 +69,27 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     this.execution.digests = new Digests();
   }
 
+  /** Whether the leader, on this node or another, has been unable to commit for several seconds (log-L10). */
+  get isLeaderStalled(): boolean {
+    const { log, leader } = this;
+    if (log.role === "leader") return log.isStalled === true;
+    return leader !== undefined && this.reports.isStalled(leader);
+  }
+
   // Handlers.
 
   override recover(record: ReplicaRecord<L>): void {
     if (record.type === "discarded") this.execution.stop = record;
+    else if (record.type === "committed") this.commitMark.index = record.index;
     else super.recover(record);
   }
 
   override onStart(ctx: Ctx<L, R>): void {
     super.onStart(ctx);
+    const { index } = this.commitMark;
+    if (index > 0) this.report(ctx, { type: "committed", index });
+    // Gateways and health checks wait for this, so it cannot be left to the first local read.
+    this.reads.catchUp();
     ctx.setTimer("report", 0);
     this.showFault(ctx);
   }
@@ -95,12 +112,14 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
+    if (timer === "commitMark") return this.commitMark.onTimer();
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
     // Without new entries, all replicas reach the same index.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
     this.reports.age();
+    this.reportHealth(ctx);
     this.dispute &&= { ...this.dispute, intervals: this.dispute.intervals + 1 };
     this.compare(ctx);
     this.sendReport(ctx, members(this.log.configuration));
@@ -117,13 +136,23 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       this.discard(ctx, request.reason);
       return ctx.reply(id, { type: "noted" });
     }
+    if (type === "health") {
+      this.isSlow = request.slow;
+      this.reportHealth(ctx);
+      return ctx.replyEagerly(id, { type: "noted" });
+    }
     const isOfClient = type === "execute" || type === "open" || type === "read";
     if (isOfClient && this.fault !== "") return this.reject(ctx, id, "stopped");
     super.onRequest(ctx, id, request);
   }
 
   override onIdle(ctx: Ctx<L, R>): void {
+    const { checkpoints } = this.compaction;
+    const before = checkpoints.lastState;
     super.onIdle(ctx);
+    // A checkpoint replaces the mark along with all other records, and may contain fewer entries in its state.
+    if (checkpoints.lastState !== before) this.commitMark.index = 0;
+    this.commitMark.onIdle(ctx, this.execution.lastCommitted);
     this.showFault(ctx);
   }
 
@@ -133,7 +162,20 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (value.type === "role" && value.role === "leader") ctx.setTimer("report", 0);
   }
 
+  override record(record: L["Record"]): ReplicaRecord<L> {
+    this.commitMark.isDue = true;
+    return super.record(record);
+  }
+
   // Reports.
+
+  /** A follower that takes no entries counts as slow, so that its leader does not blame itself and step down (log-L10). */
+  private reportHealth(ctx: Ctx<L, R>): void {
+    const slow = this.isSlow || this.isCongested;
+    if (slow === this.isReportedSlow) return;
+    this.isReportedSlow = slow;
+    this.report(ctx, { type: "health", slow });
+  }
 
   private get ownReport(): Report {
     const { supported, settings, stop, digests } = this.execution;
@@ -144,6 +186,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
       version: settings.version,
       ...this.quotas,
       isUsable,
+      isStalled: this.log.isStalled === true,
       digests: isUsable ? [...(digests?.latest ?? [])] : [],
     };
   }

@@ -105,6 +105,8 @@ function recordText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `boot ${r.epoch}`;
     case "piece":
       return `piece of ${r.data.length} bytes${r.first ? ", the first" : ""}`;
+    case "committed":
+      return `committed up to ${r.index}`;
     case "discarded":
       return "discarded";
     default:

@@ -9,6 +9,8 @@ import type { LogOutput, LogRequest, LogResponse, LogVocabulary } from "../log/o
 import type { Quotas } from "./cluster-settings.ts";
 import type { Digest } from "./digests.ts";
 
+export type ReadLevel = "linearizable" | "lease" | "local" | "stale";
+
 export type ReplicaRequest =
   | {
       readonly type: "execute";
@@ -22,14 +24,17 @@ export type ReplicaRequest =
   | { readonly type: "open"; readonly timeMs: number }
   /**
    * Answered when a read of the state machine has the given consistency. `lease` is linearizable as
-   * long as clocks drift less than the settings say; `local` may return stale data.
+   * long as clocks drift less than the settings say. `local` may return stale data, but never older
+   * data than this member has shown before, so after a start it waits until the replica has caught
+   * up once (replica-S25). `stale` gives up that promise in order to need no quorum at all: it waits
+   * only for the entries that this member knows to be committed.
    */
-  | { readonly type: "read"; readonly level: "linearizable" | "lease" | "local" }
+  | { readonly type: "read"; readonly level: ReadLevel }
   | { readonly type: "checkpoint" }
   /** A `ComparingReplica` discards its state, and fetches that of another member. `stale` if none has a usable one. */
   | { readonly type: "refresh"; readonly reason: string }
   | LeaderRequest
-  | Extract<LogRequest, { type: "health" }>;
+  | Extract<LogRequest, { type: "health" | "arriving" }>;
 
 /** Requests that only the leader can serve. Other nodes forward them. */
 export type LeaderRequest = Extract<LogRequest, { type: "transfer" | "reconfigure" | "seal" }>;
@@ -55,7 +60,7 @@ export type ReplicaResponse<Result> =
   | { readonly type: "checkpointed"; readonly index: Index }
   /** Too many requests already wait for the next checkpoint, which an incoming snapshot delays. */
   | { readonly type: "checkpointRefused"; readonly waiting: number }
-  /** Acknowledges `health` and `refresh`. */
+  /** Acknowledges `health`, `arriving` and `refresh`. */
   | { readonly type: "noted" }
   | LeaderResponse;
 
@@ -65,6 +70,8 @@ export type ReplicaOutput =
   | { readonly type: "applied"; readonly index: Index }
   /** A snapshot has replaced the whole state of the state machine. */
   | { readonly type: "restored"; readonly index: Index }
+  /** The state is at least as new as any that this member had before its start, and may be shown from now on. */
+  | { readonly type: "caughtUp"; readonly index: Index }
   /** The replica serves no client, or again if `reason` is "". `isPermanent`: only another release can continue. */
   | { readonly type: "fault"; readonly reason: string; readonly isPermanent: boolean }
   /** The log has ended: commands that were not executed are refused as `sealed`. */
@@ -99,6 +106,8 @@ export interface Report extends Quotas {
   readonly version: number;
   /** Whether it can send a snapshot. */
   readonly isUsable: boolean;
+  /** Whether it leads but cannot commit. The health checks of its followers fail then, too. */
+  readonly isStalled: boolean;
   readonly digests: readonly Digest[];
 }
 
@@ -227,16 +236,23 @@ export interface PieceRecord {
   readonly data: Uint8Array;
 }
 
+/** The entries up to `index`, which precede this record on the disk, are committed (replica-S26). */
+export interface CommittedRecord {
+  readonly type: "committed";
+  readonly index: Index;
+}
+
 export type ReplicaRecord<L extends LogVocabulary> =
   | { readonly type: "log"; readonly record: L["Record"] }
   /** Number of this replica's start. */
   | { readonly type: "boot"; readonly epoch: number }
   | PieceRecord
+  | CommittedRecord
   | Discarded;
 
 export interface ReplicaVocabulary<L extends LogVocabulary, Result> {
   Message: ReplicaMessage<L>;
-  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values";
+  Timer: `log:${L["Timer"]}` | "retry" | "apply" | "pieces" | "report" | "values" | "commitMark";
   Record: ReplicaRecord<L>;
   Request: ReplicaRequest;
   Response: ReplicaResponse<Result>;

@@ -2,6 +2,11 @@
  * Reads that wait until the state machine has applied enough: the leader
  * determines the index (ReadIndex, Raft thesis §6.4), once for all reads of a
  * turn, and the reads are served when the state machine has reached it.
+ *
+ * Local reads need no index, except after a start (replica-S25). The disk cannot tell what the
+ * member has shown before: a replica applies entries as soon as a quorum has them, which need not
+ * include its own disk, and the disk may have been replaced. But everything that was shown was
+ * committed, so it is covered by any read index that is requested after the start.
  */
 
 import type { NodeId, RequestId } from "@quorate/kernel";
@@ -27,7 +32,14 @@ interface PeerRound {
 /** Maximum number of waiting rounds of other replicas. Further ones are dropped, and resent by their senders. */
 const MAX_PEER_ROUNDS = 10_000;
 
+/** The id of the replica's own read, by which it catches up. Drivers use no negative ids. */
+const CATCH_UP: RequestId = -1;
+
 export class Reads {
+  /** Whether the state machine has reached a read index that was requested after this start. */
+  hasCaughtUp = false;
+  /** The local reads that wait for that; undefined unless the replica is catching up. */
+  private held: RequestId[] | undefined;
   private waiting: { readonly [L in Level]: RequestId[] } = { linearizable: [], lease: [] };
   private peers: PeerRound[] = [];
   /** Rounds requested from the local log, by request id. */
@@ -44,11 +56,27 @@ export class Reads {
   /** The number of local reads in any state. */
   size = 0;
 
-  /** A `local` read needs no round. */
+  /** A `local` read needs no round of its own. */
   add(id: RequestId, level: Level | "local"): void {
-    if (level === "local") this.confirmed.push({ index: 0, ids: [id] });
-    else this.waiting[level].push(id);
+    if (level === "local" && this.hasCaughtUp) return this.addAt(id, 0);
+    if (level === "local") {
+      this.catchUp();
+      this.held?.push(id);
+    } else this.waiting[level].push(id);
     this.size++;
+  }
+
+  /** Adds a read that is served once the state machine has applied `index`, without asking the leader. */
+  addAt(id: RequestId, index: Index): void {
+    this.confirmed.push({ index, ids: [id] });
+    this.size++;
+  }
+
+  /** Requests the read index after which local reads are served, unless that has happened already. */
+  catchUp(): void {
+    if (this.hasCaughtUp || this.held !== undefined) return;
+    this.held = [];
+    this.waiting.linearizable.push(CATCH_UP);
   }
 
   /** Another replica asks this leader for an index. */
@@ -125,13 +153,18 @@ export class Reads {
   /** Takes the reads that can be served once the state machine has applied `applied`. */
   takeReadable(applied: Index): readonly RequestId[] {
     if (this.confirmed.length === 0) return [];
-    const ready: RequestId[] = [];
+    let ready: RequestId[] = [];
     const later: typeof this.confirmed = [];
     for (const round of this.confirmed) {
       if (round.index <= applied) ready.push(...round.ids);
       else later.push(round);
     }
     this.confirmed = later;
+    if (this.held !== undefined && ready.includes(CATCH_UP)) {
+      ready = [...this.held, ...ready.filter((id) => id !== CATCH_UP)];
+      this.held = undefined;
+      this.hasCaughtUp = true;
+    }
     this.size -= ready.length;
     return ready;
   }

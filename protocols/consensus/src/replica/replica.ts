@@ -36,6 +36,7 @@ import { LeaderRequests, type Requester } from "./leader-requests.ts";
 import type {
   LeaderRequest,
   PieceMessage,
+  ReadLevel,
   ReplicaMessage,
   ReplicaRecord,
   ReplicaRequest,
@@ -68,9 +69,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private readonly config: ReplicaConfig;
   readonly outbox: Outbox = new Outbox();
   private readonly proposed: ProposedBatches = new ProposedBatches();
-  private readonly reads: Reads = new Reads();
+  protected readonly reads: Reads = new Reads();
   private readonly leaderRequests: LeaderRequests = new LeaderRequests();
-  private readonly compaction: Compaction;
+  protected readonly compaction: Compaction;
   private readonly sender: SnapshotSender = new SnapshotSender();
   readonly receiver: SnapshotReceiver<StateSink<R>>;
   /** Position of the `boot` record. No batch is sent before it is durable, or two starts could share an epoch. */
@@ -114,8 +115,13 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.log.leader;
   }
 
+  /** Whether the state is known to be at least as new as any that this member had before its start (replica-S25). */
+  get hasCaughtUp(): boolean {
+    return this.reads.hasCaughtUp;
+  }
+
   /** Whether this follower takes no entries, since too many wait for its disk or for a state (replica-S23). */
-  private get isCongested(): boolean {
+  protected get isCongested(): boolean {
     const { execution, config, log } = this;
     if (execution.queuedBytes <= 2 * config.queuedBytes || log.role === "leader") return false;
     return execution.stop !== undefined || execution.isBlocked;
@@ -142,6 +148,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         this.pending?.state.finish();
         this.install(record.record.meta);
         break;
+      case "committed":
       case "discarded":
         break;
       default:
@@ -227,11 +234,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "open":
         return this.enqueue(ctx, id, itemOf(request), request.timeMs);
       case "read":
-        if (request.level === "local" && !this.execution.isUnfinished) {
-          return ctx.replyEagerly(id, { type: "readable", index: this.applied });
-        }
-        if (this.reads.size >= this.config.waitingReads) return this.reject(ctx, id, "overloaded");
-        return this.reads.add(id, request.level);
+        return this.read(ctx, id, request.level);
       case "transfer":
       case "reconfigure":
       case "seal": {
@@ -244,6 +247,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "refresh":
         return this.reject(ctx, id, "unsupported");
       case "health":
+      case "arriving":
         this.report(ctx, request);
         return ctx.replyEagerly(id, { type: "noted" });
       case "checkpoint": {
@@ -272,11 +276,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       this.startReads(ctx);
     }
     this.log.onIdle?.(this.logContext(ctx));
-    const { applied: index, execution, sender } = this;
-    const isReadable = execution.checkValues() && !execution.isUnfinished;
-    for (const id of isReadable ? this.reads.takeReadable(index) : []) {
-      ctx.replyEagerly(id, { type: "readable", index });
-    }
+    const { execution, sender } = this;
+    if (execution.checkValues() && !execution.isUnfinished) this.serveReads(ctx);
     for (const request of sender.follow(ctx, this)) this.report(ctx, request);
     this.compaction.onIdle(ctx, this, sender.oldestIndex, this.receiver.isReceiving);
   }
@@ -293,6 +294,25 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     const refusal = this.seal ? "sealed" : this.outbox.refusalOf(item.command, this.config);
     if (refusal !== undefined) return this.reject(ctx, id, refusal);
     if (this.outbox.add(id, item, timeMs, this.config.batchBytes)) this.outbox.close(ctx.self);
+  }
+
+  private read(ctx: Ctx<L, R>, id: RequestId, level: ReadLevel): void {
+    const { reads, execution } = this;
+    const isLocal = level === "local" || level === "stale";
+    if (isLocal && reads.hasCaughtUp && !execution.isUnfinished) {
+      return ctx.replyEagerly(id, { type: "readable", index: this.applied });
+    }
+    // The reads that wait for a lost quorum must not crowd out the backup of a last survivor.
+    if (level === "stale") return reads.addAt(id, reads.hasCaughtUp ? 0 : execution.lastCommitted);
+    if (reads.size >= this.config.waitingReads) return this.reject(ctx, id, "overloaded");
+    reads.add(id, level);
+  }
+
+  private serveReads(ctx: Ctx<L, R>): void {
+    const { applied: index, hasCaughtUp } = this;
+    const ready = this.reads.takeReadable(index);
+    if (this.hasCaughtUp !== hasCaughtUp) ctx.outputEagerly({ type: "caughtUp", index });
+    for (const id of ready) ctx.replyEagerly(id, { type: "readable", index });
   }
 
   protected reject(ctx: Ctx<L, R>, id: RequestId, reason: Rejected["reason"]): void {

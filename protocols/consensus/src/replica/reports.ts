@@ -37,6 +37,11 @@ export class Reports {
     return this.received.has(member);
   }
 
+  /** Whether a member has recently reported that it leads but cannot commit. */
+  isStalled(member: NodeId): boolean {
+    return this.received.get(member)?.report.isStalled === true;
+  }
+
   /** An interval has passed. */
   age(): void {
     for (const [member, each] of this.received) {

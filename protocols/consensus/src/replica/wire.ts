@@ -159,6 +159,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(
         quotaBytes: uint,
         memoryQuotaBytes: uint,
         isUsable: bool,
+        isStalled: bool,
         digests: list(struct({ index: uint, value: uint })),
       },
     ],
@@ -173,14 +174,16 @@ export function replicaRecordCodec<L extends LogVocabulary>(
     boot: [2, { epoch: uint }],
     piece: [3, { first: bool, origin: originCodec, data: bytes }],
     discarded: [4, { reason: text }],
+    committed: [9, { index: uint }],
   });
 }
 
-/** Extends the placeholders of a log's records to those of its replica. Other records have none. */
+/** Extends the placeholders of a log's records to those of its replica. Of its own records, only the commit mark has one. */
 export function replicaPlaceholder<L extends LogVocabulary>(
   placeholderOf: (record: L["Record"]) => L["Record"] | undefined,
 ): (record: ReplicaRecord<L>) => ReplicaRecord<L> | undefined {
   return (record) => {
+    if (record.type === "committed") return record;
     const instead = record.type === "log" ? placeholderOf(record.record) : undefined;
     return instead === undefined ? undefined : { type: "log", record: instead };
   };

@@ -38,6 +38,15 @@ const CATCH_UP_MS = 3000;
 /** Maximum number of messages that are kept for the next generation. */
 const MAX_EARLY = 16;
 
+/** Requests that only inform the log, and get no response. */
+const REPORTS: ReadonlySet<LogRequest["type"]> = new Set([
+  "snapshotSent",
+  "snapshotFailed",
+  "health",
+  "arriving",
+  "committed",
+]);
+
 type Inner = Extract<VirtualLogMessage, { type: "inner" }>;
 type At = Extract<VirtualLogMessage, { type: "at" }>;
 type Committed = Extract<LogOutput, { type: "committed" }>;
@@ -112,6 +121,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
 
   get peers(): readonly PeerStatus[] {
     return this.current.log.peers;
+  }
+
+  get isStalled(): boolean {
+    return this.current.log.isStalled === true;
   }
 
   get damaged(): ReadonlySet<Index> | undefined {
@@ -253,10 +266,12 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   onRequest(ctx: Ctx, id: RequestId, request: LogRequest): void {
     const { type } = request;
     if (type === "install") return this.install(ctx, id, request.meta);
-    const isReport = type === "snapshotSent" || type === "snapshotFailed" || type === "health";
+    const isReport = REPORTS.has(type);
     if (type === "health") this.isSlow = request.slow;
     if (!this.hasBegun) return isReport ? undefined : this.reject(ctx, id, "notLeader");
     if (type === "snapshotSent") this.onSnapshotSent(ctx, id, request);
+    // In an earlier generation, the entries after its seal have the same indices but may be uncommitted.
+    else if (type === "committed") this.current.request(ctx, id, request);
     else if (isReport) for (const loglet of this.loglets) loglet.request(ctx, id, request);
     else {
       const problem = type === "seal" ? this.problemOf(request.data) : undefined;

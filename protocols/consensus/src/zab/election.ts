@@ -168,9 +168,9 @@ export class Election {
   }
 
   /** Stops being a candidate for a while, since some nodes may be able to follow others but not this one. */
-  withdraw(ctx: Ctx): void {
+  withdraw(ctx: Ctx, timeouts: number = 1): void {
     this.isWithdrawn = true;
-    ctx.setTimer("stand", this.electionMs, ELECTION_TIMEOUTS * this.electionMs);
+    ctx.setTimer("stand", timeouts * this.electionMs, ELECTION_TIMEOUTS * this.electionMs);
   }
 
   onStandTimeout(): void {

@@ -268,6 +268,7 @@ export type Note =
  * The reason why a leader or an elected node resigns:
  *
  * - `quorumLost`: no quorum answers.
+ * - `cannotCommit`: a quorum answers pings, but acknowledges no proposals (log-L10).
  * - `outdated`: a follower has a newer history (zab-B8).
  * - `epochTaken`: a follower has accepted another epoch (zab-B7).
  * - `handedOver`: leadership is transferred.
@@ -276,6 +277,7 @@ export type Note =
  */
 export type Reason =
   | "quorumLost"
+  | "cannotCommit"
   | "outdated"
   | "epochTaken"
   | "handedOver"

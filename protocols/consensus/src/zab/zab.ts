@@ -19,7 +19,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
-import { LeaderBasedLog, NEVER } from "../leader/leader-based-log.ts";
+import { ABSTENTION_TIMEOUTS, LeaderBasedLog, NEVER } from "../leader/leader-based-log.ts";
 import { repairLog } from "../leader/repair.ts";
 import type { ControlEntries } from "../log/control-entries.ts";
 import type { Configuration, Entry, Index, SnapshotMeta, Term } from "../log/entry.ts";
@@ -215,7 +215,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       isQuorum: (holds) => this.isQuorum(holds),
       log,
       commitIndex,
-      priority: this.slow ? 0 : traitsOf(configuration, ctx.self).priority,
+      priority: this.isSlow(ctx) ? 0 : traitsOf(configuration, ctx.self).priority,
       // A node with lost entries does not know the history that it would lead with (zab-B25).
       isEligible: this.mayLead(ctx.self) && log.isWhole,
       isBound: this.config.leaseReads && this.hasRecentLeader(ctx),
@@ -319,7 +319,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     }
     if (from !== session?.leader || epoch < log.acceptedEpoch) return;
     this.onLeaderContact(ctx);
-    if (!session.answer(ctx, log, m, this.slow)) this.endSession(ctx, session);
+    if (!session.answer(ctx, log, m, this.isSlow(ctx))) this.endSession(ctx, session);
   }
 
   private onResigned(ctx: Ctx, from: NodeId, m: Received<"resigned">): void {
@@ -436,12 +436,19 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       const change = leadership.pendingChange?.id;
       if (change !== undefined) ctx.reply(change, this.rejected("lostLeadership", false));
       this.rejectReads(ctx, leadership);
-    } else this.election.withdraw(ctx);
+    }
+    if (reason === "cannotCommit") this.election.withdraw(ctx, ABSTENTION_TIMEOUTS);
+    else if (this.role !== "leader") this.election.withdraw(ctx);
     this.look(ctx);
   }
 
   protected override stepDown(ctx: Ctx): void {
     if (this.leadership !== undefined) this.resign(ctx, this.leadership, "quorumLost");
+  }
+
+  /** A node of Zab abstains by withdrawing its candidacy, which `resign` does for this reason. */
+  protected override makeWay(ctx: Ctx): void {
+    if (this.leadership !== undefined) this.resign(ctx, this.leadership, "cannotCommit");
   }
 
   // Broadcast.
@@ -553,7 +560,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
 
   // Committed entries.
 
-  protected commitTo(ctx: Ctx, upTo: Index): void {
+  protected override commitTo(ctx: Ctx, upTo: Index): void {
     const { log } = this;
     // A lost entry is output once it is known again (zab-B24).
     const index = Math.min(upTo, log.firstLost - 1);

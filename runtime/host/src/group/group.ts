@@ -48,7 +48,18 @@ import {
 import { type GroupLog, NamedLog } from "./named-log.ts";
 import { defragment } from "../values/defragment.ts";
 
-export type ReadLevel = "linearizable" | "lease" | "local";
+/**
+ * - `linearizable` sees every command that was answered before the read began. `lease` does so by relying on clocks.
+ * - `local` sees this member's state, which may lag but is never older than what the member has shown before. It needs no
+ *   quorum, except once after each start: see {@link Group.hasCaughtUp}.
+ * - `stale` never needs a quorum. It sees all that this member knows to be committed, which after a restart may be less
+ *   than it has shown. Use it only where an operator or a client has asked for that.
+ */
+export type ReadLevel = "linearizable" | "lease" | "local" | "stale";
+
+/** Explains to clients and operators why a member does not answer while {@link Group.hasCaughtUp} is false. */
+export const NOT_CAUGHT_UP =
+  "it has not caught up with a majority since its start, so its state may be out of date";
 
 export interface GroupStatus {
   readonly name: string;
@@ -68,6 +79,10 @@ export interface GroupStatus {
   readonly supportedVersion: number;
   /** See {@link Group.fault}. */
   readonly fault: string;
+  /** See {@link Group.hasCaughtUp}. */
+  readonly hasCaughtUp: boolean;
+  /** Whether the leader has been unable to commit for several seconds, although a majority answers its heartbeats. */
+  readonly isStalled: boolean;
   /** Of its large values; undefined if its state machine has none. */
   readonly values?: ValueSizes | undefined;
   /** Bytes so far of a snapshot that is arriving; undefined if none is. */
@@ -156,6 +171,20 @@ export class Group<Result> {
   get fault(): string {
     const { fault } = this.replica;
     return fault === "" ? (this.driver.fault ?? "") : withNames(fault);
+  }
+
+  /**
+   * Whether this member has caught up with a majority once since its start. Before that, {@link machine} may be older than
+   * what the member has shown earlier, and must not be shown to anybody. Afterwards this stays true, even without a quorum.
+   * The output `caughtUp` announces the change, and `local` reads wait for it.
+   */
+  get hasCaughtUp(): boolean {
+    return this.replica.hasCaughtUp;
+  }
+
+  /** Why {@link machine} must not be shown now; "" if it may. This is for callers that cannot wait for a `local` read. */
+  get readFault(): string {
+    return this.fault || (this.hasCaughtUp ? "" : NOT_CAUGHT_UP);
   }
 
   /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
@@ -339,6 +368,11 @@ export class Group<Result> {
     this.driver.request({ type: "health", slow }, () => {});
   }
 
+  /** Reports to the log that the link to `peer` is slow but delivers data, so that a leader keeps waiting for it. */
+  reportArriving(peer: NodeId): void {
+    this.driver.request({ type: "arriving", at: peer }, () => {});
+  }
+
   /**
    * Writes a checkpoint now instead of when the log has grown enough. If a snapshot is being received, the checkpoint
    * follows its installation.
@@ -405,6 +439,8 @@ export class Group<Result> {
       version: execution.settings.version,
       supportedVersion: execution.supported,
       fault: this.fault,
+      hasCaughtUp: this.hasCaughtUp,
+      isStalled: this.replica.isLeaderStalled,
       values: machine.values?.sizes(),
       receivedBytes: receiver.receivedBytes || undefined,
     };

@@ -28,7 +28,7 @@ import { HostedProcess } from "../hosted-process.ts";
 import type { TimeSource } from "./log-clock.ts";
 import { DiskRouting, withNames } from "../members/disk-ids.ts";
 import type { NodeMetrics } from "../metrics.ts";
-import { sentence } from "./notes.ts";
+import { isWarning, sentence } from "./notes.ts";
 import { groupRecordCodec } from "./records.ts";
 import type { Log } from "../portable/options.ts";
 import type { valuesIn } from "../values/value-directory.ts";
@@ -142,6 +142,7 @@ export function hostGroup<Result>(
       node.onEvent({ group: name, note: fact });
       const text = sentence(fact) ?? fact.type;
       if (PER_MESSAGE.has(fact.type)) repeated.warn(fact.type, text, fact);
+      else if (isWarning(fact)) logger.warn(fact, text);
       else logger.info(fact, text);
     },
     onError,

@@ -29,9 +29,9 @@ export const METHODS = [
   "refresh",
 ] as const;
 /** Outputs that are passed to listeners, with the facts after them. */
-const OUTPUTS = ["role", "configuration", "fault"] as const;
+const OUTPUTS = ["role", "configuration", "fault", "caughtUp"] as const;
 
-export type GroupMethod = (typeof METHODS)[number] | "reportHealth";
+export type GroupMethod = (typeof METHODS)[number] | "reportHealth" | "reportArriving";
 export type GroupOutput = Extract<ReplicaOutput, { readonly type: (typeof OUTPUTS)[number] }>;
 
 type AnyGroup = Group<unknown>;

@@ -1,11 +1,16 @@
 /** Log messages that explain some notes of a group to operators. */
 
-import type { ReplicaNote, VirtualLogNote } from "@quorate/consensus";
+import type { LeaderNote, ReplicaNote, VirtualLogNote } from "@quorate/consensus";
+
+/** Whether a note reports an outage that an operator has to look into. */
+export function isWarning(note: { readonly type: string; readonly reason?: unknown }): boolean {
+  return note.type === "stalled" || note.reason === "cannotCommit";
+}
 
 /** Returns undefined for notes that need no explanation. */
 export function sentence(note: { readonly type: string }): string | undefined {
   // Notes of engines have other types.
-  const known = note as VirtualLogNote | ReplicaNote;
+  const known = note as VirtualLogNote | ReplicaNote | LeaderNote<string>;
   switch (known.type) {
     case "moved":
       return `moved to ${known.generation.engine}, generation ${known.generation.number}, after entry ${known.index}`;
@@ -17,6 +22,14 @@ export function sentence(note: { readonly type: string }): string | undefined {
       return `generation ${known.generation.number} on ${known.generation.engine} is retired`;
     case "snapshotArriving":
       return `has received ${Math.round(known.bytes / 2 ** 20)} MiB of a snapshot from ${known.from}`;
+    case "stalled":
+      return `leads, but cannot commit entry ${known.index}: ${known.peers.join(" and ") || "this node's disk"} did not acknowledge it, although heartbeats are answered. Check the MTU and the firewalls on the way, and whether those members are overloaded`;
+    case "unstalled":
+      return "commits again";
+    case "steppedDown":
+      return known.reason === "cannotCommit"
+        ? "steps down so that another member can lead, because its entries do not reach a majority although its heartbeats do. Check this host's MTU and firewall"
+        : undefined;
     default:
       return undefined;
   }

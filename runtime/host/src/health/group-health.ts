@@ -3,7 +3,7 @@
 import type { NodeId } from "@quorate/kernel";
 
 import { HostError } from "../errors.ts";
-import type { Group } from "../group/group.ts";
+import { type Group, NOT_CAUGHT_UP } from "../group/group.ts";
 
 type ObservedGroup = Pick<Group<unknown>, "name" | "members" | "hasEnded" | "status">;
 
@@ -20,32 +20,40 @@ const CONFIRM_MS = 1000;
 
 /** Returns the local reason why the group is unavailable, in one sentence; "" if there is none. */
 export function faultOf(node: NodeView, group: ObservedGroup): string {
+  const fault = lastingFaultOf(node, group);
+  if (fault !== "" || group.status().hasCaughtUp) return fault;
+  return `${group.name} serves no client: ${NOT_CAUGHT_UP}`;
+}
+
+/** The reasons that waiting for a read would not remove. */
+function lastingFaultOf(node: NodeView, group: ObservedGroup): string {
   const { name, members, hasEnded } = group;
   if (node.stalledMs > 0) {
     const seconds = Math.round(node.stalledMs / 1000);
     return `the disk of ${node.dataDir} has not completed a write for ${seconds} s`;
   }
-  const { fault, leader } = group.status();
+  const { fault, leader, isStalled } = group.status();
   if (fault !== "") return `${name} serves no client: ${fault}`;
   if (members.every((member) => member.node !== node.name)) {
     return `the node is not a member of ${name} yet`;
   }
   if (hasEnded) return `the log of ${name} was sealed without a successor, and accepts no writes`;
+  if (isStalled) return `${leader} leads ${name}, but cannot commit writes`;
   return leader === undefined ? `${name} has no leader` : "";
 }
 
-/** As above, and confirmed by a linearizable read, since a partitioned node does not detect the partition at once. */
+/** As {@link faultOf}, and confirmed by a linearizable read, since a partitioned node does not detect the partition at once. */
 export async function confirmedFaultOf(
   node: NodeView,
   group: ObservedGroup & Pick<Group<unknown>, "read">,
 ): Promise<string> {
-  const fault = faultOf(node, group);
+  const fault = lastingFaultOf(node, group);
   if (fault !== "") return fault;
   try {
     await group.read("linearizable", CONFIRM_MS);
     return "";
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
-    return `${group.name} does not answer reads: ${error.message}`;
+    return faultOf(node, group) || `${group.name} does not answer reads: ${error.message}`;
   }
 }

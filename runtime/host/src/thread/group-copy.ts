@@ -46,6 +46,7 @@ export class GroupCopy {
         return { ...this.status, role: "follower", leader: undefined };
       },
       reportHealth: (slow) => far.tell("askGroup", id, "reportHealth", [slow]),
+      reportArriving: (peer) => far.tell("askGroup", id, "reportArriving", [peer]),
       listen: (listener) => {
         listeners.add(listener);
         return () => listeners.delete(listener);

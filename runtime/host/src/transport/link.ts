@@ -8,7 +8,7 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-import { type Codec, decode, encode, type NodeId, uint, Writer } from "@quorate/kernel";
+import { type Codec, decode, encode, type NodeId, struct, uint, Writer } from "@quorate/kernel";
 import {
   type Address,
   type Attempt,
@@ -24,6 +24,7 @@ import {
   type Turn,
 } from "@quorate/net";
 
+import { BLOCKED_MS, Delivery } from "./delivery.ts";
 import {
   type Answer,
   answerCodec,
@@ -56,6 +57,8 @@ export interface LinkOptions {
   /** Returns the reason why a connection must not be used, although its TLS handshake succeeded. */
   readonly faultOf: (socket: Socket) => string | undefined;
   readonly onUp: () => void;
+  /** Data is queued for the peer, and some of it has just arrived there. */
+  readonly onArriving: () => void;
   /** Handles an urgent message of the peer. @throws MalformedInput */
   readonly onMessage: (body: Uint8Array) => void;
   /** The connection was lost or failed. `refused`: no process listens at the address. */
@@ -69,6 +72,16 @@ export interface LinkOptions {
 /** The first byte of the frames that follow the answer to a hello. */
 export const POSITION = 0;
 export const URGENT = 1;
+
+/** What a peer reports at least once a second: its durable position, and how much it has read from this connection. */
+interface PositionReport {
+  readonly position: number;
+  readonly readBytes: number;
+}
+
+export const positionCodec: Codec<PositionReport> = struct({ position: uint, readBytes: uint });
+
+const BLOCKED = `it answers, but has received none of the waiting data for ${BLOCKED_MS / 1000} s, so large packets may be lost on the way: check the MTU of both hosts`;
 
 /** Bytes that are buffered until the connection is established, for about a second; further messages are dropped. */
 const WAITING_BYTES = 256 << 10;
@@ -118,6 +131,7 @@ export class Link {
   private isExplained = false;
   /** When the peer last reported its durable position, which it does once a second. */
   private reportedAt = 0;
+  private delivery = new Delivery();
   private readonly flush = (): void => this.onTurnEnd();
 
   constructor(options: LinkOptions) {
@@ -264,7 +278,7 @@ export class Link {
           this.onAnswer(socket, decode(answerCodec, body));
           if (this.isUp) onAccepted();
         } else if (body[0] === URGENT) this.options.onMessage(body.subarray(1));
-        else this.onPosition(decode(uint, body.subarray(1)));
+        else this.onPosition(decode(positionCodec, body.subarray(1)));
         done();
       },
     });
@@ -312,16 +326,23 @@ export class Link {
     this.downSince = undefined;
     this.retryMs = FIRST_RETRY_MS;
     this.ready = true;
+    this.delivery = new Delivery();
     this.reportedAt = performance.now();
     this.options.onUp();
     this.onTurnEnd();
   }
 
-  private onPosition(position: number): void {
+  private onPosition({ position, readBytes }: PositionReport): void {
     const { known, peer: node } = this.options;
     const { answer } = this;
     if (answer?.type === "welcome") known.advance(diskIdOf({ ...answer.identity, node }), position);
     this.reportedAt = performance.now();
+    const verdict = this.delivery.onReport(readBytes, this.reportedAt);
+    if (verdict === "arriving") this.options.onArriving();
+    if (verdict !== "blocked") return;
+    // TCP would repeat the lost packet for a quarter of an hour, and hold up all small messages behind it.
+    this.explain(BLOCKED, true);
+    this.socket?.destroy();
   }
 
   private onTurnEnd(): void {
@@ -334,6 +355,7 @@ export class Link {
       return;
     }
     this.sentBytes += this.out.length;
+    this.delivery.onSent(this.out.length);
     const bytes = this.out.detach(this.spares.pop());
     this.socket?.write(bytes, () => this.recycle(bytes));
   }

@@ -53,7 +53,7 @@ import {
   NEWEST_VERSION,
   type Refused,
 } from "./handshake.ts";
-import { Link, POSITION, URGENT } from "./link.ts";
+import { Link, POSITION, positionCodec, URGENT } from "./link.ts";
 import { dispatch, type PeerPort } from "./peer-port.ts";
 import { differencesOf, type SharedSetting } from "./shared-settings.ts";
 
@@ -84,6 +84,8 @@ export interface TransportOptions {
   /** Maximum length of a frame from a peer, in bytes. */
   readonly frameBytes: number;
   readonly onPeer: (peer: NodeId, state: "up" | "down" | "unreachable") => void;
+  /** Data is queued for a peer, and some of it has just arrived there. */
+  readonly onArriving?: (peer: NodeId) => void;
   readonly onRefused: (peer: NodeId, answer: Refused) => void;
   /** Logs failed handshakes and connections that were closed because of malformed input. */
   readonly warnings: PeerWarnings;
@@ -280,8 +282,8 @@ export class Transport {
     if (position === this.reportedPosition && ++this.quietIntervals < QUIET_INTERVALS) return;
     this.quietIntervals = 0;
     this.reportedPosition = position;
-    const frame = framed(uint, position, POSITION);
-    for (const connection of this.inbound.keys()) connection.offer(frame);
+    for (const connection of this.inbound.keys())
+      connection.offer(positionFrame(position, connection));
   }
 
   private differencesTo(peer: NodeId, { answer }: Link): readonly string[] {
@@ -313,6 +315,7 @@ export class Transport {
         return tls.connect({ ...certificates, ...target, ...byName }, connected);
       },
       faultOf: (socket) => (this.tls?.refuses(socket) === true ? REVOKED : undefined),
+      onArriving: () => this.options.onArriving?.(peer),
       onUp: () => {
         for (const difference of this.differencesTo(peer, link)) warnings.warn(peer, difference);
         onPeer(peer, "up");
@@ -402,7 +405,7 @@ export class Transport {
     this.inbound.set(connection, hello.identity.node);
     this.latest.set(hello.identity.node, connection);
     // The welcome contains only the position at the start.
-    connection.send(framed(uint, this.options.durablePosition(), POSITION));
+    connection.send(positionFrame(this.options.durablePosition(), connection));
     return hello.identity.node;
   }
 
@@ -415,6 +418,10 @@ export class Transport {
     // The peer may have groups that this node does not host.
     receiver?.accept(from, reader);
   }
+}
+
+function positionFrame(position: number, { readBytes }: FramedConnection<Uint8Array>): Uint8Array {
+  return framed(positionCodec, { position, readBytes }, POSITION);
 }
 
 function framed<T>(codec: Codec<T>, value: T, tag?: number): Uint8Array {

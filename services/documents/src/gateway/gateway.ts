@@ -97,7 +97,11 @@ export class DocumentGateway {
     };
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
-      if (type === "role" || type === "restored") this.feed.lead(group.status().role === "leader");
+      if (type === "role" || type === "restored" || type === "caughtUp") {
+        // While it replays its log, a restarted leader would deliver older content than it has delivered before.
+        const { role, hasCaughtUp } = group.status();
+        this.feed.lead(role === "leader" && hasCaughtUp);
+      }
       if (type === "restored") this.checkRevoked();
     });
     this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];

@@ -12,6 +12,7 @@ import type { EtcdStore, LeaseInfo } from "../state/store.ts";
 import type { Callers } from "./auth/callers.ts";
 import { Calls } from "./calls.ts";
 import { Capacity } from "./capacity.ts";
+import { EarlyCalls } from "./early-calls.ts";
 import type { Headers } from "./headers.ts";
 import { KvService } from "./kv.ts";
 import { LeaderGate, type Router } from "./leader-gate.ts";
@@ -58,6 +59,7 @@ const SWEEP_CHANGES = 1024;
 
 export class GatewayCore {
   readonly gate: LeaderGate;
+  readonly early: EarlyCalls;
   readonly headers: Headers;
   readonly calls: Calls;
   readonly capacity: Capacity;
@@ -71,7 +73,6 @@ export class GatewayCore {
   constructor(parts: CoreParts, limits: CoreLimits) {
     const { router, group, store, headers, callers, clock, onError } = parts;
     const hasLeader = (): boolean => group.log.leader !== undefined;
-    this.gate = new LeaderGate(router, hasLeader, limits.leaderlessMs / 3, clock);
     this.headers = headers;
     this.groupCalls = new GroupCalls(group, {
       timeoutMs: limits.requestTimeoutMs,
@@ -79,6 +80,8 @@ export class GatewayCore {
       commandBytes: limits.maxRequestBytes + COMMAND_OVERHEAD,
       onError,
     });
+    this.early = new EarlyCalls(group, this.groupCalls);
+    this.gate = new LeaderGate(router, this.early, hasLeader, limits.leaderlessMs / 3, clock);
     this.calls = new Calls(this.groupCalls, callers);
     this.capacity = new Capacity(group, limits, store, this.calls);
     this.leases = new Expiry(leasesOf(store), group, clock);

@@ -2,7 +2,7 @@
  * Registers the methods of etcd's services. Clients can require a leader (metadata `hasleader:
  * true`). Then calls fail while this member has no leader, and streams end after some time without
  * one, so that clients try another member. While this member has a fault,
- * all calls fail. Malformed requests are rejected here, too.
+ * all calls fail. Calls wait until the member has caught up after its start. Malformed requests are rejected here, too.
  */
 
 import { type Clock } from "@quorate/service";
@@ -14,6 +14,8 @@ import {
   type UnaryHandler,
 } from "@quorate/grpc";
 import { MalformedInput } from "@quorate/kernel";
+
+import type { EarlyCalls } from "./early-calls.ts";
 
 /** Passes calls to the handlers of their methods. */
 export type Router = Pick<GrpcServer, "unary" | "stream">;
@@ -35,6 +37,7 @@ const refused: StreamHandler = { onMessage: () => {}, onEnd: () => {}, end: () =
 export class LeaderGate {
   private readonly server: Router;
   private readonly hasLeader: () => boolean;
+  private readonly early: EarlyCalls;
   /** Why no call is served; "" if they are. */
   private fault = "";
   /** Open streams; ended ones stay until the next tick. */
@@ -44,22 +47,30 @@ export class LeaderGate {
   private isDraining = false;
 
   /** @param tickMs - A third of the time after which streams without a leader end. */
-  constructor(server: Router, hasLeader: () => boolean, tickMs: number, clock: Clock) {
+  constructor(
+    server: Router,
+    early: EarlyCalls,
+    hasLeader: () => boolean,
+    tickMs: number,
+    clock: Clock,
+  ) {
+    this.early = early;
     this.server = server;
     this.hasLeader = hasLeader;
     this.stopWatching = clock.every(tickMs, () => this.tick());
   }
 
   unary(path: string, handler: UnaryHandler): void {
-    this.server.unary(path, (call, message) => {
+    const serve: UnaryHandler = (call, message) => {
       if (this.refuses(call)) return;
+      if (this.early.mustWait) return this.serveLater(call, message, serve);
       try {
         handler(call, message);
       } catch (error) {
-        if (!(error instanceof MalformedInput)) throw error;
-        call.finish(Status.internal, `grpc: error unmarshalling request: ${error.message}`);
+        rejectMalformed(call, error);
       }
-    });
+    };
+    this.server.unary(path, serve);
   }
 
   /** Registers a call that may wait without a limit, such as for a lock. It ends when streams do. */
@@ -77,13 +88,15 @@ export class LeaderGate {
   }
 
   stream(path: string, open: (call: ServerCall) => StreamHandler): void {
-    this.server.stream(path, (call) => {
+    const serve = (call: ServerCall): CallHandler => {
       if (this.isDraining) call.finish(Status.unavailable, STOPPED);
       if (this.isDraining || this.refuses(call)) return refused;
+      if (this.early.mustWait) return this.openLater(call, serve);
       const handler = open(call);
       this.streams.set(call, handler);
       return handler;
-    });
+    };
+    this.server.stream(path, serve);
   }
 
   /** Ends all streams and rejects all calls, until `fault` is "" again. */
@@ -101,6 +114,36 @@ export class LeaderGate {
   close(): void {
     this.stopWatching();
     this.streams.clear();
+  }
+
+  private serveLater(call: ServerCall, message: Buffer, serve: UnaryHandler): void {
+    this.early.hold(call, message.length, () => serve(call, message));
+  }
+
+  /** Keeps the first requests of a stream until the member has caught up. Flow control limits their size. */
+  private openLater(call: ServerCall, open: (call: ServerCall) => CallHandler): CallHandler {
+    const messages: Buffer[] = [];
+    let hasEnded = false;
+    let handler: CallHandler | undefined;
+    call.hold();
+    this.early.hold(call, 0, () => {
+      call.release();
+      const opened = open(call);
+      try {
+        for (const message of messages) if (!call.done) opened.onMessage(message);
+        if (hasEnded && !call.done) opened.onEnd();
+      } catch (error) {
+        const { onCancel } = call;
+        rejectMalformed(call, error);
+        onCancel?.();
+      }
+      messages.length = 0;
+      handler = opened;
+    });
+    return {
+      onMessage: (message) => (handler ? handler.onMessage(message) : void messages.push(message)),
+      onEnd: () => (handler ? handler.onEnd() : void (hasEnded = true)),
+    };
   }
 
   private endStreams(message: string): void {
@@ -122,6 +165,12 @@ export class LeaderGate {
       if (!call.done) handler.end(NO_LEADER);
     }
   }
+}
+
+/** Ends a call if its request could not be decoded, and throws any other error again. */
+function rejectMalformed(call: ServerCall, error: unknown): void {
+  if (!(error instanceof MalformedInput)) throw error;
+  call.finish(Status.internal, `grpc: error unmarshalling request: ${error.message}`);
 }
 
 function wantsLeader(call: ServerCall): boolean {

@@ -91,6 +91,7 @@ export class EtcdServer {
   private readonly httpServer: GrpcServer;
   private readonly core: GatewayCore;
   private readonly health: HealthService;
+  private readonly stopReportingHealth: () => void;
   private readonly metrics: GatewayMetrics;
   private readonly http: HttpService;
   private readonly tokens: Tokens;
@@ -153,6 +154,7 @@ export class EtcdServer {
     });
     serveReflection(this.server, [...ETCD_METHODS, ...HEALTH_METHODS], ETCD_NAMES);
     this.health = new HealthService(this.server);
+    this.stopReportingHealth = reportHealth(this.health, group);
     this.metrics = this.observe(registry, options, counts, memberList);
   }
 
@@ -197,6 +199,7 @@ export class EtcdServer {
 
   /** Sends clients away, answers the calls that they have sent within `graceMs`, then closes. */
   async close(graceMs: number): Promise<void> {
+    this.stopReportingHealth();
     this.health.set("", Health.notServing);
     this.compaction?.close();
     const closed = Promise.all([this.server.close(graceMs), this.httpServer.close(graceMs)]);
@@ -234,6 +237,16 @@ export class EtcdServer {
       traffic: () => this.traffic,
     });
   }
+}
+
+/** Keeps gRPC's health check at "serving" exactly while the member answers serializable reads. Returns a function that ends this. */
+function reportHealth(health: HealthService, group: EtcdServerOptions["group"]): () => void {
+  const update = (): void =>
+    health.set("", group.readFault === "" ? Health.serving : Health.notServing);
+  update();
+  return group.listen(({ type }) => {
+    if (type === "fault" || type === "caughtUp") update();
+  });
 }
 
 /** Founders keep their URLs, and other members have only a peer URL. */

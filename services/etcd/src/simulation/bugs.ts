@@ -78,6 +78,25 @@ export const BUGS: readonly PlantedBug[] = [
     },
   },
   {
+    name: "serves-before-catching-up",
+    sentence: "a restarted member answers no client until it has caught up once (replica-S25)",
+    breaks: ["monotonic-reads"],
+    scenarios: ["crash-unsynced", "swarm"],
+    plant(_host, { early }) {
+      Object.defineProperty(early, "mustWait", { value: false });
+    },
+  },
+  {
+    name: "trusts-its-disk",
+    sentence: "a member may have shown more than its own disk holds (replica-S25)",
+    breaks: ["monotonic-members"],
+    scenarios: ["crash-unsynced", "swarm"],
+    plant({ group }) {
+      const hasReplayedLog = (): boolean => group.appliedIndex >= group.log.commitIndex;
+      Object.defineProperty(group, "hasCaughtUp", { get: hasReplayedLog });
+    },
+  },
+  {
     name: "writes-twice",
     sentence: "a request is executed at most once (Raft thesis §6.3)",
     breaks: ["linearizability"],

@@ -1,7 +1,7 @@
 /** Sends reads, writes and transactions without waiting for earlier ones, and compares each response with the model. */
 
 import type { GrpcMethod } from "@quorate/grpc/client";
-import type { Random } from "@quorate/kernel";
+import type { NodeId, Random } from "@quorate/kernel";
 
 import { FAILURES } from "../state/errors.ts";
 import { METHODS } from "../wire/methods.ts";
@@ -25,6 +25,8 @@ export interface ClientParts {
   readonly channel: Channel;
   readonly history: History;
   readonly leases: LeaseChecker;
+  /** The latest revision that each node has returned to any client. */
+  readonly shown: Map<NodeId, number>;
 }
 
 const KEYS = 4;
@@ -104,6 +106,7 @@ export class KvClient {
   private check(transaction: Transaction, response: KvResponse, least: number): void {
     const { run, channel, history } = this.parts;
     const { revision } = response.header!;
+    this.onShown(revision);
     const succeeded = !("succeeded" in response) || response.succeeded;
     const found = foundIn(response);
     const hasWritten = (succeeded ? transaction.success : transaction.failure).some(
@@ -126,9 +129,11 @@ export class KvClient {
 
   /** Reads an earlier revision, or with 0 whatever state the node has. */
   private readAt(key: string, revision: number): void {
-    const { run, channel, history } = this.parts;
+    const { run, channel, history, shown } = this.parts;
     const fail = (text: string): void =>
       run.violated("snapshot-reads", `${key} at ${revision}: ${text}`);
+    // Responses on different connections may overtake each other, so only those before the call count.
+    const shownBefore = new Map(shown);
     channel.call(
       METHODS.range,
       { ...rangeOf(key), revision, serializable: revision === 0 },
@@ -138,12 +143,25 @@ export class KvClient {
           select(history.stateAt(revision || response.header!.revision), key),
         );
         if (actual !== expected) fail(`${actual} instead of ${expected}`);
+        const [now, before = 0] = [response.header!.revision, shownBefore.get(channel.node)];
+        if (now < before) {
+          run.violated(
+            "monotonic-reads",
+            `${channel.node} returns revision ${now} after ${before}`,
+          );
+        }
+        this.onShown(now);
       },
       (refusal) => {
         const isGone = refusal === FAILURES.compacted.message && revision < history.compacted;
         if (refusal !== undefined && !isGone) fail(refusal);
       },
     );
+  }
+
+  private onShown(revision: number): void {
+    const { channel, shown } = this.parts;
+    shown.set(channel.node, Math.max(revision, shown.get(channel.node) ?? 0));
   }
 
   private compact(revision: number): void {

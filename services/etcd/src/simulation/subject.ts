@@ -40,6 +40,11 @@ export const subject: Subject = serviceSubject({
         "a serializable read, or one of an earlier revision, returns the state at one revision",
     },
     {
+      name: "monotonic-reads",
+      sentence:
+        "a serializable read returns no older revision than its member has returned before, not even after a restart",
+    },
+    {
       name: "watches",
       sentence:
         "a watch receives all events up to the revision of each response, once and in order, unless it falls behind a compaction",

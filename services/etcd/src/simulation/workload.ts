@@ -58,9 +58,10 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
     this.run = run;
     this.leases = new LeaseChecker(run);
     this.history = new History(run, this.leases);
+    const shown = new Map<NodeId, number>();
     this.clients = Array.from({ length: run.settings["clients"]! }, (_, i) => {
       const channel = new Channel(run, run.nodes[i % run.nodes.length]!);
-      const parts = { run, channel, history: this.history, leases: this.leases };
+      const parts = { run, channel, history: this.history, leases: this.leases, shown };
       const kv = new KvClient(parts);
       const watch = new WatchClient(parts, i === 0 ? ["k/", "k/0"] : [`k/${i}`]);
       return { channel, kv, watch, lock: new LockClient(parts, kv) };

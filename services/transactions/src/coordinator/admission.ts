@@ -1,16 +1,25 @@
-/** Sends clients to other nodes while this one has a fault or is stopping. */
+/** Sends clients to other nodes while this one has a fault, has not caught up since its start, or is stopping. */
 
+import { type Group, NOT_CAUGHT_UP } from "@quorate/host";
 import { json, type Route } from "@quorate/http";
 import { drain } from "@quorate/service";
 
+/** Short, so that a client has time to ask another node. */
+const CATCH_UP_MS = 2000;
+
 export class Admission {
-  private readonly faultOf: () => string;
+  private readonly group: Pick<Group<unknown>, "fault" | "hasCaughtUp" | "read">;
   private running = 0;
   private isClosing = false;
 
-  /** @param faultOf - Returns why this node serves no client; "" if it does. */
-  constructor(faultOf: () => string) {
-    this.faultOf = faultOf;
+  constructor(group: Admission["group"]) {
+    this.group = group;
+  }
+
+  /** Waits a few seconds for a node that has just started. Resolves to why its ledger must not be shown; "" if it may. */
+  async whyNotCaughtUp(): Promise<string> {
+    if (!this.group.hasCaughtUp) await this.group.read("local", CATCH_UP_MS).catch(() => {});
+    return this.group.hasCaughtUp ? "" : `this node serves no client: ${NOT_CAUGHT_UP}`;
   }
 
   guard(routes: ReadonlyMap<string, Route>): ReadonlyMap<string, Route> {
@@ -27,7 +36,8 @@ export class Admission {
     return {
       method,
       answer: async (request) => {
-        const error = this.isClosing ? "this node is stopping" : this.faultOf();
+        const lag = this.group.hasCaughtUp ? "" : await this.whyNotCaughtUp();
+        const error = this.isClosing ? "this node is stopping" : this.group.fault || lag;
         if (error !== "") return json(503, { error, code: "unavailable" });
         this.running++;
         try {

@@ -79,8 +79,10 @@ function unknown(url: string): HttpResponse {
 async function snapshot(server: ZooKeeperServer, request: IncomingMessage): Promise<HttpResponse> {
   if (!isAdministrator(server, request)) return REFUSED;
   if (!server.isMember) return NO_MEMBER;
-  // oxlint-disable-next-line no-await-in-loop -- another large command may have begun
-  while (server.view.store.isUnfinished) if (!(await server.whenFinished())) return NO_MEMBER;
+  do {
+    // oxlint-disable-next-line no-await-in-loop -- another large command may have begun
+    if (!(await server.whenFinished())) return NOT_CURRENT;
+  } while (server.view.store.isUnfinished);
   const zxid = `0x${server.view.store.zxid.toString(16)}`;
   const body = server.snapshot(parametersOf(request).get("last_zxid") !== "false");
   return { status: 200, type: "application/octet-stream", body, headers: { last_zxid: zxid } };
@@ -109,6 +111,11 @@ const REFUSED = json(401, {
 
 const NO_MEMBER = json(503, {
   error: "this server waits to be added to its ensemble: use the AdminServer of a member",
+});
+
+const NOT_CURRENT = json(503, {
+  error:
+    "this server has not caught up with its ensemble: use another one, or quorate backup --serializable for a last survivor",
 });
 
 function isAdministrator(server: ZooKeeperServer, request: IncomingMessage): boolean {

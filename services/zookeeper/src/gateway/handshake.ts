@@ -62,13 +62,19 @@ export function openSession(
   if (tree.hasFault) return onOpened(undefined);
   // A leader may have been elected since the last check.
   if (tree.isCutOff) tree.checkLeader();
+  const retry = (isReadable: boolean): void =>
+    isReadable ? openSession(tree, settings, handshake, onOpened) : onOpened(undefined);
   if (tree.isCutOff) {
+    if (!acceptsReadOnly || !settings.allowsReadOnly) return onOpened(undefined);
+    // Read-only mode serves without a quorum, but not before the server has applied all that it knows to be committed.
+    if (tree.isReplaying) return tree.synchronize(retry, "stale");
     // The client would read older data than before.
-    const isBehind = lastZxid > tree.store.zxid;
-    if (!acceptsReadOnly || !settings.allowsReadOnly || isBehind) return onOpened(undefined);
+    if (lastZxid > tree.store.zxid) return onOpened(undefined);
     const readable = readOnlySession(tree, settings, { ...handshake, timeoutMs });
     return onOpened({ session: readable, isReadOnly: true });
   }
+  // A local session does not pass through the log, so nothing else would keep it from the tree of the last checkpoint.
+  if (!tree.hasCaughtUp) return tree.synchronize(retry, "local");
   const finish = (result: StoreResult | undefined): void => {
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;

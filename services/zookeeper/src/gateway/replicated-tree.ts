@@ -40,6 +40,7 @@ export type TreeGroup = Pick<
   | "quotaBytes"
   | "memoryQuotaBytes"
   | "fault"
+  | "hasCaughtUp"
 >;
 
 export interface CallLimits {
@@ -122,6 +123,18 @@ export class ReplicatedTree {
     return this.group.fault !== "";
   }
 
+  /** Whether the tree is known to be at least as new as any that this server showed before its start. */
+  get hasCaughtUp(): boolean {
+    return this.group.hasCaughtUp;
+  }
+
+  /** Whether this server has just started, and has not yet applied all writes that it knows to be committed. */
+  get isReplaying(): boolean {
+    if (this.hasCaughtUp) return false;
+    const { appliedIndex, commitIndex } = this.group.status();
+    return appliedIndex < commitIndex;
+  }
+
   /** Calls back with the result, or with undefined if it is not known whether the command was executed. */
   execute(command: Uint8Array, onResult: (result: StoreResult | undefined) => void): void {
     let { length } = command;
@@ -143,7 +156,7 @@ export class ReplicatedTree {
   /**
    * Calls back once the local tree contains all writes that were committed before the call; with
    * false if that failed.
-   * @param level - `local` waits only for the end of a command that is being applied.
+   * @param level - Once the server has caught up, `local` and `stale` wait only for the end of a command that is being applied.
    */
   synchronize(onCurrent: (isCurrent: boolean) => void, level: ReadLevel = "linearizable"): void {
     this.calls.read(level, (outcome) => {

@@ -79,7 +79,8 @@ export class RequestOrder {
     if (this.tree.store.isUnfinished) {
       const retry = (isOver: boolean): void =>
         isOver ? this.finish(request) : this.replier.abort();
-      return this.tree.synchronize(retry, "local");
+      // The handshake has checked that this client may see the tree, which in read-only mode may be stale.
+      return this.tree.synchronize(retry, "stale");
     }
     request.isReady = true;
     this.advance();

@@ -98,7 +98,7 @@ export class ZooKeeperServer {
     return this.tree.quota.size();
   }
 
-  /** Resolves when the command that is being applied in slices has ended, or to false if it takes too long. */
+  /** Resolves when the server has caught up and no command is being applied in slices, or to false if that takes too long. */
   whenFinished(): Promise<boolean> {
     return new Promise((resolve) => this.tree.synchronize(resolve, "local"));
   }
@@ -145,6 +145,8 @@ export class ZooKeeperServer {
     const { traffic, connections: clients } = this.gateway;
     const { tree, settings, elections, observers } = this;
     const role = roleOf(settings, this.group);
+    const mayShowTree =
+      role.mode === "read-only" ? settings.allowsReadOnly && !tree.isReplaying : tree.hasCaughtUp;
     const describe = (): Configuration => this.describe();
     return {
       name: settings.server,
@@ -163,7 +165,7 @@ export class ZooKeeperServer {
       log: settings.log(),
       openFilesLimit: openFilesLimit(),
       role,
-      isServing: settings.isMember() && (role.mode !== "read-only" || settings.allowsReadOnly),
+      isServing: settings.isMember() && mayShowTree,
       uptimeMs: performance.now() - this.startedAt,
       // Metrics do not need it, and the sizes take some time.
       get configuration() {

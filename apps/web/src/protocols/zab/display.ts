@@ -28,6 +28,7 @@ const REPLIES = new Set(["ackEpoch", "ack", "pong"]);
 
 const RESIGNATIONS: Record<Extract<Note, { type: "steppedDown" }>["reason"], string> = {
   quorumLost: "it reaches no quorum",
+  cannotCommit: "its proposals do not get through",
   outdated: "a follower has a newer history",
   epochTaken: "a follower has accepted another epoch",
   handedOver: "it hands over to another server",

@@ -202,7 +202,7 @@ export type Record =
 export type Timer = LeaderTimer;
 
 export type Note =
-  | LeaderNote<"higherBallot" | "quorumLost">
+  | LeaderNote<"higherBallot" | "quorumLost" | "cannotCommit">
   | { readonly type: "polling"; readonly round: number }
   | { readonly type: "preparing"; readonly term: Term; readonly from: Index }
   /** A new leader proposes a no-op in a gap between reported values. */

@@ -13,6 +13,7 @@ import {
   unreachable,
 } from "@quorate/kernel";
 
+import type { StepDownReason } from "../../leader/context.ts";
 import { LeaderBasedLog, NEVER } from "../../leader/leader-based-log.ts";
 import type { Progress } from "../../leader/progress.ts";
 import { offerSnapshot } from "../../leader/repair.ts";
@@ -200,8 +201,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (hasChanged) this.reportRole(ctx);
   }
 
-  protected override stepDown(ctx: Ctx): void {
-    this.resign(ctx, "quorumLost");
+  protected override stepDown(ctx: Ctx, reason: StepDownReason = "quorumLost"): void {
+    this.resign(ctx, reason);
   }
 
   /** Returns whether this node accepts messages of the leader of `ballot`, and follows it if so. */
@@ -237,7 +238,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /** Ends the leadership, if this node leads. */
-  private resign(ctx: Ctx, reason: "higherBallot" | "quorumLost"): void {
+  private resign(ctx: Ctx, reason: StepDownReason | "higherBallot"): void {
     const { leadership } = this;
     if (leadership === undefined) return;
     leadership.persist(ctx, this.log, this.commitIndex);
@@ -525,7 +526,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.commitTo(ctx, Math.min(commit, this.acceptor.acceptedThrough(this.commitIndex)));
   }
 
-  protected commitTo(ctx: Ctx, index: Index): void {
+  protected override commitTo(ctx: Ctx, index: Index): void {
     if (index <= this.commitIndex) return;
     const before = this.configurationIndex;
     this.commitIndex = this.log.learn(this.commitIndex, index);
@@ -561,12 +562,12 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   private onHeartbeat(ctx: Ctx, from: NodeId, m: Received<"heartbeat">): void {
     if (!this.acceptLeader(ctx, from, m.ballot)) return;
     this.commitAccepted(ctx, m.commit);
-    const { promised: ballot, slow } = this;
+    const { promised: ballot } = this;
     const { round } = m;
     const index = this.acceptor.acceptedThrough(this.commitIndex);
     // Eager: the leader does not count this as an acknowledgement.
     if (index < m.sent) ctx.sendEagerly(from, { type: "missing", ballot, round, from: index + 1 });
-    ctx.send(from, { type: "heartbeatAck", ballot, round, index, slow });
+    ctx.send(from, { type: "heartbeatAck", ballot, round, index, slow: this.isSlow(ctx) });
   }
 
   protected onHeartbeatAck(ctx: Ctx, from: NodeId, m: Received<"heartbeatAck">): void {

@@ -1,0 +1,59 @@
+/**
+ * Detects a leader that cannot commit although its heartbeats are answered (log-L10).
+ *
+ * The check of the quorum only shows that small messages get through. With a wrong MTU, or a firewall that drops large
+ * packets, they do while entries do not, and such a leader would block all writes for ever.
+ *
+ * A slow network must not be mistaken for that. So the leader counts as stalled only while nothing at all brings its
+ * next commit closer, and it waits longer for large entries.
+ */
+
+import type { Index } from "../log/entry.ts";
+import type { LeaderSettings } from "./settings.ts";
+
+/** A leader is stalled after this many election timeouts without progress, but not before `MIN_STALL_MS`. */
+const STALL_TIMEOUTS = 3;
+/** Long enough for three retransmissions by TCP, and for several reports of the driver about a slow link. */
+const MIN_STALL_MS = 3000;
+/** The leader also waits for as long as the first entries would take at this speed, which is 100 kB/s. */
+const SLOWEST_BYTES_PER_MS = 100;
+
+/** What the leader knows at a check. */
+export interface CommitState {
+  /** Whether the leader has anything to commit. */
+  readonly isWaiting: boolean;
+  /** A number that changes whenever an entry is committed, or a voter gets closer to the next uncommitted one. */
+  readonly progress: Index;
+  /** Size of the entries that a follower may have to receive before it acknowledges the next one. */
+  readonly bytes: number;
+}
+
+export class CommitWatch {
+  /** Whether the leader has been without progress for so long that its health checks fail. */
+  isStalled = false;
+  /** The present time without progress: when it began, at which `progress`, and the extra time for its entries. */
+  private wait:
+    | { readonly since: number; readonly progress: Index; readonly transferMs: number }
+    | undefined;
+
+  /** Data is still arriving at a member that the next commit needs, so the wait begins anew. */
+  onArriving(): void {
+    this.wait = undefined;
+  }
+
+  /**
+   * Called once per election timeout. Updates {@link isStalled}, and returns whether the stall has lasted so long that
+   * another member should lead.
+   */
+  check(now: number, state: CommitState, { electionMs }: LeaderSettings): boolean {
+    const { isWaiting, progress, bytes } = state;
+    if (!isWaiting) this.wait = undefined;
+    else if (this.wait?.progress !== progress) {
+      this.wait = { since: now, progress, transferMs: bytes / SLOWEST_BYTES_PER_MS };
+    }
+    const overdueMs = this.wait === undefined ? 0 : now - this.wait.since - this.wait.transferMs;
+    const stallMs = Math.max(MIN_STALL_MS, STALL_TIMEOUTS * electionMs);
+    this.isStalled = overdueMs >= stallMs;
+    return overdueMs >= 2 * stallMs;
+  }
+}

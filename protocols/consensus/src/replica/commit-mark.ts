@@ -1,0 +1,52 @@
+/**
+ * Keeps a recent commit index on a replica's disk (replica-S26).
+ *
+ * Consensus does not need one, since a restarted member learns the commit index from the next leader. But the last
+ * survivor of a cluster never has a leader again, and without this mark its backup would end at its last checkpoint.
+ * The mark also lets a restarted member replay its log while the election is still running.
+ *
+ * The mark is a lower bound, and nothing waits for it. It is written together with other records where possible, so
+ * that it costs no sync of its own while clients are writing.
+ */
+
+import type { Context, VocabularyOf } from "@quorate/kernel";
+
+import type { Index } from "../log/entry.ts";
+import type { CommittedRecord } from "./messages.ts";
+
+type Ctx = Pick<
+  Context<VocabularyOf<{ Record: CommittedRecord; Timer: "commitMark" }>>,
+  "persist" | "setTimer"
+>;
+
+/** If the log writes nothing for this time, the mark is written by itself. */
+const QUIET_MS = 100;
+
+export class CommitMark {
+  /** The last index that was persisted or recovered. */
+  index: Index = 0;
+  /** Whether the next `onIdle` writes the mark. The replica sets it when the log persists a record, since they then share a sync. */
+  isDue = false;
+  /** The value of `index` when the timer was set; undefined while it is not armed. */
+  private armedAt: Index | undefined;
+
+  /** Call this after the log's `onIdle`, because the mark must follow the entries that it covers on the disk. */
+  onIdle(ctx: Ctx, committed: Index): void {
+    const { isDue } = this;
+    this.isDue = false;
+    if (committed <= this.index) return;
+    if (isDue) {
+      this.index = committed;
+      ctx.persist({ type: "committed", index: committed });
+    } else if (this.armedAt === undefined) {
+      this.armedAt = this.index;
+      ctx.setTimer("commitMark", QUIET_MS);
+    }
+  }
+
+  /** Lets the next `onIdle` write the mark, unless one was written since the timer was set. */
+  onTimer(): void {
+    this.isDue ||= this.armedAt === this.index;
+    this.armedAt = undefined;
+  }
+}

@@ -1,0 +1,101 @@
+/** A simulated group as nodes run it: comparing replicas of a journal, on a virtual log. */
+
+import assert from "node:assert/strict";
+
+import type { Context, NodeId } from "@quorate/kernel";
+import { Simulation } from "@quorate/lab";
+
+import { type EngineName, virtualLog } from "./engines.ts";
+import { ComparingReplica } from "./replica/comparing-replica.ts";
+import { REPLICA_DEFAULTS } from "./replica/config.ts";
+import { Journal } from "./replica/journal.ts";
+import type { ReadLevel, ReplicaVocabulary } from "./replica/messages.ts";
+import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
+
+export const ENGINE_NAMES: readonly EngineName[] = ["raft", "paxos", "zab"];
+
+type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
+type Member = ComparingReplica<VirtualLogVocabulary, number>;
+
+interface GroupOptions {
+  readonly nodes?: readonly NodeId[];
+  /** Other seeds than 0 have slow disks, lost messages and frequent checkpoints. */
+  readonly seed?: number;
+  /** The speed of each link. Default: no limit. */
+  readonly bytesPerMs?: number;
+}
+
+export class SimulatedGroup {
+  readonly simulation: Simulation<Vocabulary, Member>;
+  readonly nodes: readonly NodeId[];
+  /** The notes of all logs, each as its type followed by its reason if it has one. */
+  readonly notes: string[] = [];
+  /** Decides whether a message is lost on its way. `isUrgent`: it does not queue behind others (kernel K22). */
+  loses: (from: NodeId, to: NodeId, message: unknown, isUrgent: boolean) => boolean = () => false;
+  private commands = 0;
+
+  /** Runs the group until it has had time to elect a leader. */
+  constructor(engine: EngineName, options: GroupOptions = {}) {
+    const { nodes = ["a", "b", "c"], seed = 0, bytesPerMs = 0 } = options;
+    this.nodes = nodes;
+    const config = { ...REPLICA_DEFAULTS, ...(seed % 2 === 1 && { checkpointBytes: 500 }) };
+    const loses: SimulatedGroup["loses"] = (...all) => this.loses(...all);
+    class LossyMember extends ComparingReplica<VirtualLogVocabulary, number> {
+      override onMessage(ctx: Context<Vocabulary>, from: NodeId, m: Vocabulary["Message"]): void {
+        if (!loses(from, ctx.self, m, this.urgent(m) === m)) super.onMessage(ctx, from, m);
+      }
+    }
+    this.simulation = new Simulation<Vocabulary, Member>({
+      seed,
+      nodes,
+      bytesPerMs,
+      create: () =>
+        new LossyMember(virtualLog(engine, { voters: nodes }, {}), new Journal(), config),
+      latencyMs: [1, 5],
+      lossPermille: seed === 0 ? 0 : 10,
+      syncMs: [1, seed === 0 ? 2 : 40],
+      tornWrites: seed % 3 === 1,
+      onNote: (_node, note) => {
+        if (note.type !== "log") return;
+        const { type } = note.note;
+        this.notes.push("reason" in note.note ? `${type} ${String(note.note.reason)}` : type);
+      },
+    });
+    this.simulation.runFor(3000);
+    this.notes.length = 0;
+  }
+
+  at(node: NodeId): Member {
+    return this.simulation.process(node) ?? assert.fail(`${node} is down`);
+  }
+
+  get leader(): NodeId {
+    const leader = this.nodes.find((node) => this.simulation.process(node)?.log.role === "leader");
+    return leader ?? assert.fail("there is no leader");
+  }
+
+  /** Submits a new command of at least `bytes`. The result shows later whether it was executed. */
+  write(node: NodeId, bytes: number = 0): { readonly isExecuted: boolean } {
+    const result = { isExecuted: false };
+    const command = new TextEncoder().encode(`w${++this.commands}`.padEnd(bytes));
+    const request = { type: "execute", command, timeMs: 0, once: undefined } as const;
+    this.simulation.request(node, request, ({ type }) => (result.isExecuted = type === "executed"));
+    return result;
+  }
+
+  /** Begins a read. Once it is answered, the result has the length of the journal that it has seen. */
+  read(
+    node: NodeId,
+    level: ReadLevel,
+    onRead?: (journal: readonly string[]) => void,
+  ): { readonly length: number | undefined } {
+    const result: { length: number | undefined } = { length: undefined };
+    this.simulation.request(node, { type: "read", level }, ({ type }) => {
+      if (type !== "readable") return;
+      const { commands } = this.at(node).machine as Journal; // Every member was created with one.
+      result.length = commands.length;
+      onRead?.(commands);
+    });
+    return result;
+  }
+}

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Delivery, type DeliveryVerdict } from "./delivery.ts";
+
+const HANDSHAKE = 300;
+
+/** The verdicts on one report a second, after 5,000 bytes were sent. */
+function verdicts(received: readonly number[], everyMs: number = 1000): readonly DeliveryVerdict[] {
+  const delivery = new Delivery();
+  delivery.onSent(5000);
+  delivery.onReport(HANDSHAKE, 0);
+  return received.map((bytes, i) => delivery.onReport(HANDSHAKE + bytes, (i + 1) * everyMs));
+}
+
+test("data is arriving while a backlog shrinks, and an idle connection is never blocked", () => {
+  const idle = Array.from({ length: 20 }, () => 5000);
+  assert.deepEqual(verdicts([1, 2, ...idle]).filter(Boolean), ["arriving", "arriving"]);
+});
+
+test("a connection is blocked after ten seconds of reports without progress", () => {
+  assert.equal(verdicts(Array.from({ length: 12 }, () => 0)).indexOf("blocked"), 9);
+});
+
+test("a long pause between two reports does not count as a blocked connection", () => {
+  assert.deepEqual(verdicts([0, 0, 5000], 60_000).filter(Boolean), []);
+});

@@ -1,0 +1,52 @@
+/**
+ * Follows how much of the data on one connection has arrived, from the byte counts that the peer reports.
+ *
+ * Neither TCP nor a protocol's timeouts can tell a slow link from one that loses all large packets, as a link with a
+ * wrong MTU does: in both cases heartbeats are answered while entries are not. The byte counts show the difference.
+ */
+
+/** A connection is blocked if the peer has kept reporting for this long, but has received nothing of what waits. */
+export const BLOCKED_MS = 10_000;
+/** It also takes this many reports, so that a pause of either process does not count as a fault of the network. */
+const BLOCKED_REPORTS = 8;
+
+/**
+ * `arriving`: data is queued, and some of it has arrived since the last report.
+ * `blocked`: data is queued, and nothing has arrived for {@link BLOCKED_MS}.
+ */
+export type DeliveryVerdict = "arriving" | "blocked" | undefined;
+
+export class Delivery {
+  private sentBytes = 0;
+  /** `sentBytes` at the last report. Later bytes may simply be on their way. */
+  private dueBytes = 0;
+  /** The peer's count includes the handshake, so its first report is the base for the later ones. */
+  private baseBytes: number | undefined;
+  private receivedBytes = 0;
+  /** When the last report showed progress or no backlog, and the number of reports since. */
+  private progressAt = 0;
+  private idleReports = 0;
+
+  /** Counts bytes that are written after the handshake. */
+  onSent(bytes: number): void {
+    this.sentBytes += bytes;
+  }
+
+  /** @param readBytes - The number of bytes that the peer has read from this connection so far. */
+  onReport(readBytes: number, nowMs: number): DeliveryVerdict {
+    this.baseBytes ??= readBytes;
+    const receivedBytes = readBytes - this.baseBytes;
+    const hasBacklog = receivedBytes < this.dueBytes;
+    const hasAdvanced = receivedBytes > this.receivedBytes;
+    this.receivedBytes = receivedBytes;
+    this.dueBytes = this.sentBytes;
+    if (hasAdvanced || !hasBacklog) {
+      this.progressAt = nowMs;
+      this.idleReports = 0;
+      return hasBacklog ? "arriving" : undefined;
+    }
+    const isBlocked =
+      ++this.idleReports >= BLOCKED_REPORTS && nowMs - this.progressAt >= BLOCKED_MS;
+    return isBlocked ? "blocked" : undefined;
+  }
+}
