@@ -35,7 +35,7 @@ export class OutgoingSnapshot implements SnapshotSource {
   }
 
   next(): Uint8Array | undefined {
-    invariant(this.isReady, "replica-S25: a snapshot is read only when it is ready");
+    invariant(this.isReady, "replica-S27: a snapshot is read only when it is ready");
     const { header } = this;
     this.header = undefined;
     return header === undefined ? this.spool?.read() : encode(headerCodec, header);

@@ -45,7 +45,7 @@ class Queued extends Blobs {
   override snapshot(): SnapshotSource {
     const pieces = super.snapshot();
     const next = () => {
-      assert.ok(source.isReady, "replica-S25: a snapshot is read only when it is ready");
+      assert.ok(source.isReady, "replica-S27: a snapshot is read only when it is ready");
       return pieces.next();
     };
     const source = { isReady: false, ticks: 0, next, close: () => {} };
@@ -162,7 +162,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     });
   }
 
-  test(`replica-S25: on ${engine}, checkpoints and transfers wait until a snapshot is ready`, () => {
+  test(`replica-S27: on ${engine}, checkpoints and transfers wait until a snapshot is ready`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const trio = new Trio(engine, seed);
       trio.simulation.partition(["c"]);

@@ -136,7 +136,7 @@ export class Outgoing {
   private read(): void {
     try {
       while (!this.isRead && !this.isCaughtUp && this.length < this.requested) {
-        // The receiver asks again after its next mark, since it takes the missing pieces for lost (replica-S25).
+        // The receiver asks again after its next mark, since it takes the missing pieces for lost (replica-S27).
         if (this.snapshot?.source.isReady === false) return;
         this.readPiece();
       }

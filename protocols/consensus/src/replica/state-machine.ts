@@ -107,7 +107,7 @@ export interface Preview<Result> {
 export interface SnapshotSource {
   /**
    * False while the snapshot is still being prepared outside the replica, which keeps looking and does not call
-   * {@link next} until then (replica-S25). Once it is true, it stays true. Default: true.
+   * {@link next} until then (replica-S27). Once it is true, it stays true. Default: true.
    */
   readonly isReady?: boolean;
   /** The next piece, or `undefined` after the last one. */

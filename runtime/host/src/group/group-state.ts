@@ -45,7 +45,7 @@ class Pieces implements IterableIterator<Uint8Array> {
     this.source = source;
   }
 
-  /** False while an application's state machine is still writing the snapshot (replica-S25). */
+  /** False while an application's state machine is still writing the snapshot (replica-S27). */
   get isReady(): boolean {
     return this.source.sync();
   }
