@@ -19,9 +19,6 @@ type Ctx = Pick<
   "persist" | "setTimer"
 >;
 
-/** If the log writes nothing for this time, the mark is written by itself. */
-const QUIET_MS = 100;
-
 export class CommitMark {
   /** The last index that was persisted or recovered. */
   index: Index = 0;
@@ -30,8 +27,11 @@ export class CommitMark {
   /** The value of `index` when the timer was set; undefined while it is not armed. */
   private armedAt: Index | undefined;
 
-  /** Call this after the log's `onIdle`, because the mark must follow the entries that it covers on the disk. */
-  onIdle(ctx: Ctx, committed: Index): void {
+  /**
+   * Call this after the log's `onIdle`, because the mark must follow the entries that it covers on the disk.
+   * @param quietMs - If the log writes nothing for this time, the mark is written by itself.
+   */
+  onIdle(ctx: Ctx, committed: Index, quietMs: number): void {
     const { isDue } = this;
     this.isDue = false;
     if (committed <= this.index) return;
@@ -40,7 +40,7 @@ export class CommitMark {
       ctx.persist({ type: "committed", index: committed });
     } else if (this.armedAt === undefined) {
       this.armedAt = this.index;
-      ctx.setTimer("commitMark", QUIET_MS);
+      ctx.setTimer("commitMark", quietMs);
     }
   }
 

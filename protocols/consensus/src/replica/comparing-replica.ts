@@ -152,7 +152,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     super.onIdle(ctx);
     // A checkpoint replaces the mark along with all other records, and may contain fewer entries in its state.
     if (checkpoints.lastState !== before) this.commitMark.index = 0;
-    this.commitMark.onIdle(ctx, this.execution.lastCommitted);
+    this.commitMark.onIdle(ctx, this.execution.lastCommitted, this.config.commitMarkMs);
     this.showFault(ctx);
   }
 

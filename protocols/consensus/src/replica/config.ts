@@ -26,6 +26,11 @@ export interface ReplicaConfig {
   readonly keepBytes: number;
   /** Maximum bytes of a snapshot in flight to this replica. */
   readonly transferBytes: number;
+  /**
+   * The commit index is persisted together with the next entries, or by itself if none follow within this time. A higher
+   * value saves that sync between rare writes, but the backup of a last survivor may then lack the writes of that time.
+   */
+  readonly commitMarkMs: number;
   /** Maximum number of client sessions. */
   readonly sessions: number;
 }
@@ -41,6 +46,7 @@ export const REPLICA_DEFAULTS: ReplicaConfig = Object.freeze({
   checkpointBytes: 64 << 20,
   keepBytes: 16 << 20,
   transferBytes: 2 << 20,
+  commitMarkMs: 100,
   sessions: 10_000,
 });
 

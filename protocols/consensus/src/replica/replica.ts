@@ -66,7 +66,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   readonly log: OrderedLog<L>;
   readonly execution: Execution<R>;
 
-  private readonly config: ReplicaConfig;
+  protected readonly config: ReplicaConfig;
   readonly outbox: Outbox = new Outbox();
   private readonly proposed: ProposedBatches = new ProposedBatches();
   protected readonly reads: Reads = new Reads();

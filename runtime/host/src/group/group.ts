@@ -370,7 +370,7 @@ export class Group<Result> {
 
   /** Reports to the log that the link to `peer` is slow but delivers data, so that a leader keeps waiting for it. */
   reportArriving(peer: NodeId): void {
-    this.driver.request({ type: "arriving", at: peer }, () => {});
+    this.driver.request({ type: "arriving", at: diskIdIn(this.disks, peer) }, () => {});
   }
 
   /**
