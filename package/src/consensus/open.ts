@@ -128,7 +128,9 @@ function checkOptions(options: OpenOptions<SomeMachine>): void {
   // A misspelled `founders`, for example, would found a second cluster.
   const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
   if (unknown !== undefined)
-    throw new TypeError(`${unknown} is none of the options: ${Object.keys(OPTIONS).join(", ")}`);
+    throw new TypeError(
+      `${unknown} is not an option; the options are: ${Object.keys(OPTIONS).join(", ")}`,
+    );
   const { protocol = "raft", electionMs, checkpointBytes, onFatal } = options;
   if (!isEngineName(protocol))
     throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);

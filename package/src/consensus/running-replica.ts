@@ -205,7 +205,7 @@ export class RunningReplica<M extends SomeMachine> {
   ): () => void {
     if (!Object.hasOwn(this.listeners, event)) {
       throw new TypeError(
-        `${event} is none of the events: ${Object.keys(this.listeners).join(", ")}`,
+        `${event} is not an event; the events are: ${Object.keys(this.listeners).join(", ")}`,
       );
     }
     this.listeners[event].add(listener);

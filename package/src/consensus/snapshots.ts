@@ -65,7 +65,7 @@ export class IncomingSnapshot implements SnapshotSink {
   }
 
   finish(): void {
-    demand(this.header !== undefined, "a snapshot begins with its position");
+    demand(this.header !== undefined, "the snapshot does not begin with its position");
   }
 
   discard(): void {

@@ -90,7 +90,7 @@ export class ChunkReader {
     const bytes = new Uint8Array(length);
     for (let done = 0; done < length;) {
       const { rest } = this;
-      demand(rest !== undefined, "a snapshot ends with a whole chunk");
+      demand(rest !== undefined, "the snapshot ends within a chunk");
       const part = rest.subarray(0, length - done);
       bytes.set(part, done);
       done += part.length;

@@ -115,14 +115,14 @@ export class JsonSink implements SnapshotSink {
   }
 
   finish(): void {
-    demand(this.value !== undefined && this.line.length === 0, "a snapshot is complete");
+    demand(this.value !== undefined && this.line.length === 0, "the snapshot is incomplete");
   }
 
   private add(row: Row): void {
     if (row[0] === "items") return this.append(row[1]);
     if (row[0] !== "end") return void this.open.push({ row, items: [], nextOrder: 0 });
     const closed = this.open.pop();
-    demand(closed !== undefined, "a snapshot closes only what it has opened");
+    demand(closed !== undefined, "the snapshot closes a container that it has not opened");
     const [type, key, order] = closed.row;
     // The items of an object are its entries.
     const value =
@@ -135,7 +135,7 @@ export class JsonSink implements SnapshotSink {
 
   private append(items: readonly unknown[]): void {
     const current = this.open.at(-1);
-    demand(current !== undefined, "the items of a snapshot are in a container");
+    demand(current !== undefined, "the snapshot has items outside a container");
     current.items = splice(current.items, current.items.length, 0, items);
     if (current.row[0] === "array") return;
     for (const entry of items)
@@ -175,7 +175,7 @@ function parseRow(parts: readonly Uint8Array[]): Row {
   const isRow =
     Array.isArray(row) &&
     (row[0] === "items" ? Array.isArray(row[1]) : /^(array|object|end)$/.test(String(row[0])));
-  demand(isRow, "a snapshot consists of rows");
+  demand(isRow, "the snapshot contains something other than rows");
   // Checksums have protected what is inside the row.
   return row as Row;
 }

@@ -69,7 +69,7 @@ const messages: Codec<Message> = union<Message>({
 const noRecords: Codec<never> = {
   write: () => {},
   read: () => {
-    throw new MalformedInput("a record of a process that stores nothing");
+    throw new MalformedInput("this process stores nothing, but a record was found for it");
   },
 };
 

@@ -113,7 +113,7 @@ test("missing codecs, a missing disk, and values that JSON would change are expl
   await assert.rejects(start(t, { codecs: { messages: json() } }), /needs `codecs.records`/);
   await assert.rejects(start(t, { storage: undefined }), /either `dataDir` or `storage`/);
   await assert.rejects(start(t, { process: Counter as never }), /not its class/);
-  await assert.rejects(start(t, { datadir: "data" } as never), /datadir is none of the options/);
+  await assert.rejects(start(t, { datadir: "data" } as never), /datadir is not an option/);
   for (const value of [new Map(), new Uint8Array(1), new Date(), Number.NaN]) {
     const errors: unknown[] = [];
     const member = await start(t, { onFatal: (error) => errors.push(error) });

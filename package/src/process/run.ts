@@ -118,7 +118,9 @@ export async function run<V extends Vocabulary, P = Process<V>>(
   const { name, codecs, onOutput, onNote, onFatal = printFatal } = options;
   const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
   if (unknown !== undefined)
-    throw new TypeError(`${unknown} is none of the options: ${Object.keys(OPTIONS).join(", ")}`);
+    throw new TypeError(
+      `${unknown} is not an option; the options are: ${Object.keys(OPTIONS).join(", ")}`,
+    );
   const process = synchronous<V>(options.process);
   checkCodecs(codecs, process);
   let isRunning = true;

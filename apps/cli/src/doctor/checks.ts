@@ -57,7 +57,10 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
     if (!report.healthy) {
       const isCutOff = Object.keys(report.linkErrors ?? {}).length > 0;
       const problem = `${name} does not serve: ${report.reason}`;
-      findings.push({ problem, remedy: isCutOff ? "mend its links first: see below" : remedy });
+      findings.push({
+        problem,
+        remedy: isCutOff ? "fix its connections first: see below" : remedy,
+      });
     }
     for (const [service, cause] of Object.entries(report.failures)) {
       findings.push({ problem: `${service} has failed on ${name}: ${cause}`, remedy });

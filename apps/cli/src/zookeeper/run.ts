@@ -177,7 +177,7 @@ export class ZooKeeperProcess {
         const gone = names.find((name) => removed.includes(name));
         if (gone !== undefined) onFatal(new Outvoted(`server ${gone} was removed`));
       } else if (hasLeader && !place.isSaved) {
-        onFatal(new Outvoted("the other servers have another ensemble"));
+        onFatal(new Outvoted("the other servers belong to a different ensemble"));
       }
     }
   }
