@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { type DiskState, isSetBack } from "./disk-state.ts";
+import { type DiskState, earlierRuns, hasLostData, isSetBack, type Lineage } from "./disk-state.ts";
 
 const seen: DiskState = { directory: "d", starts: 3, start: "c", position: 70 };
 
@@ -25,4 +25,23 @@ test("a disk that was wiped, copied before its last start, or copied while it wa
   assert.equal(isSetBack({ ...seen, starts: 2, start: "x" }, seen), true);
   assert.equal(isSetBack({ ...seen, start: "x", position: 90 }, seen), true);
   assert.equal(isSetBack({ ...seen, starts: 4, start: "x", position: 69 }, seen), true);
+});
+
+test("restarts do not hide a rollback, and do not make an intact disk look like one", () => {
+  const restarted = (first: DiskState, position: number, times: number): Lineage => {
+    let lineage: Lineage = { disk: first, earlier: [] };
+    for (let i = 0; i < times; i++) {
+      // Every other start fails before it is stored.
+      const starts = lineage.disk.starts + 1 + (i % 2);
+      const disk = { ...first, starts, start: `later ${i}`, position: position + 10 * i };
+      lineage = { disk, earlier: earlierRuns(lineage, starts, disk.position) };
+    }
+    return lineage;
+  };
+  for (let times = 1; times < 20; times++) {
+    assert.equal(hasLostData(restarted(seen, 70, times), seen), false);
+    assert.equal(hasLostData(restarted(seen, 69, times), seen), true, "copied while in use");
+    const before = { ...seen, starts: 2, start: "b" };
+    assert.equal(hasLostData(restarted(before, 70, times), seen), true, "copied before the start");
+  }
 });

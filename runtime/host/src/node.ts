@@ -1,7 +1,5 @@
 /** A node of a cluster: its data directory, log, connections, and the replicated groups that share them. */
 
-import { randomBytes } from "node:crypto";
-
 import type { NodeId, Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
@@ -11,7 +9,7 @@ import { Admission, isReplaced } from "./members/admission.ts";
 import {
   rejectDirectory,
   rejectionOf,
-  replacementTagOf,
+  beginRun,
   setAsideIfRejected,
 } from "./members/disk-standing.ts";
 import { AnnouncedPorts, type Ports } from "./members/announced-ports.ts";
@@ -20,6 +18,7 @@ import { clusterIdOf, formerClustersOf } from "./cluster-id.ts";
 import { checkDamage } from "./health/damage.ts";
 import type { Driver, SharedLog, SharedTransport } from "./driver.ts";
 import { HostError } from "./errors.ts";
+import { droppedIn } from "./group/dropped-entries.ts";
 import type { Group } from "./group/group.ts";
 import { confirmedFaultOf, faultOf, type NodeView } from "./health/group-health.ts";
 import { HealthWatch } from "./health/health.ts";
@@ -233,6 +232,7 @@ export class Node {
       self: this.name,
       founders: this.founders,
       valuesOf: valuesIn(this.options.dataDir),
+      keepDropped: droppedIn(this.options.dataDir),
       log: this.log,
       transport: this.sender,
       turn: this.turn,
@@ -412,16 +412,12 @@ export class Node {
 
   private async listen(directory: DataDirectory): Promise<Address> {
     const { name, clusterId, options, turn, logger } = this;
-    const { directoryId, starts } = directory.identity;
     const durablePosition = (): number => this.openLog().durablePosition;
-    const start = randomBytes(8).toString("hex");
-    const tag = replacementTagOf(options.dataDir);
-    const disk = { directory: directoryId + tag, starts, start, position: durablePosition() };
     const known = new RecordedDisks(options.dataDir, (id) => isReplaced(id, this.groups));
     this.recordedDisks = known;
     this.savingDisks = setInterval(() => void this.saveDisks(), DISK_BOOK_MS).unref();
     const transport = new Transport({
-      identity: { node: name, cluster: clusterId, disk },
+      identity: { node: name, cluster: clusterId, ...beginRun(directory, durablePosition()) },
       settings: () => this.settings,
       formerClusters: formerClustersOf(options.clusterToken),
       durablePosition,

@@ -5,6 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Generation, Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import type { InitialMembers } from "../membership/changes.ts";
+import type { Dropped } from "./recovered-tail.ts";
 
 export interface LogletFactory {
   /** Creates an empty log. */
@@ -50,6 +51,7 @@ export type VirtualLogRecord =
   | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
 
 export type VirtualLogNote =
+  | Dropped
   /** This node continues in another generation, after the entry at `index`. */
   | { readonly type: "moved"; readonly generation: Generation; readonly index: Index }
   /** The data on disk belong to another engine than the one in the settings. The data take precedence. */

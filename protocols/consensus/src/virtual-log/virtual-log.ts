@@ -1,7 +1,7 @@
 /**
  * One log over several consensus engines: a running group switches from one engine to another while clients use it.
  * This is the virtual log of Delos (Balakrishnan et al., OSDI 2020): each generation is a loglet, sealed by its last
- * entry, and the next loglet continues after the seal. Rules virtual-log-G1–virtual-log-G9 of PROTOCOL.md.
+ * entry, and the next loglet continues after the seal. Rules virtual-log-G1–virtual-log-G10 of PROTOCOL.md.
  *
  * The layer above sees a single log: indices continue, terms increase, and the seal between two generations is an
  * entry without effect. Messages and records of an engine carry the number of their generation, except those of the
@@ -25,6 +25,7 @@ import { type Ctx, FIRST, Loglet, recordOf, timerParts, withoutGeneration } from
 import type { VirtualLogConfig, VirtualLogMessage, VirtualLogRecord } from "./messages.ts";
 import type { VirtualLogVocabulary } from "./messages.ts";
 import { asNoop, readMove } from "./move.ts";
+import { type Dropped, RecoveredTail } from "./recovered-tail.ts";
 
 /** Added to the seal's term for the next generation: the sealed log may still elect leaders, with lower terms. */
 const TERM_GAP = 1000;
@@ -66,6 +67,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   private readonly reached: Map<NodeId, number> = new Map();
   /** Local time since which each lagging member has been in an earlier generation. */
   private readonly laggingSince: Map<NodeId, number> = new Map();
+  private tail: RecoveredTail = new RecoveredTail(0, []);
   private isSlow = false;
   /** Messages of the next generation, such as its leader's campaign, which may overtake the commit of the seal. */
   private early: { readonly from: NodeId; readonly message: Inner }[] = [];
@@ -215,6 +217,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
       this.delivered += entries.length;
       ctx.outputEagerly({ type: "committed", index, entries });
     }
+    this.tail = new RecoveredTail(this.delivered + 1, this.survivingEntries());
     const campaigns = !this.isRecovered && ctx.self === this.config.firstCandidate;
     for (const loglet of this.loglets) loglet.run(ctx, campaigns);
     if (this.loglets.length > 1) ctx.setTimer(RETIRE, RETIRE_MS);
@@ -336,6 +339,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (value.type === "committed") return this.onCommitted(ctx, value);
     if (value.type !== "installed") return ctx.outputEagerly(value);
     this.delivered = value.meta.index;
+    noteDropped(ctx, this.tail.onInstalled(value.meta));
     ctx.output({ type: "installed", meta: { ...value.meta, generation: loglet.generation } });
   }
 
@@ -344,6 +348,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     const move = at < 0 ? undefined : readMove(entries[at]!.data);
     const passed = move === undefined ? entries : [...entries.slice(0, at), asNoop(entries[at]!)];
     this.delivered += passed.length;
+    noteDropped(ctx, this.tail.onCommitted(index, passed));
     ctx.outputEagerly({ type: "committed", index, entries: passed });
     if (move !== undefined) this.moveTo(ctx, index + at, move.to);
   }
@@ -434,6 +439,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
       return this.reject(ctx, id, "stale");
     }
     for (const loglet of this.loglets) this.retire(ctx, loglet);
+    noteDropped(ctx, this.tail.onInstalled(meta));
     ctx.persist({ type: "snapshot", meta });
     this.recover({ type: "snapshot", meta });
     ctx.note({ type: "moved", generation, index });
@@ -507,4 +513,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (number === this.generation.number) return this.current;
     return this.loglets.find(({ generation }) => generation.number === number);
   }
+}
+
+function noteDropped(ctx: Ctx, dropped: Dropped | undefined): void {
+  if (dropped !== undefined) ctx.note(dropped);
 }

@@ -15,6 +15,7 @@ import {
   virtualLog,
   virtualLogMessageCodec,
   virtualLogPlaceholder,
+  type VirtualLogNote,
   type VirtualLogVocabulary,
 } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
@@ -67,6 +68,8 @@ export interface Surroundings {
   readonly founders: readonly NodeId[];
   /** Opens the files for a group's large values. Without it, they stay in memory. */
   readonly valuesOf?: ReturnType<typeof valuesIn> | undefined;
+  /** Stores entries that the group with this id has dropped, and returns where. Without it, they are only logged. */
+  readonly keepDropped?: ((group: number, dropped: Dropped) => string) | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
@@ -86,6 +89,8 @@ const PER_MESSAGE: ReadonlySet<string> = new Set([
   "engineDiffers",
   "quorumsDiffer",
 ]);
+
+type Dropped = Extract<VirtualLogNote, { type: "dropped" }>;
 
 type GroupVocabulary<Result> = ReplicaVocabulary<VirtualLogVocabulary, Result>;
 
@@ -137,8 +142,10 @@ export function hostGroup<Result>(
     },
     onFault: () => onFault(false),
     onNote: (note) => {
-      const fact = withNames(note.type === "log" ? note.note : note);
-      node.metrics.noted(name, fact.type);
+      const noted = note.type === "log" ? note.note : note;
+      node.metrics.noted(name, noted.type);
+      if (isDropped(noted)) return reportDropped(id, noted, node, logger);
+      const fact = withNames(noted);
       node.onEvent({ group: name, note: fact });
       const text = sentence(fact) ?? fact.type;
       if (PER_MESSAGE.has(fact.type)) repeated.warn(fact.type, text, fact);
@@ -151,4 +158,23 @@ export function hostGroup<Result>(
   });
   const group = new Group(id, name, hosted.driver, replica, log, onError, node.clock);
   return { group, hosted };
+}
+
+function isDropped(note: { readonly type: string }): note is Dropped {
+  return note.type === "dropped" && "isCertain" in note;
+}
+
+function reportDropped(group: number, dropped: Dropped, node: Surroundings, logger: Log): void {
+  const { index: from, entries, isCertain } = dropped;
+  const to = from + entries.length - 1;
+  let place = "";
+  try {
+    if (node.keepDropped) place = `. They are kept in ${node.keepDropped(group, dropped)}`;
+  } catch (error) {
+    logger.error({ err: error }, "cannot keep the dropped entries");
+  }
+  const what = `the entries ${from} to ${to}, which this member had on its disk before its restart`;
+  const text = `${what}. No client was told that they succeeded, unless a disk of another member was rolled back${place}`;
+  if (isCertain) logger.warn({ from, to }, `the leader has replaced ${text}`);
+  else logger.info({ from, to }, `a snapshot has replaced, and may not contain, ${text}`);
 }

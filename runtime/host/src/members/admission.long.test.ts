@@ -97,9 +97,11 @@ class Cluster {
   }
 }
 
-async function until(holds: () => boolean): Promise<void> {
+async function until<T>(holds: () => T | false | undefined): Promise<T> {
   const deadline = performance.now() + 40_000;
-  while (!holds()) {
+  for (;;) {
+    const value = holds();
+    if (value !== false && value !== undefined) return value;
     assert.ok(performance.now() < deadline, `it never holds that ${holds.toString()}`);
     await pause(10);
   }
@@ -146,6 +148,46 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
   });
 }
 
+for (const engine of ["raft", "paxos", "zab"] as const) {
+  test(`on ${engine}, a member keeps the entries aside that a new leader replaces`, async (t) => {
+    const cluster = new Cluster(t, engine);
+    await cluster.found();
+    const leader = await until(() => NAMES.find((name) => cluster.member(name).group.isLeader));
+    const others = NAMES.filter((name) => name !== leader);
+    const { node, group } = cluster.member(leader);
+    node.separate(new Set(others));
+    const { lastIndex } = group.log;
+    group.submit(utf8("only on the leader"), () => {});
+    await until(() => group.log.lastIndex > lastIndex);
+    await pause(10);
+    await cluster.stop(leader);
+    await cluster.member(others[0]!).group.execute(utf8("instead"), { timeoutMs: 40_000 });
+    await (await cluster.start(leader)).group.read("linearizable", 40_000);
+
+    const directory = path.join(cluster.dataDir(leader), "dropped");
+    const [file] = fs.readdirSync(directory);
+    const lines = fs.readFileSync(path.join(directory, file!), "utf8").trim().split("\n");
+    const kept = lines.map((line) => atob((JSON.parse(line) as { base64: string }).base64));
+    assert.match(kept.join(), /only on the leader/);
+  });
+}
+
+test("an older copy is recognized although it was restarted often before it met anybody", async (t) => {
+  const cluster = new Cluster(t);
+  await cluster.found();
+  await cluster.stop("n2");
+  fs.cpSync(cluster.dataDir("n2"), cluster.dataDir("copy"), { recursive: true });
+  await (await cluster.start("n2")).group.read("linearizable", 40_000);
+  await until(() => cluster.member("n3").node.peers.get("n2"));
+  await cluster.stop(...NAMES);
+  for (let start = 0; start < 20; start++) {
+    await cluster.start("n2", { disk: "copy" });
+    await cluster.stop("n2");
+  }
+  await cluster.start("n3");
+  assert.match(await failureOf(await cluster.start("n2", { disk: "copy" })), /older copy/);
+});
+
 test("a member with a new disk becomes the leader and is removed by its name", async (t) => {
   const cluster = new Cluster(t);
   await cluster.found();
@@ -154,7 +196,8 @@ test("a member with a new disk becomes the leader and is removed by its name", a
   await (await cluster.start("n3")).group.read("linearizable", 40_000);
   await cluster.votes("n3");
   const { group } = cluster.member("n1");
-  const leader = NAMES.map((name) => cluster.member(name).group).find((each) => each.isLeader)!;
+  const groups = NAMES.map((name) => cluster.member(name).group);
+  const leader = await until(() => groups.find((each) => each.isLeader));
   assert.equal(await leader.transfer("n3"), "n3");
   await group.read("linearizable");
   const added = group.reconfigure([{ type: "add", node: "n3", as: "voter" }]);

@@ -3,6 +3,7 @@
  *
  *     REJECTED      The directory must never take part again. The file contains the reason.
  *     REPLACEMENT   The directory replaces a lost one. The file contains the tag of its disk id (see disk-ids.ts).
+ *     starts        The latest runs of the node from this directory, by which others recognize an older copy of it.
  *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
  */
 
@@ -10,6 +11,15 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
+import {
+  crc32c,
+  decode,
+  earlierRuns,
+  encode,
+  type Lineage,
+  lineageFields,
+  struct,
+} from "@quorate/kernel";
 import { DataDirectory, isLockName, replaceFile, syncDirectorySync } from "@quorate/storage";
 
 import { HostError } from "../errors.ts";
@@ -18,6 +28,40 @@ import { TAG_BYTES, tagOf } from "./disk-ids.ts";
 const REJECTED = "REJECTED";
 const REPLACEMENT = "REPLACEMENT";
 const SET_ASIDE = "set-aside-";
+const STARTS = "starts";
+
+const lineageCodec = struct<Lineage>(lineageFields);
+
+/**
+ * Names the present start of a directory, and stores that durably. Returns what the node presents to the other members.
+ *
+ * @param position - The last durable position of the directory's log.
+ * @throws HostError `directoryRejected` if the directory no longer knows which member it is.
+ */
+export function beginRun({ path: dataDir, identity }: DataDirectory, position: number): Lineage {
+  const { directoryId, starts } = identity;
+  const directory = directoryId + replacementTagOf(dataDir);
+  const file = path.join(dataDir, STARTS);
+  const last = readLineage(file);
+  const lineage = {
+    disk: { directory, starts, start: randomBytes(8).toString("hex"), position },
+    // A copy that was made file by file during a start may have a later history than its counter.
+    earlier: last && last.disk.starts < starts ? earlierRuns(last, starts, position) : [],
+  };
+  const content = Buffer.concat([Buffer.alloc(4), encode(lineageCodec, lineage)]);
+  content.writeUInt32LE(crc32c(content.subarray(4)) >>> 0);
+  replaceFile(file, content);
+  return lineage;
+}
+
+/** Returns undefined if the file is missing or damaged. The other members then rely on the counters alone. */
+function readLineage(file: string): Lineage | undefined {
+  if (!fs.existsSync(file)) return undefined;
+  const content = fs.readFileSync(file);
+  const body = content.subarray(4);
+  const isIntact = body.length > 0 && content.readUInt32LE() === crc32c(body) >>> 0;
+  return isIntact ? decode(lineageCodec, body) : undefined;
+}
 
 /** Durably marks a directory as one that must never take part again. Returns the error with which its node stops. */
 export function rejectDirectory(dataDir: string, reason: string): HostError {
@@ -41,7 +85,7 @@ export function markReplacement(dataDir: string): string {
  * Returns the tag of a directory's disk id, or "" if it is not a replacement.
  * @throws HostError `directoryRejected` if the file is damaged, because the disk no longer knows which member it is.
  */
-export function replacementTagOf(dataDir: string): string {
+function replacementTagOf(dataDir: string): string {
   const file = path.join(dataDir, REPLACEMENT);
   const tag = readIfPresent(file);
   if (tag === undefined) return "";

@@ -10,13 +10,13 @@ import {
   type DiskState,
   diskStateCodec,
   encode,
-  type Fields,
-  isSetBack,
+  earlierRuns,
+  type Lineage,
+  lineageFields,
   list,
   type NodeId,
   struct,
   text,
-  uint,
 } from "@quorate/kernel";
 
 import { HostError } from "../errors.ts";
@@ -27,33 +27,6 @@ import type { MemberLog } from "./member-log.ts";
 export const BOOK = 0;
 /** The book is checkpointed after this many records, in case no process ever asks for a checkpoint. */
 const CHECKPOINT_RECORDS = 1000;
-
-/** A member remembers this many of its earlier starts. */
-const REMEMBERED_STARTS = 32;
-
-/** The state of a storage, with the starts before the present one. */
-export interface Lineage {
-  readonly disk: DiskState;
-  /** The latest comes first. `position` is the last one that the run has left in this storage. */
-  readonly earlier: readonly Pick<DiskState, "start" | "position">[];
-}
-
-export const lineageFields: Fields<Lineage> = {
-  disk: diskStateCodec,
-  earlier: list(struct({ start: text, position: uint })),
-};
-
-/**
- * Whether a storage lacks something that another member has `seen` of it. The counters alone would not show that for long,
- * because a rolled-back storage catches up with them when its tab is reloaded a few times.
- */
-export function hasLostData({ disk, earlier }: Lineage, seen: DiskState): boolean {
-  const run = earlier[disk.starts - seen.starts - 1];
-  return (
-    isSetBack(disk, seen) ||
-    (run !== undefined && (run.start !== seen.start || run.position < seen.position))
-  );
-}
 
 /** Each record holds the whole book, which is small, so only the last one counts. */
 interface Page extends Lineage {
@@ -108,11 +81,8 @@ export class MemberBook {
   /** Counts a start. The member must not announce it before `then` is called. */
   begin(log: MemberLog, then: () => void): void {
     this.log = log;
-    const { directory, starts, start } = this.disk;
-    this.earlier = [{ start, position: log.durablePosition }, ...this.earlier].slice(
-      0,
-      REMEMBERED_STARTS,
-    );
+    const { directory, starts } = this.disk;
+    this.earlier = earlierRuns(this, starts + 1, log.durablePosition);
     this.disk = { directory, starts: starts + 1, start: randomId(), position: log.durablePosition };
     this.save(then);
   }

@@ -23,10 +23,13 @@ import {
   uint,
   union,
   Writer,
+  hasLostData,
+  type Lineage,
+  lineageFields,
 } from "@quorate/kernel";
 
 import type { SharedTransport } from "../driver.ts";
-import { hasLostData, type Lineage, lineageFields, type MemberBook } from "./member-book.ts";
+import type { MemberBook } from "./member-book.ts";
 
 /** How often {@link Sessions.tick} is called. */
 export const TICK_MS = 100;

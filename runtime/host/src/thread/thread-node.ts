@@ -18,6 +18,7 @@ import { Registry } from "prom-client";
 
 import { CLOCK_TOLERANCE_MS } from "../cluster-clock.ts";
 import type { Driver, SharedLog, SharedTransport } from "../driver.ts";
+import { droppedIn } from "../group/dropped-entries.ts";
 import type { Group } from "../group/group.ts";
 import { type GroupOptions, hostGroup } from "../group/hosted-group.ts";
 import { valuesIn } from "../values/value-directory.ts";
@@ -131,6 +132,7 @@ export class ThreadNode implements ServiceNode {
       self,
       founders,
       valuesOf: valuesIn(this.dataDir),
+      keepDropped: droppedIn(this.dataDir),
       log: this.log(),
       transport,
       turn,

@@ -12,13 +12,17 @@ import {
   type Codec,
   type DiskState,
   diskStateCodec,
-  isSetBack,
+  hasLostData,
+  type Lineage,
+  lineageFields,
   type NodeId,
+  type Reader,
   type SeenDisk,
   struct,
   text,
   uint,
   union,
+  type Writer,
 } from "@quorate/kernel";
 
 import { diskIdOf } from "../members/disk-ids.ts";
@@ -36,6 +40,8 @@ export interface Identity {
   readonly cluster: string;
   /** The data directory at the latest start. */
   readonly disk: DiskState;
+  /** The runs of the directory before that start. Absent if there were none. */
+  readonly earlier?: Lineage["earlier"];
 }
 
 export interface Hello {
@@ -92,18 +98,35 @@ export const HANDSHAKE_BYTES = 16_384;
 /** Timeout for a connection, handshake included. */
 export const HANDSHAKE_MS = 5000;
 
-const identityCodec: Codec<Identity> = struct<Identity>({
+const presentCodec = struct<Omit<Identity, "earlier">>({
   node: text,
   cluster: text,
   disk: diskStateCodec,
 });
+
+function writeEarlier(writer: Writer, { earlier = [] }: Identity): void {
+  lineageFields.earlier.write(writer, earlier);
+}
+
+function readEarlier(reader: Reader, identity: Identity): Identity {
+  const earlier = lineageFields.earlier.read(reader);
+  return earlier.length === 0 ? identity : { ...identity, earlier };
+}
+
+const identityCodec: Codec<Identity> = {
+  write(writer, identity) {
+    presentCodec.write(writer, identity);
+    writeEarlier(writer, identity);
+  },
+  read: (reader) => readEarlier(reader, presentCodec.read(reader)),
+};
 
 /** The same in all versions. */
 const greetingCodec = struct<Omit<Hello, "settings">>({
   magic: bytes,
   oldest: uint,
   newest: uint,
-  identity: identityCodec,
+  identity: presentCodec,
   to: text,
 });
 
@@ -112,12 +135,15 @@ export const helloCodec: Codec<Hello> = {
   write(writer, hello) {
     greetingCodec.write(writer, hello);
     sharedSettingsCodec.write(writer, hello.settings);
+    writeEarlier(writer, hello.identity);
   },
   read(reader) {
     const greeting = greetingCodec.read(reader);
-    const settings = greeting.newest < OLDEST_VERSION ? [] : sharedSettingsCodec.read(reader);
+    const isTooOld = greeting.newest < OLDEST_VERSION;
+    const settings = isTooOld ? [] : sharedSettingsCodec.read(reader);
+    const identity = isTooOld ? greeting.identity : readEarlier(reader, greeting.identity);
     reader.take(reader.left);
-    return { ...greeting, settings };
+    return { ...greeting, identity, settings };
   },
 };
 
@@ -232,14 +258,14 @@ export function checkDisk(
   known: KnownDisks,
   isProven: boolean,
 ): Refused | undefined {
-  const { node, disk } = identity;
+  const { node, disk, earlier = [] } = identity;
   const id = diskIdOf(identity);
   const subject = `the data directory of ${node}`;
   if (known.isReplaced(id)) {
     return refuse("outdatedDirectory", `${subject} was replaced by another disk`);
   }
   const seen = known.get(id);
-  if (seen === undefined || !isSetBack(disk, seen)) {
+  if (seen === undefined || !hasLostData({ disk, earlier }, seen)) {
     if (isProven && seen?.start !== disk.start) known.set(id, disk);
     return undefined;
   }

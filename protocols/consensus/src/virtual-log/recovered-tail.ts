@@ -1,0 +1,63 @@
+/**
+ * Notices when a log drops entries that it has recovered from its disk (virtual-log-G10).
+ *
+ * After a restart a node does not know whether its last entries were committed. Usually they were not if a leader
+ * replaces them. But if that leader was elected with the vote of a rolled-back disk, they may be acknowledged writes of
+ * which this node has the last copy. So the log reports them, and the host keeps them for the operator.
+ */
+
+import { type Entry, type Index, sameEntry, type SnapshotMeta } from "../log/entry.ts";
+
+/** Recovered entries that the cluster has replaced, or of which this node cannot tell that it has not. */
+export interface Dropped {
+  readonly type: "dropped";
+  /** The index of the first of `entries`. */
+  readonly index: Index;
+  readonly entries: readonly Entry[];
+  /** False if a snapshot has replaced them, which may well contain their effects. */
+  readonly isCertain: boolean;
+}
+
+export class RecoveredTail {
+  /** The index of the first of {@link entries}. */
+  private first: Index;
+  /** The recovered entries, until all of them are confirmed or one is dropped. */
+  private entries: readonly Entry[];
+  /** The number of those that have been confirmed as committed. */
+  private confirmed = 0;
+
+  constructor(first: Index, entries: readonly Entry[]) {
+    this.first = first;
+    this.entries = entries;
+  }
+
+  /** Compares newly committed entries, the first of which has `index`, with the recovered ones. */
+  onCommitted(index: Index, committed: readonly Entry[]): Dropped | undefined {
+    if (this.entries.length === 0) return undefined;
+    for (; this.confirmed < this.entries.length; this.confirmed++) {
+      const own = this.entries[this.confirmed]!;
+      const entry = committed[this.first + this.confirmed - index];
+      if (entry === undefined) return undefined;
+      // A new leader may propose the same command again, in its own term.
+      if (own.kind !== "noop" && !sameEntry(own, { ...entry, term: own.term })) break;
+    }
+    return this.dropRest(true);
+  }
+
+  /** A snapshot replaces the log. It contains the recovered entries if the leader of its last entry has written them, too. */
+  onInstalled({ index, term }: SnapshotMeta): Dropped | undefined {
+    const covered = Math.min(index - this.first + 1, this.entries.length);
+    if (covered <= this.confirmed) return undefined;
+    if (this.entries[covered - 1]!.term !== term) return this.dropRest(false);
+    this.confirmed = covered;
+    return this.onCommitted(index + 1, []);
+  }
+
+  private dropRest(isCertain: boolean): Dropped | undefined {
+    const index = this.first + this.confirmed;
+    const entries = this.entries.slice(this.confirmed);
+    [this.first, this.entries, this.confirmed] = [0, [], 0];
+    if (entries.every(({ kind }) => kind === "noop")) return undefined;
+    return { type: "dropped", index, entries, isCertain };
+  }
+}

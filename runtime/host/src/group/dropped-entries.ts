@@ -1,0 +1,31 @@
+/** Keeps entries that a group has dropped from its log, so that an operator can examine them (virtual-log-G10). */
+
+import fs from "node:fs";
+import path from "node:path";
+
+import { replaceFile } from "@quorate/storage";
+
+import type { Surroundings } from "./hosted-group.ts";
+
+const DIRECTORY = "dropped";
+/** A leader that is killed under load usually leaves such entries, so only this many files are kept. */
+const MAX_FILES = 100;
+
+/** Returns the function that writes dropped entries to a data directory, as one line of JSON for each. */
+export function droppedIn(dataDir: string): NonNullable<Surroundings["keepDropped"]> {
+  return (group, { index, entries }) => {
+    const directory = path.join(dataDir, DIRECTORY);
+    fs.mkdirSync(directory, { recursive: true });
+    const time = new Date().toISOString().replaceAll(":", "-");
+    const file = path.join(directory, `${time}-group-${group}.jsonl`);
+    const lines = entries.map(({ term, kind, data }, at) => {
+      const base64 = Buffer.from(data).toString("base64");
+      return `${JSON.stringify({ index: index + at, term, kind, base64 })}\n`;
+    });
+    replaceFile(file, lines.join(""), 0o600);
+    for (const old of fs.readdirSync(directory).toSorted().slice(0, -MAX_FILES)) {
+      fs.rmSync(path.join(directory, old), { force: true });
+    }
+    return file;
+  };
+}
